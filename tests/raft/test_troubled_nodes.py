@@ -11,7 +11,6 @@ from nacos_core.consensus.raft.configuration import RemoveMember
 from nacos_core.errors import DiskFull, MembershipRefused
 from nacos_core.features.config.commands import SetConfigQuota
 from nacos_core.limits import DISTRO_LOAD_SECONDS
-from nacos_core.replication.proposals import Proposer
 from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:
@@ -34,7 +33,7 @@ async def roles(nodes: Nodes) -> list[str]:
     """Return the leader, then its followers, once all have applied a write."""
     await until(lambda: all(nodes[name].raft.leader_id for name in NAMES))
     await trio.sleep(1.1)  # the leader writes its default quotas
-    await Proposer(cluster(nodes, "n1").raft).apply(SetConfigQuota("public", "", None, 10 * MEGABYTE))
+    await nodes["n1"]._proposer.apply(SetConfigQuota("public", "", None, 10 * MEGABYTE))
     await nodes["n1"].config.publish("app", "old")
     return sorted(NAMES, key=lambda name: not nodes[name].raft.is_leader)
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from nacos_core.errors import NacosCoreError
-
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
@@ -20,12 +18,12 @@ class ImmediateRunner:
         self._apply = apply
 
     async def apply_all(
-        self, commands: Sequence[PublishConfig], at_once_count: int, *, until_failure: bool = False
+        self, commands: Iterable[PublishConfig], at_once_count: int, is_last: Callable[[Outcome], bool]
     ) -> list[Outcome | Any]:
         outcomes: list[Outcome] = []
-        for command in commands:
+        for command in list(commands):
             outcomes += self._apply(command)
-            if until_failure and isinstance(outcomes[-1], NacosCoreError):
+            if is_last(outcomes[-1]):
                 break
         return outcomes
 

@@ -12,7 +12,9 @@ from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.contents import read_content
+from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.locks import rules
+from nacos_core.features.locks.state import Locks
 from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
 from nacos_core.features.naming.local import LocalPublications
 from nacos_core.features.naming.model import (
@@ -23,16 +25,11 @@ from nacos_core.features.naming.model import (
     read_service,
     write_instances,
 )
-from nacos_core.replication.proposals import Proposer
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from nacos_core._core import ConfigView, Hub
-    from nacos_core.features.config.service import ConfigCommands
-    from nacos_core.features.locks.state import Lock, Locks
-    from nacos_core.server.push.driver import Pushes
-    from nacos_core.system.clock import WallClock
+    from nacos_core._core import ConfigView
+    from nacos_core.features.locks.state import Lock
+    from nacos_core.server.feature import Host
 
 _EMBEDDED: Final = "(embedded)"
 """Owner of the locks that the program of a node acquires. No user has this name."""
@@ -41,21 +38,13 @@ _EMBEDDED: Final = "(embedded)"
 class Naming:
     """Service registration and discovery. Ephemeral instances registered here exist as long as the node."""
 
-    def __init__(
-        self,
-        *,
-        hub: "Hub",
-        proposer: Proposer,
-        pushes: "Pushes",
-        wall_clock: "WallClock",
-        process_events: "Callable[[], None]",
-    ) -> None:
-        self._hub = hub
-        self._proposer = proposer
-        self._pushes = pushes
-        self._wall_clock = wall_clock
-        self._process_events = process_events
-        self._publisher = hub.naming.open_publisher()
+    def __init__(self, host: "Host") -> None:
+        self._hub = host.hub
+        self._proposer = host.context.writes.proposer("embedded")
+        self._pushes = host.context.pushes
+        self._wall_clock = host.wall_clock
+        self._process_events = host.process_events
+        self._publisher = host.hub.naming.open_publisher()
         self._local = LocalPublications()
 
     async def register(
@@ -198,18 +187,11 @@ class Naming:
 class ConfigService:
     """Publishes, reads and watches configurations."""
 
-    def __init__(
-        self,
-        *,
-        hub: "Hub",
-        proposer: Proposer,
-        pushes: "Pushes",
-        commands: "ConfigCommands",
-    ) -> None:
-        self._hub = hub
-        self._proposer = proposer
-        self._pushes = pushes
-        self._commands = commands
+    def __init__(self, host: "Host") -> None:
+        self._hub = host.hub
+        self._proposer = host.context.writes.proposer("embedded")
+        self._pushes = host.context.pushes
+        self._commands = host.context.own(ConfigCommands)
 
     async def publish(
         self,
@@ -307,10 +289,10 @@ class ConfigService:
 class LockService:
     """Cluster-wide locks. They are not re-entrant. Only the fencing token identifies who acquired a lock."""
 
-    def __init__(self, *, locks: "Locks", proposer: Proposer, wall_clock: "WallClock") -> None:
-        self._locks = locks
-        self._proposer = proposer
-        self._wall_clock = wall_clock
+    def __init__(self, host: "Host") -> None:
+        self._locks = host.state[Locks]
+        self._proposer = host.context.writes.proposer("embedded")
+        self._wall_clock = host.context.log_clock
 
     async def acquire(self, key: str, *, expires_after_ms: int | None = None) -> int | None:
         """Acquire a lock without waiting. Return its fencing token, or None if the lock is held.

@@ -24,6 +24,7 @@ from nacos_core.features.review import feature as review
 from nacos_core.features.rollouts import feature as rollouts
 from nacos_core.features.telemetry import feature as telemetry
 from nacos_core.features.webhooks import feature as webhooks
+from nacos_core.replication.fatal_entries import FatalEntries
 from nacos_core.replication.state_machine import StateMachine, make_decoder
 from nacos_core.server.feature import Feature
 from nacos_core.server.routes import Catalog, Routes
@@ -49,15 +50,18 @@ FEATURES: Final = (
     dns.FEATURE,
     accounts.FEATURE,
     audit.FEATURE,
-    telemetry.FEATURE,  # the last one, because traces wrap what the others have set up
+    telemetry.FEATURE,
 )
 """They open and start in this order."""
 
 
-def make_state_machine(hub: Hub, wall_clock: WallClock, features: Sequence[Feature] = FEATURES) -> StateMachine:
+def make_state_machine(
+    hub: Hub, wall_clock: WallClock, features: Sequence[Feature] = FEATURES, fatal_entries: FatalEntries | None = None
+) -> StateMachine:
     """Return the empty replicated state."""
     parts = [part for each in features for part in each.state]
-    return StateMachine(hub, wall_clock, parts, [command for each in features for command in each.commands])
+    commands = [command for each in features for command in each.commands]
+    return StateMachine(hub, wall_clock, parts, commands, fatal_entries)
 
 
 def make_routes(features: Sequence[Feature], settings: Settings) -> Routes:

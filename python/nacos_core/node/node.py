@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+import msgspec
 import trio
 
 from nacos_core import _core, limits
@@ -28,19 +29,15 @@ from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.machine import bootstrap
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import StartError, StoreDamaged
-from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
-from nacos_core.features.audit.tasks import AuditLog
-from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.config.tasks.schemas import ContentValidator
-from nacos_core.features.locks.state import Locks
-from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.node import operations
+from nacos_core.node.declarations import Hooks, create_one, open_features
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import make_routes, make_state_machine
 from nacos_core.node.holdings import count_holdings
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.node.stopping import drain, hand_over_leadership
+from nacos_core.replication.fatal_entries import load_fatal_entries
 from nacos_core.replication.log_time import LogClock, LogTime
-from nacos_core.replication.proposals import Proposer
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.replication.versions import VERSION
 from nacos_core.server.background import Background
@@ -53,13 +50,14 @@ from nacos_core.server.connections.hub import make_hub
 from nacos_core.server.connections.ports import Listeners, bind_pair, make_reactor
 from nacos_core.server.connections.pump import run_pump
 from nacos_core.server.connections.streams import Streams
-from nacos_core.server.context import Context
+from nacos_core.server.context import Context, Tracer
 from nacos_core.server.dispatcher import Dispatcher
-from nacos_core.server.feature import Host
+from nacos_core.server.feature import Basis, Host
 from nacos_core.server.push.driver import Pushes
 from nacos_core.server.push.udp_port import UdpPort
 from nacos_core.server.samples import Samples
 from nacos_core.server.standing.driver import MemberHealth
+from nacos_core.server.writes import Writes
 from nacos_core.settings import Settings, check
 from nacos_core.system.clock import SteppingClock
 from nacos_core.system.data_keys import open_keyring
@@ -157,7 +155,9 @@ class Node:
         self.settings = settings
         self._nursery = nursery
         self._process_id = os.getpid()
-        self._supervisor = Supervisor(is_strict=runtime.is_strict)
+        self._supervisor = Supervisor(is_strict=runtime.is_strict, find_damage=lambda: self._hub.damage)
+        features = runtime.features
+        self._hooks = hooks = Hooks(features, lambda: self._context)
         self._runtime = runtime
         self._random_bytes = random_bytes = runtime.random_bytes
         self._is_stopping = False
@@ -171,7 +171,7 @@ class Node:
         if settings.port is not None:
             addresses = [address for _, address in resolve(settings.host)]
             check(settings, addresses)
-            self._udp_port = UdpPort(addresses, self._supervisor)
+            self._udp_port = UdpPort(addresses, self._supervisor, lambda *ack: self._pushes.record_udp_ack(*ack))
             self._listeners = bind_pair(settings.host, settings.port, random.Random(random_bytes(8)))
             resources.callback(self._listeners.close)
         keyring = open_keyring(settings.data_key_file)
@@ -182,19 +182,20 @@ class Node:
         if self._log.recovery_report:
             _logger.warning("recovery of the log: %s", self._log.recovery_report)
 
-        routes = make_routes(runtime.features, settings)
+        routes = make_routes(features, settings)
         compatibility = Compatibility(settings, routes)
         digest_key = load_digest_key(
             self._storage, settings.cluster_secret, random_bytes, is_alone=self._cluster_settings is None
         )
         self._hub = make_hub(settings, routes, compatibility, digest_key, shows_traffic=runtime.traffic is not None)
-        self._supervisor.hub = self._hub
         self._wall_clock = wall_clock = SteppingClock(
             runtime.wall_clock, runtime.steady_seconds, self._hub.naming.clock_stepped
         )
         self._certificates = load_certificates(settings, self._hub, wall_clock)
-        self._state_machine = make_state_machine(self._hub, wall_clock, runtime.features)
-        self.log_clock = LogClock(self._state_machine[LogTime], wall_clock, runtime.find_uptime())
+        self._state_machine = make_state_machine(self._hub, wall_clock, features, load_fatal_entries(self._storage))
+        self.log_clock = LogClock(
+            self._state_machine[LogTime], wall_clock, runtime.find_uptime(), lambda: self._raft.replica.last_stamp_ms
+        )
         wall_ms = 0 if self._cluster_settings is None else wall_clock()
         self.identity = load_identity(self._storage, random_bytes, is_log_empty=self._is_log_empty(), wall_ms=wall_ms)
         self._cluster, self._peer_listener = self._make_cluster(resources)
@@ -212,8 +213,8 @@ class Node:
             supervisor=self._supervisor,
             stalls=self._stalls,
             is_connected=self._cluster.is_connected if self._cluster is not None else lambda node_id: False,
+            admit_forwarded=lambda entry, decided: self._writes.admit_forwarded(entry, decided),
         )
-        self.log_clock.last_stamp_ms = lambda: self._raft.replica.last_stamp_ms
         if self._cluster is None:
             check_single_node_log(self._raft.replica.machine.state.configuration, self.data)
         self._pushes = Pushes(
@@ -226,6 +227,8 @@ class Node:
             applied_index=lambda: self._raft.applied_index,
             visible_index=lambda: self._raft.visible_index,
             is_threaded_member=self._cluster is not None and settings.threads > 1,
+            is_enabled=create_one((each.allows_pushes for each in features), self._state_machine) or (lambda: True),
+            on_broken_poll=hooks.on_broken_poll,
         )
         self._standing = MemberHealth(
             hub=self._hub,
@@ -234,36 +237,34 @@ class Node:
             distro=self._distro,
             pushes=self._pushes,
             process_events=self._process_events,
+            on_redirect=hooks.on_redirect,
+            find_staying=hooks.find_staying,
         )
         self._standing.sources.append(self._raft.troubles)
         self._samples = Samples(self._hub, self._pushes, wall_clock, runtime.cpu_seconds, self._raft)
-        self._proposer = Proposer(self._raft)
-        self._context = context = self._make_context()
-        dispatcher = Dispatcher(context, routes, compatibility, self._make_forwarding(), self._stalls, self._supervisor)
+        background = Background(
+            nursery=self._tasks("long requests"),
+            run_in_thread=runtime.run_in_thread,
+            process_events=self._process_events,
+        )
+        self._writes: Writes = Writes(self._raft, background)
+        self._proposer = self._writes.proposer("node")
+        basis = self._make_basis(resources)
+        tracer = create_one((each.tracer for each in features), basis)
+        self._context: Context = self._make_context(basis, background, tracer)
+        dispatcher = Dispatcher(
+            self._context, routes, compatibility, self._make_forwarding(), self._stalls, self._supervisor, tracer
+        )
         self._dispatch = dispatcher.dispatch
-        self._host = self._make_host(dispatcher, resources)
-        for feature in runtime.features:
-            if feature.open is not None:
-                feature.open(self._host)
-        context.propose = self._samples.timed(context.propose)
-        if runtime.traffic is not None:
-            runtime.traffic.attach(context, dispatcher.handlers, self._tasks("traffic"), self._process_events)
+        self._host = Host(**msgspec.structs.asdict(basis), context=self._context, handlers=dispatcher.handlers)
+        open_features(self._host, runtime.traffic)
         self._streams = Streams(
             hub=self._hub, wall_clock=wall_clock, dispatch=dispatcher.dispatch, process_events=self._process_events
         )
         self._reactor = None if self._listeners is None else make_reactor(self._hub, self._listeners)
-        self.naming = Naming(
-            hub=self._hub,
-            proposer=self._proposer,
-            pushes=self._pushes,
-            wall_clock=wall_clock,
-            process_events=self._process_events,
-        )
-        checked = Proposer(self._raft, context.own(ContentValidator).propose)
-        self.config = ConfigService(
-            hub=self._hub, proposer=checked, pushes=self._pushes, commands=context.own(ConfigCommands)
-        )
-        self.locks = LockService(locks=self._state_machine[Locks], proposer=self._proposer, wall_clock=self.log_clock)
+        self.naming = Naming(self._host)
+        self.config = ConfigService(self._host)
+        self.locks = LockService(self._host)
 
     def __repr__(self) -> str:
         place = "without sockets" if self.http_port is None else self.address
@@ -292,11 +293,7 @@ class Node:
     @property
     def dns_port(self) -> int | None:
         """Return the port for DNS queries, or None if DNS is off."""
-        if self.settings.dns_port is None:
-            return None
-        from nacos_core.features.dns.tasks import DnsPort
-
-        return self._context.own(DnsPort).port
+        return operations.find_dns_port(self._context)
 
     @property
     def raft(self) -> Replica:
@@ -322,7 +319,7 @@ class Node:
         self._is_abandoned = True
         self._raft.mute()
         self._distro.mute()
-        self._context.own(AuditLog).abandon()
+        self._hooks.abandon()
 
     @property
     def cluster(self) -> "ClusterDriver | None":
@@ -346,9 +343,7 @@ class Node:
 
     async def encryption_status(self) -> "EncryptionStatus":
         """Return the keys of this node, and whether plain text or an old key is left in its files."""
-        from nacos_core.features.encryption.api import find_status
-
-        return await find_status(self._context)
+        return await operations.find_encryption_status(self._context)
 
     async def finish_upgrade(self) -> None:
         """Allow the changes that need this version in a folder of an older one. This ends the way back.
@@ -356,7 +351,7 @@ class Node:
         Raises:
             CommandRefused: a member is older.
         """
-        await self._proposer.apply(FinishUpgrade(VERSION))
+        await operations.finish_upgrade(self._context)
 
     async def drain(self) -> None:
         """Prepare the stop: pass the leadership and all clients to other members, if there are any, within 10 s."""
@@ -407,7 +402,7 @@ class Node:
         for feature in self._runtime.features:
             if feature.start is not None:
                 await feature.start(self._host)
-        self.generated_password = self._context.own(AdministratorPassword).generated
+        self.generated_password = operations.find_generated_password(self._context)
         await self._standing.settle()
         self._standing.open()
         self._process_events()
@@ -456,12 +451,12 @@ class Node:
             self.abandon()
             if self._reactor is not None:
                 self._reactor.close(0)
-            self._raft.stop()
+            self._stop_writes()
             raise StoreDamaged(damage)
         self._leave()  # if the block was cancelled, nothing was handed over
         if self._reactor is not None:
             self._reactor.stop_listening()
-        self._raft.stop()
+        self._stop_writes()
         self._flush()
         if self._reactor is not None:
             self._reactor.close(self._wall_clock())
@@ -474,6 +469,10 @@ class Node:
                 await self._runtime.run_in_thread(self._log.sync, abandon_on_cancel=True)
             except LogFull as error:
                 _logger.warning("unconfirmed writes are lost: %s", error)
+
+    def _stop_writes(self) -> None:
+        self._raft.stop()
+        self._writes.stop()
 
     async def _pump(self) -> None:
         assert self._reactor is not None, "there are sockets"
@@ -569,20 +568,10 @@ class Node:
         )
 
     def _make_distro(self) -> DistroDriver:
-        node = self.identity, self.settings
-        if self._cluster is not None:
-            return make_driver(
-                *node,
-                hub=self._hub,
-                cluster=self._cluster,
-                storage=self._storage,
-                run_in_thread=self._runtime.run_in_thread,
-                wall_clock=self._wall_clock,
-                process_events=self._process_events,
-                supervisor=self._supervisor,
-            )
-        return make_lone_driver(
-            *node,
+        make = make_lone_driver if self._cluster is None else partial(make_driver, cluster=self._cluster)
+        return make(
+            self.identity,
+            self.settings,
             hub=self._hub,
             storage=self._storage,
             run_in_thread=self._runtime.run_in_thread,
@@ -609,23 +598,18 @@ class Node:
         self._cluster.answer(Forward, forwarding.answer)
         return forwarding
 
-    def _make_context(self) -> Context:
-        settings = self.settings
+    def _make_context(self, basis: Basis, background: Background, tracer: Tracer | None) -> Context:
+        settings, traffic = self.settings, self._runtime.traffic
         return Context(
             settings=settings if settings.port is None else replace(settings, port=self.http_port),
             version=_core.__version__,
-            hub=self._hub,
+            hub=self._hub if tracer is None else tracer.trace_responses(self._hub),
             wall_clock=self._wall_clock,
             log_clock=self.log_clock,
             state=self._state_machine,
-            propose=self._raft.propose,
-            confirm=self._raft.read,
-            background=Background(
-                nursery=self._tasks("long requests"),
-                proposer=self._proposer,
-                run_in_thread=self._runtime.run_in_thread,
-                process_events=self._process_events,
-            ),
+            writes=self._writes,
+            confirm=self._raft.read if traffic is None else partial(traffic.confirm, self._raft.read),
+            background=background,
             cluster=ClusterView(
                 raft=self._raft,
                 address="" if self._listeners is None else self.address,
@@ -650,15 +634,19 @@ class Node:
             samples=self._samples.kept,
             is_ready=lambda: self._standing.is_serving,
             standing=self._standing,
+            authenticator=create_one((each.authenticator for each in basis.features), basis),
+            auditor=create_one((each.auditor for each in basis.features), basis),
+            objects=basis.objects,
         )
 
-    def _make_host(self, dispatcher: Dispatcher, resources: ExitStack) -> Host:
+    def _make_basis(self, resources: ExitStack) -> Basis:
         runtime = self._runtime
-        return Host(
-            context=self._context,
+        return Basis(
             features=runtime.features,
             settings=self.settings,
             hub=self._hub,
+            state=self._state_machine,
+            wall_clock=self._wall_clock,
             raft=self._raft,
             proposer=self._proposer,
             cluster=self._cluster,
@@ -666,7 +654,6 @@ class Node:
             certificates=self._certificates,
             samples=self._samples,
             stalls=self._stalls,
-            handlers=dispatcher.handlers,
             process_events=self._process_events,
             resources=resources,
             nursery=self._nursery,
@@ -675,6 +662,7 @@ class Node:
             run_in_thread=runtime.run_in_thread,
             open_process=runtime.open_process,
             dial=runtime.dial,
+            objects={},
         )
 
     def _make_replica(self) -> Replica:

@@ -7,8 +7,11 @@ from typing import TYPE_CHECKING, Any, Protocol
 import msgspec
 import trio
 
+from nacos_core.errors import NacosCoreError
 from nacos_core.node.features import FEATURES
+from nacos_core.replication.proposals import Confirm
 from nacos_core.server.feature import Feature
+from nacos_core.server.writes import Step
 from nacos_core.system.clock import WallClock, process_cpu_seconds, system_uptime, system_wall_clock
 from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
 from nacos_core.system.uptime import Uptime
@@ -22,11 +25,14 @@ if TYPE_CHECKING:
 class Traffic(Protocol):
     """Sees every request of a client before the node answers it: ``nacos_core.testing.traffic.Traffic``."""
 
-    def attach(self, context: Any, handlers: Any, nursery: Any, process_events: Callable[[], None]) -> None:
-        """Handle the events of the core about requests.
+    def attach(self, context: Any, handlers: Any, nursery: Any, process_events: Callable[[], None]) -> list[Step]:
+        """Handle the events of the core about requests, and return the steps that play faults of writes.
 
         The types are in the signature of the implementation. Here they would make modules import each other.
         """
+
+    def confirm(self, confirm: Confirm, confirmed: Callable[[NacosCoreError | None], None]) -> None:
+        """Pass a linearizable read to ``confirm``, unless a fault refuses it."""
 
 
 class Runtime(msgspec.Struct, frozen=True, kw_only=True):

@@ -5,8 +5,17 @@ once more, apart from its neighbours. If that stops the node too, the next start
 """
 
 from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
 
 import msgspec
+
+from nacos_core._core import __version__
+from nacos_core.errors import DECODING_ERRORS, StartError
+
+if TYPE_CHECKING:
+    from nacos_core.system.storage import Storage
+
+FATAL_ENTRIES_FILE: Final = "fatal-entries.json"
 
 
 class FatalRecord(msgspec.Struct, frozen=True):
@@ -37,3 +46,17 @@ class FatalEntries:
             self._save(msgspec.structs.replace(record, skipped=(*record.skipped, first)))
         else:
             self._save(msgspec.structs.replace(record, suspects=(first, last)))
+
+
+def load_fatal_entries(storage: "Storage") -> FatalEntries:
+    """Return the record in the storage of a node. Raise ``StartError`` if it cannot be read."""
+    try:
+        record = msgspec.json.decode(storage.read(FATAL_ENTRIES_FILE), type=FatalRecord)
+    except FileNotFoundError:
+        record = FatalRecord()
+    except (OSError, *DECODING_ERRORS) as error:
+        raise StartError(f"cannot read {storage.place / FATAL_ENTRIES_FILE}: {error}. Remove it") from None
+    return FatalEntries(
+        record if record.program == __version__ else FatalRecord(__version__),
+        lambda changed: storage.replace(FATAL_ENTRIES_FILE, msgspec.json.encode(changed)),
+    )

@@ -84,11 +84,11 @@ class LogClock:
     from another member, the clock runs: it only counts elapsed time.
     """
 
-    def __init__(self, time: LogTime, wall_clock: WallClock, uptime: Uptime) -> None:
+    def __init__(self, time: LogTime, wall_clock: WallClock, uptime: Uptime, last_stamp_ms: Callable[[], int]) -> None:
         self.time = time
         self.uptime = uptime
         self.is_running = False
-        self.last_stamp_ms: Callable[[], int] = lambda: 0
+        self.last_stamp_ms: Final = last_stamp_ms
         """Returns the stamp of the last applied entry."""
         self.other_offsets_ms: list[int] = []
         """The wall clocks of the other members, minus the uptime of this one."""

@@ -1,7 +1,7 @@
 """Proposals of commands to the log, and their outcomes."""
 
 from collections.abc import Callable
-from typing import Protocol, TypeAlias
+from typing import Final, Protocol, TypeAlias
 
 import trio
 
@@ -19,8 +19,8 @@ Confirm: TypeAlias = Callable[[Callable[[NacosCoreError | None], None]], None]
 class Consensus(Protocol):
     """The driver of the log."""
 
-    def propose(self, command: Command, complete: Complete) -> None:
-        """Queue a command. ``complete`` receives its outcome or an error."""
+    def propose(self, entry: bytes, complete: Complete) -> None:
+        """Queue an encoded command. ``complete`` receives its outcome or an error."""
 
     def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Queue a linearizable read."""
@@ -30,15 +30,11 @@ class Consensus(Protocol):
 
 
 class Proposer:
-    """Proposes commands to the log and waits for their results.
+    """Proposes commands and waits for their results. ``Writes.proposer`` creates it."""
 
-    Args:
-        propose: alternative to ``raft.propose``, for example with validation. Features may wrap the attribute.
-    """
-
-    def __init__(self, raft: Consensus, propose: Propose | None = None) -> None:
+    def __init__(self, raft: Consensus, propose: Propose) -> None:
         self._raft = raft
-        self.propose = propose or raft.propose
+        self.propose: Final = propose
 
     async def apply(self, command: Command) -> Outcome:
         """Wait until the command is durable and applied. Cancellation ends the wait, but not the command.

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache
-from typing import TYPE_CHECKING, Any, Final, TypeVar, Union, cast
+from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar, Union, cast, runtime_checkable
 
 import msgspec
 
@@ -49,13 +49,26 @@ def make_decoder(commands: tuple[type[Command], ...]) -> Callable[[bytes | msgsp
     return msgspec.msgpack.Decoder(Union[commands]).decode  # noqa: UP007 - the types are known only at run time
 
 
+@runtime_checkable
+class Interceptor(Protocol):
+    """A part of the state that gets the commands of the log before they are applied."""
+
+    intercepted_namespaces: frozenset[str]
+    """Their publications always pass through ``intercept``. The core may apply all others by itself."""
+
+    def intercept(self, command: Command, index: int, now_ms: int) -> RawOutcome:
+        """Refuse a command, or pass it to ``StateMachine.apply_command``."""
+
+
 class StateMachine:
     """The replicated state. ``state[Locks]`` returns the part of this class.
 
     Configurations, their history and persistent instances are in the hub, everything else is in the parts.
 
     Args:
-        parts: create the parts. Those that are a ``snapshot.Stored`` are saved in snapshots.
+        parts: create the parts. Those that are a ``snapshot.Stored`` are saved in snapshots. One may be an
+            ``Interceptor``.
+        fatal_entries: None: no entry has stopped this node, and none is remembered.
     """
 
     def __init__(
@@ -64,6 +77,7 @@ class StateMachine:
         wall_clock: "WallClock",
         parts: Iterable[Callable[["StateMachine"], object]],
         commands: Iterable[type[Command]],
+        fatal_entries: FatalEntries | None = None,
     ) -> None:
         self.hub = hub
         self._wall_clock = wall_clock  # only for notifications after restoring a snapshot
@@ -77,12 +91,8 @@ class StateMachine:
         """Number of commands that were unknown or failed unexpectedly."""
         self.failed_indexes: deque[int] = deque(maxlen=FAILURES_KEPT_COUNT)
         """Log indexes of the latest of them."""
-        self.on_failure: Callable[[], None] = lambda: None
-        self.intercept: Callable[[Command, int, int], RawOutcome] | None = None
-        """If set, it gets every command of the log instead of ``apply_command``, except most publications."""
-        self.intercepted_namespaces: frozenset[str] = frozenset()
-        """Their publications always pass through ``intercept``. The core may apply all others."""
-        self.fatal_entries = FatalEntries(FatalRecord(), lambda record: None)
+        self._failure_observers: list[Callable[[], None]] = []
+        self.fatal_entries = fatal_entries or FatalEntries(FatalRecord(), lambda record: None)
         self.restorations_count = 0
         self._time = LogTime()
         self._parts: dict[type, object] = {VersionState: VersionState(), LogTime: self._time}
@@ -92,6 +102,10 @@ class StateMachine:
         self._stored: list[snapshot.Stored[Any]] = [
             each for each in self._parts.values() if isinstance(each, snapshot.Stored)
         ]
+        interceptors = [each for each in self._parts.values() if isinstance(each, Interceptor)]
+        if len(interceptors) > 1:
+            raise TypeError("only one part of the state can intercept commands")
+        self._interceptor = interceptors[0] if interceptors else None
 
     def __getitem__(self, kind: type[AnyPart]) -> AnyPart:
         return cast("AnyPart", self._parts[kind])
@@ -117,6 +131,10 @@ class StateMachine:
         except Exception as error:
             return self.fail(index, error)
 
+    def when_failed(self, observer: Callable[[], None]) -> None:
+        """Call ``observer`` after each command that has failed unexpectedly."""
+        self._failure_observers.append(observer)
+
     def shift_time(self, shift_ms: int, now_ms: int) -> None:
         """See ``LogTime.shift``."""
         self._time.shift(shift_ms, now_ms, self._parts.values())
@@ -124,9 +142,10 @@ class StateMachine:
     def _publish(self, run: EntryRun, first: int) -> Sequence[StoredOutcome]:
         """Let the core apply the publications from a position of a run up to the next other command."""
         index = run.last_index - len(run) + 1 + first
+        stop_at = frozenset() if self._interceptor is None else self._interceptor.intercepted_namespaces
         try:
             published, changed = self.hub.configs.publish_run(
-                run, first, group=self._only_group, stop_at=self.intercepted_namespaces, shift_ms=self._time.shift_ms
+                run, first, group=self._only_group, stop_at=stop_at, shift_ms=self._time.shift_ms
             )
         except Exception as error:  # it is unknown how many of them were applied
             raise self._stop(index, run.last_index, error) from error
@@ -145,7 +164,8 @@ class StateMachine:
             return 0  # as older programs answer a record of versions
         try:
             command = self.decode_command(encoded)
-            outcome = (self.intercept or self.apply_command)(command, index, self._time.date(stamped_ms))
+            apply = self.apply_command if self._interceptor is None else self._interceptor.intercept
+            outcome = apply(command, index, self._time.date(stamped_ms))
             if not versions.needed and not command.was_refused(outcome):
                 versions.note_change(command.needed_version())
         except ApplyFailed:
@@ -161,7 +181,8 @@ class StateMachine:
         _logger.error("cannot apply a command of the log: index=%d", index, exc_info=error)
         self.failures_count += 1
         self.failed_indexes.append(index)
-        self.on_failure()
+        for observer in self._failure_observers:
+            observer()
         return Failure(text=f"the change failed unexpectedly on this server ({type(error).__name__}), see its log")
 
     def _stop(self, first: int, last: int, error: Exception) -> ApplyFailed:

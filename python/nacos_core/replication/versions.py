@@ -141,7 +141,11 @@ class VersionState:
     def __init__(self) -> None:
         self.recorded: Mapping[str, int] = {}
         self.used = self.needed = 0
-        self.on_change: Callable[[], None] = lambda: None
+        self._observers: list[Callable[[], None]] = []
+
+    def when_changed(self, observer: Callable[[], None]) -> None:
+        """Call ``observer`` after each change."""
+        self._observers.append(observer)
 
     def allows(self, version: int, founding_version: int) -> bool:
         """Return whether the commands of a version need no further step of the operator."""
@@ -151,7 +155,7 @@ class VersionState:
         """Record that a command of this version has changed the data."""
         if version >= FIRST_TRACKED_VERSION and version > self.needed:
             self.needed = version
-            self.on_change()
+            self._notify()
 
     def save(self) -> SavedVersions:
         """See ``snapshot.Stored``."""
@@ -161,7 +165,7 @@ class VersionState:
         """See ``snapshot.Stored``."""
         self.recorded, self.used = saved.member_versions, saved.used_version
         self.needed = saved.version - 1 if saved.version > SNAPSHOT_VERSION else 0
-        self.on_change()
+        self._notify()
 
     def apply(self, entry: bytes | msgspec.Raw) -> bytes | msgspec.Raw | None:
         """Apply the version information of an entry. Return the command in it, or None if it contains none.
@@ -173,7 +177,7 @@ class VersionState:
         try:
             if start == _RECORD_PREFIX:
                 self.recorded = _decode_record(entry)[-1]
-                self.on_change()
+                self._notify()
                 return None
             if not start.startswith(_USE_PREFIX):
                 return entry
@@ -183,5 +187,9 @@ class VersionState:
         if needed > VERSION:
             raise ApplyFailed(explain_too_old(needed))
         self.used, self.needed = max(self.used, needed), max(self.needed, needed)
-        self.on_change()
+        self._notify()
         return None if bytes(command) == _NOTHING else command
+
+    def _notify(self) -> None:
+        for observer in self._observers:
+            observer()

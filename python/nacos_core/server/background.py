@@ -5,14 +5,11 @@ from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
 
 import trio
 
-from nacos_core.errors import NacosCoreError
-
 if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Proposer, Result
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.supervision import Starter
 
+BUSY: Final = "too many long requests are running, try again later"
 BACKGROUND_COUNT_MAX: Final = 64
 """Long requests that run in parallel, such as searches, exports and imports."""
 BACKGROUND_TURN_SECONDS: Final = 0.001
@@ -38,12 +35,10 @@ class Background:
         self,
         *,
         nursery: "Starter",
-        proposer: "Proposer",
         run_in_thread: "ThreadRunner",
         process_events: Callable[[], None],
     ) -> None:
         self._nursery = nursery
-        self.proposer = proposer
         self._run_in_thread = run_in_thread
         self.process_events = process_events
         self._count = 0
@@ -80,7 +75,7 @@ class Background:
                     is_done = piece()
                 await trio.lowlevel.checkpoint()
 
-    async def for_each(self, items: Iterable[Returned], do: Callable[[Returned], None]) -> None:
+    async def for_each(self, items: Iterable[Returned], do: Callable[[Returned], object]) -> None:
         """Call ``do`` for each item, in slices."""
         rest = iter(items)
 
@@ -112,38 +107,3 @@ class Background:
         async with self._small_turn if input_bytes <= SMALL_INPUT_BYTES_MAX else self._large_turn:
             check_wanted()
             return await self._run_in_thread(call, *arguments, abandon_on_cancel=True)
-
-    async def apply_all(
-        self,
-        commands: "Iterable[Command]",
-        at_once_count: int,
-        *,
-        until_failure: bool = False,
-        watch: "Callable[[Command], Callable[[Result], None] | None] | None" = None,
-    ) -> "list[Result]":
-        """Apply commands, up to ``at_once_count`` at a time, and return their results.
-
-        Args:
-            until_failure: commands after the first failure are not applied and have no result.
-            watch: called before each command; the function that it returns is called with the result.
-        """
-        results: dict[int, Result] = {}
-        rest = iter(enumerate(commands))
-
-        async def apply_some() -> None:
-            for number, command in rest:
-                finish = None if watch is None else watch(command)
-                try:
-                    results[number] = await self.proposer.apply(command)
-                except NacosCoreError as error:
-                    # The traceback would keep this frame alive, and with it all commands.
-                    results[number] = error.with_traceback(None)
-                if finish is not None:
-                    finish(results[number])
-                if until_failure and isinstance(results[number], NacosCoreError):
-                    return
-
-        async with trio.open_nursery() as nursery:
-            for _ in range(at_once_count):
-                nursery.start_soon(apply_some)
-        return [results[number] for number in range(len(results))]

@@ -8,8 +8,9 @@ import msgspec
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.server import audit
+from nacos_core.server.background import BUSY
 from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, failure
+from nacos_core.server.review_terms import Submitted
 from nacos_core.server.streaming import Parts, join_lists, send_in_parts
 from nacos_core.server.writers import EXPECTED_ERRORS, RequestError, Writer
 
@@ -54,7 +55,7 @@ class Call(msgspec.Struct, eq=False):
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
-        if isinstance(error, audit.Submitted):  # it has the same form in all versions
+        if isinstance(error, Submitted):  # it has the same form in all versions
             self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
         else:
             self._send(self.writer.failure(error, self.request.path, self.context.wall_clock()))
@@ -89,12 +90,12 @@ class Call(msgspec.Struct, eq=False):
         explain: Callable[[NacosCoreError], Exception] | None = None,
     ) -> Deferred:
         """Append a command to the log and answer with ``show(outcome)`` once it is applied."""
-        audit.propose(self.context, self.request, command, self.when_done(show, explain))
+        self.context.writes.propose(command, self.when_done(show, explain), self.request)
         return DEFERRED
 
     def note(self, action: str, object: str, detail: str = "") -> None:
         """Record an operation that needs no command in the audit log."""
-        audit.note(self.context, self.request, action, object, detail)
+        self.context.note(self.request, action, object, detail)
 
     def start(self, work: Callable[[], Awaitable[object]]) -> Deferred:
         """Do work that takes long in the background, and answer with its return value."""
@@ -111,7 +112,7 @@ class Call(msgspec.Struct, eq=False):
 
         self.started_at = trio.current_time()
         if not self.context.background.start(run):
-            self.fail(RequestError(503, SERVER_ERROR, audit.BUSY))
+            self.fail(RequestError(503, SERVER_ERROR, BUSY))
         return DEFERRED
 
     async def compute(self, input_bytes: int, call: Callable[[*Arguments], T], *arguments: *Arguments) -> T:

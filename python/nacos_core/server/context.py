@@ -1,7 +1,7 @@
 """The parts of a node that the request handlers of all features share."""
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, Protocol, TypeAlias, TypeVar
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 
 import msgspec
 
@@ -11,16 +11,16 @@ if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.consensus.distro.driver import DistroDriver
     from nacos_core.consensus.membership.view import ClusterView
-    from nacos_core.errors import NacosCoreError
     from nacos_core.replication.commands import Command
     from nacos_core.replication.log_time import LogClock
-    from nacos_core.replication.proposals import Complete, Confirm, Propose
+    from nacos_core.replication.proposals import Complete, Confirm
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.background import Background
     from nacos_core.server.clients.queries import ClusterQuery
     from nacos_core.server.push.driver import Pushes
     from nacos_core.server.samples import Sample
     from nacos_core.server.standing.driver import MemberHealth
+    from nacos_core.server.writes import Writes
     from nacos_core.settings import Settings
     from nacos_core.system.clock import WallClock
 
@@ -69,23 +69,14 @@ class Auditor(Protocol):
         """Record an operation that is no command. Without a request it is one of the server itself."""
 
 
-class Gate(Protocol):
-    """Decides about the changes of protected namespaces, and opens requests for review (docs/review.md)."""
+class Tracer(Protocol):
+    """Observes requests from their arrival to their response."""
 
-    def concerns(self, request: Request) -> bool:
-        """Return whether the commands of a request need the methods below."""
+    def trace_handler(self, handle: Callable[[Any], None]) -> Callable[[Any], None]:
+        """Return a handler of HTTP or gRPC requests that begins their traces."""
 
-    def is_for_review(self, request: Request) -> bool:
-        """Return whether the sender wants a review instead of a change."""
-
-    def admit(self, request: Request, command: "Command") -> "Command":
-        """Return the command for the log, or raise the error that refuses it."""
-
-    def admit_consequence(self, command: "Command") -> "Command":
-        """Return the command for the log that completes an applied change, and so needs no review of its own."""
-
-    async def submit(self, request: Request, commands: "Sequence[Command]") -> "NacosCoreError":
-        """Store commands for review, and return ``Submitted`` or the error that refuses them."""
+    def trace_responses(self, hub: "Hub") -> "Hub":
+        """Return the core for handlers, whose responses end the traces."""
 
 
 class Context(msgspec.Struct, kw_only=True):
@@ -98,8 +89,8 @@ class Context(msgspec.Struct, kw_only=True):
     log_clock: "LogClock"
     """Times in the replicated state must be compared with this clock."""
     state: "StateMachine"
-    propose: "Propose"
-    """Validates a command, appends it to the log, and calls back with its outcome or an error."""
+    writes: "Writes"
+    """The one way to the log."""
     confirm: "Confirm"
     """Calls back once the stores hold everything that was committed before the call, or with an error."""
     background: "Background"
@@ -115,12 +106,14 @@ class Context(msgspec.Struct, kw_only=True):
     authenticator: Guard | None = None
     """None: authentication is off."""
     auditor: Auditor | None = None
-    gate: Gate | None = None
-    validate: "Callable[[Sequence[Command]], Awaitable[None]] | None" = None
-    """Raises an error if one of these commands has an invalid content, without proposing them."""
     objects: dict[type, object] = {}
     """The objects that features keep for their handlers, by class."""
 
     def own(self, kind: type[T]) -> T:
         """Return the object of this class that the caller's feature keeps (``Host.keep``)."""
         return self.objects[kind]  # type: ignore[return-value]
+
+    def note(self, request: Request, action: str, object: str, detail: str = "") -> None:
+        """Record an operation that is no command in the audit log, if an authenticated user sent the request."""
+        if request.user is not None and self.auditor is not None:
+            self.auditor.note(request, action, object, detail)

@@ -9,7 +9,7 @@ import trio
 from nacos_core import _core, limits
 from nacos_core.server import grpc_dispatcher
 from nacos_core.server.compatibility import Compatibility
-from nacos_core.server.context import Context
+from nacos_core.server.context import Context, Tracer
 from nacos_core.server.http_dispatcher import HttpDispatcher
 from nacos_core.server.routes import Routes
 from nacos_core.system.clock import elapsed_seconds
@@ -40,6 +40,7 @@ class Dispatcher:
         forwarding: "Forwarding | None",
         stalls: "Stalls",
         supervisor: "Supervisor",
+        tracer: Tracer | None,
     ) -> None:
         self._context = context
         self._stalls = stalls
@@ -58,6 +59,9 @@ class Dispatcher:
             _core.PushAcknowledged: self._acknowledge,
         }
         """Handlers by the type of the event."""
+        if tracer is not None:
+            for kind in (_core.HttpRequest, _core.GrpcRequest):
+                self.handlers[kind] = tracer.trace_handler(self.handlers[kind])
         if forwarding is not None:
             self.handlers[_core.ForwardRequired] = forwarding.forward_to_owner
 

@@ -18,10 +18,13 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Proposer
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.connections.certificates import Certificates
-    from nacos_core.server.context import Context
+    from nacos_core.server.context import Auditor, Context, Guard, Tracer
     from nacos_core.server.metrics import Family
+    from nacos_core.server.push.long_poll import WaitingRequest
     from nacos_core.server.samples import Samples
+    from nacos_core.server.writes import Step
     from nacos_core.settings import Settings
+    from nacos_core.system.clock import WallClock
     from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
     from nacos_core.system.stalls import Stalls
     from nacos_core.system.storage import Storage
@@ -47,10 +50,26 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     """Additions to the table that clients get when they connect."""
     is_served: Callable[["Settings"], bool] = lambda settings: True
     """Returns whether a node has its endpoints and abilities. Every node stores its state."""
+    authenticator: Callable[["Basis"], "Guard | None"] | None = None
+    auditor: Callable[["Basis"], "Auditor"] | None = None
+    tracer: Callable[["Basis"], "Tracer | None"] | None = None
+    """These three create parts of the server, before any feature opens. One feature at most declares each."""
     open: Callable[["Host"], None] | None = None
     """Creates its objects, while the node is assembled."""
+    steps: Callable[["Host"], Iterable["Step"]] | None = None
+    """Returns its steps on the way to the log (``writes.STAGES``), once all features are open."""
     start: Callable[["Host"], Awaitable[None]] | None = None
     """Starts its tasks once the log is applied. The node is ready when all features have returned."""
+    abandon: Callable[["Context"], None] | None = None
+    """Prepares to end as if the process had been killed."""
+    allows_pushes: Callable[["StateMachine"], Callable[[], bool]] | None = None
+    """Creates the test whether changes of services are pushed. One feature at most declares it."""
+    find_staying: Callable[["Context"], Iterable[int]] | None = None
+    """Returns connections that would lose something by a move to another member."""
+    on_redirect: Callable[["Context", int], None] | None = None
+    """Gets each connection whose client is sent to another member."""
+    on_broken_poll: Callable[["Context", "WaitingRequest"], None] | None = None
+    """Gets each long poll whose client has closed its connection."""
     metrics: Callable[["Context"], Iterable["Family"]] | None = None
     free_surplus: Callable[["Context", int], Iterable["Command"]] | None = None
     """Yields commands that free about this many bytes of old records, which the leader deletes when memory is short."""
@@ -58,24 +77,23 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     """Returns the bytes of those records, unless the core counts them."""
 
 
-class Host(msgspec.Struct, kw_only=True):
-    """The node as features see it when they open and start."""
+class Basis(msgspec.Struct, kw_only=True):
+    """The parts of a node that exist before the server and its ``Context``."""
 
-    context: "Context"
     features: Sequence[Feature]
     settings: "Settings"
     hub: "Hub"
+    state: "StateMachine"
+    wall_clock: "WallClock"
     raft: "RaftDriver"
     proposer: "Proposer"
-    """For commands of the node itself. They are neither validated nor audited."""
+    """Makes the writes of the node itself: those with the origin ``node``."""
     cluster: "ClusterDriver | None"
     """None: the node stands alone."""
     storage: "Storage"
     certificates: "Certificates | None"
     samples: "Samples"
     stalls: "Stalls"
-    handlers: dict[type, Callable[[Any], None]]
-    """Handlers of the events of the core, by type."""
     process_events: Callable[[], None]
     """Sends responses and notifications. Tasks call it after they have changed something."""
     resources: "ExitStack"
@@ -86,11 +104,29 @@ class Host(msgspec.Struct, kw_only=True):
     run_in_thread: "ThreadRunner"
     open_process: "OpenProcess"
     dial: "Dial | None"
+    objects: dict[type, object]
+    """See ``Context.objects``."""
 
     def keep(self, own: T) -> T:
         """Keep an object for the handlers of a feature (``Context.own``), and return it."""
-        self.context.objects[type(own)] = own
+        self.objects[type(own)] = own
         return own
+
+    def tasks(self, name: str, *, restarts: bool = False) -> "Starter":
+        """Return a nursery whose tasks cannot end the node. Their failures are counted under ``name``."""
+        return self.supervisor.tasks(self.nursery, name, restarts=restarts)
+
+    def keep_running(self, name: str, work: Callable[[], Awaitable[None]]) -> None:
+        """Run a task until the node stops, and start it again after a failure."""
+        self.tasks(name, restarts=True).start_soon(work)
+
+
+class Host(Basis, kw_only=True):
+    """The node as features see it when they open and start."""
+
+    context: "Context"
+    handlers: dict[type, Callable[[Any], None]]
+    """Handlers of the events of the core, by type."""
 
     def handle(self, event_type: type[T], handler: Callable[[T], None]) -> None:
         """Pass the core's events of this type to a handler, after any that they already have."""
@@ -102,11 +138,3 @@ class Host(msgspec.Struct, kw_only=True):
             handler(event)
 
         self.handlers[event_type] = handler if before is None else both
-
-    def tasks(self, name: str, *, restarts: bool = False) -> "Starter":
-        """Return a nursery whose tasks cannot end the node. Their failures are counted under ``name``."""
-        return self.supervisor.tasks(self.nursery, name, restarts=restarts)
-
-    def keep_running(self, name: str, work: Callable[[], Awaitable[None]]) -> None:
-        """Run a task until the node stops, and start it again after a failure."""
-        self.tasks(name, restarts=True).start_soon(work)

@@ -25,7 +25,6 @@ from nacos_core.errors import (
     OverQuota,
     ParameterRefused,
 )
-from nacos_core.server import audit
 from nacos_core.server.endpoint import Access
 from nacos_core.server.grpc_responses import (
     CONFIG_EXISTS,
@@ -37,6 +36,7 @@ from nacos_core.server.grpc_responses import (
     succeed,
 )
 from nacos_core.server.responses import OVER_QUOTA
+from nacos_core.server.review_terms import Submitted
 from nacos_core.server.writers import EXPECTED_ERRORS, InvalidFlag
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ class GrpcCall(msgspec.Struct, eq=False):
         code, text = self._code(error), str(error)
         if isinstance(error, ParameterRefused | InvalidFlag):
             text = f"Param check invalid:{error}"
-        data = error.data if isinstance(error, audit.Submitted) else None
+        data = error.data if isinstance(error, Submitted) else None
         fail(self.context, self.request, self.response_type, code, text, self.request_id, data)
 
     def propose(self, command: "Command", show: "Callable[[Result], dict[str, object]]" = lambda _: {}) -> None:
@@ -100,7 +100,7 @@ class GrpcCall(msgspec.Struct, eq=False):
             else:
                 self.answer(**show(result))
 
-        audit.propose(self.context, self.request, command, finish)
+        self.context.writes.propose(command, finish, self.request)
 
     def _code(self, error: Exception) -> int:
         match error:

@@ -5,6 +5,7 @@ A task reads the counters of the metrics every few seconds. Requests pay nothing
 
 from collections import deque
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
@@ -16,9 +17,9 @@ from nacos_core.system.resources import resident_bytes
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.consensus.raft.driver import RaftDriver
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Complete, Propose, Result
+    from nacos_core.replication.proposals import Complete, Result
     from nacos_core.server.push.driver import Pushes
+    from nacos_core.server.writes import Write
     from nacos_core.system.clock import WallClock
 
 SAMPLE_SECONDS: Final = 10
@@ -114,28 +115,18 @@ class Samples:
         self._timed_count = 0
         self._write_seconds = 0.0
 
-    def timed(self, propose: "Propose") -> "Propose":
-        """Return ``propose`` with a measurement of the time until commands are applied.
-
-        Only one is measured at a time, so that many parallel writes pay nothing for it.
-        """
-
-        def propose_timed(command: "Command", complete: "Complete") -> None:
-            if self._is_timing:
-                propose(command, complete)
-                return
+    def time_write(self, write: "Write") -> bool:
+        """Measure the time until a write is applied. Only one is measured at a time, so parallel writes pay nothing."""
+        if not self._is_timing:
             self._is_timing = True
-            started = elapsed_seconds()
+            write.complete = partial(self._end_timing, elapsed_seconds(), write.complete)
+        return True
 
-            def finish(result: "Result") -> None:
-                self._is_timing = False
-                self._timed_count += 1
-                self._write_seconds += elapsed_seconds() - started
-                complete(result)
-
-            propose(command, finish)
-
-        return propose_timed
+    def _end_timing(self, started: float, complete: "Complete", result: "Result") -> None:
+        self._is_timing = False
+        self._timed_count += 1
+        self._write_seconds += elapsed_seconds() - started
+        complete(result)
 
     async def run(self) -> None:
         """Take samples until cancelled."""

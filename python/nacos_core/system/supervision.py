@@ -12,7 +12,7 @@ from typing import Any, Final, Protocol, TypeVarTuple
 
 import trio
 
-from nacos_core._core import Hub, LogCorrupt, LogFailed
+from nacos_core._core import LogCorrupt, LogFailed
 from nacos_core.errors import ApplyFailed, StoreDamaged
 
 RESTART_MIN_SECONDS: Final = 0.1
@@ -43,13 +43,13 @@ class Supervisor:
 
     Args:
         is_strict: raise errors instead of catching them. For simulations and tests, which should detect them.
+        find_damage: returns why the stores are damaged, or None. Any error ends the node if they are.
     """
 
-    def __init__(self, *, is_strict: bool = False) -> None:
+    def __init__(self, *, is_strict: bool = False, find_damage: Callable[[], str | None] = lambda: None) -> None:
         self.failures: Counter[str] = Counter()
         """Number of errors by the name of the part that failed."""
-        self.hub: Hub | None = None
-        """Any error ends the node if the stores of this hub are damaged."""
+        self._find_damage = find_damage
         self._is_strict = is_strict
         self._logged: dict[str, tuple[float, int]] = {}
 
@@ -122,8 +122,8 @@ class Supervisor:
         return True
 
     def _note(self, name: str, error: Exception) -> None:
-        if self.hub is not None and self.hub.damage is not None:
-            raise StoreDamaged(self.hub.damage) from error
+        if (damage := self._find_damage()) is not None:
+            raise StoreDamaged(damage) from error
         if self._is_strict:
             raise error
         if (fatal := _find_fatal(error)) is not None:

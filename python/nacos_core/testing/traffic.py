@@ -18,14 +18,14 @@ from nacos_core.server import responses
 from nacos_core.server.grpc_endpoint import GrpcParameters
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, SERVER_ERROR, fail
 from nacos_core.server.writers import RequestError, writer_of
+from nacos_core.server.writes import Step, Write
 from nacos_core.testing.faults import REQUEST_EFFECTS, Effect, Fault, Faults
 from nacos_core.testing.requests import OTHER, Arrival, Request, check_selection, read_grpc, read_http
 
 if TYPE_CHECKING:
     from nacos_core._core import ConnectionClosed, ConnectionReady, PushAcknowledged, PushShown, RequestShown
     from nacos_core.errors import NacosCoreError
-    from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Complete
+    from nacos_core.replication.proposals import Confirm
     from nacos_core.server.context import Context
     from nacos_core.system.supervision import Starter
 
@@ -103,9 +103,22 @@ class Traffic:
 
     def attach(
         self, context: "Context", handlers: Handlers, nursery: "Starter", process_events: Callable[[], None]
-    ) -> None:
+    ) -> list[Step]:
         """Handle the events about requests. The node calls this when it is created."""
         self._node = _Interceptor(self, context, handlers, nursery, process_events)
+        return [Step("faults", self._require_leader)]
+
+    def confirm(self, confirm: "Confirm", confirmed: "Callable[[NacosCoreError | None], None]") -> None:
+        """Refuse a linearizable read while there is no leader. The node calls this."""
+        if any(self.faults.take(_WITHOUT_LEADER)):
+            confirmed(NotReady("no leader could confirm the read, try again later"))
+        else:
+            confirm(confirmed)
+
+    def _require_leader(self, write: Write) -> bool:
+        if any(self.faults.take(_WITHOUT_LEADER)):
+            raise NotReady("no leader accepts writes at the moment, try again later")
+        return True
 
     def record(self, sent: Sent, time_ms: int, client: str) -> Request:
         """Add a request, and wake the tests that wait for it."""
@@ -158,8 +171,6 @@ class _Interceptor:
         """Latest pushes without an acknowledgement, by connection and request id."""
         self._held: list[RequestShown] | None = None
         """Requests that arrived while the key of the tokens changes; None: it does not change."""
-        self._propose, self._confirm = context.propose, context.confirm
-        context.propose, context.confirm = self._propose_with_leader, self._confirm_with_leader
         handlers[_core.RequestShown] = self._receive
         handlers[_core.PushShown] = self._push
         _filter(handlers, _core.PushAcknowledged, self._keeps_acknowledgement)
@@ -190,7 +201,7 @@ class _Interceptor:
 
         def propose() -> None:
             self._held = []
-            self._propose(command, complete)
+            self._context.writes.propose_as("node", command, complete)
             self._process_events()
 
         if self.is_own_thread():
@@ -289,20 +300,6 @@ class _Interceptor:
     def _closed(self, event: "ConnectionClosed") -> bool:
         self._clients.pop(event.connection, None)
         return True
-
-    # --- the log
-
-    def _propose_with_leader(self, command: "Command", complete: "Complete") -> None:
-        if any(self._faults.take(_WITHOUT_LEADER)):
-            complete(NotReady("no leader accepts writes at the moment, try again later"))
-        else:
-            self._propose(command, complete)
-
-    def _confirm_with_leader(self, confirmed: "Callable[[NacosCoreError | None], None]") -> None:
-        if any(self._faults.take(_WITHOUT_LEADER)):
-            confirmed(NotReady("no leader could confirm the read, try again later"))
-        else:
-            self._confirm(confirmed)
 
 
 def _filter(handlers: Handlers, event_type: type, is_kept: Callable[[Any], bool]) -> None:

@@ -364,7 +364,7 @@ async def is_enforced_at(cluster: EmbeddedCluster) -> None:
 async def test_change_too_large_for_a_message_is_refused_without_an_election() -> None:
     async with nacos_core.open_cluster(3) as cluster:
         node, results = await cluster.leader(), []
-        node._raft.propose(PublishConfig("public", "G", "large", b"x" * 33 * 1024 * 1024, "text"), results.append)
+        node._proposer.propose(PublishConfig("public", "G", "large", b"x" * 33 * 1024 * 1024, "text"), results.append)
         assert [type(each) for each in results] == [nacos_core.CommandRefused]
         await node.config.publish("small", "1")
         assert node.raft.is_leader

@@ -21,8 +21,8 @@ QUERY = b"GET /nacos/v1/cs/configs?dataId=a&group=DEFAULT_GROUP HTTP/1.1\r\nHost
 
 
 async def test_supervisor_survives_only_a_panic_without_a_change() -> None:
-    supervisor = Supervisor()
-    supervisor.hub = hub = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
+    hub = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
+    supervisor = Supervisor(find_damage=lambda: hub.damage)
     supervisor.attempt("task", lambda: hub.provoke_panic(in_change=False))
     assert (supervisor.failures, hub.damage, hub.counts()["configs"]) == ({"task": 1}, None, 0)
     with pytest.raises(StoreDamaged, match="a call to the core panicked"):

@@ -24,7 +24,7 @@ LARGE = SMALL_INPUT_BYTES_MAX + 1
 
 def background_with(run_in_thread: Any) -> Background:
     unused = cast("Any", None)
-    return Background(nursery=unused, proposer=unused, run_in_thread=run_in_thread, process_events=unused)
+    return Background(nursery=unused, run_in_thread=run_in_thread, process_events=unused)
 
 
 async def test_few_threads_run_and_small_inputs_pass_large_ones() -> None:

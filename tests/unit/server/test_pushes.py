@@ -79,7 +79,6 @@ class Datagrams:
 
     def __init__(self) -> None:
         self.sent: list[tuple[float, tuple[str, int], bytes]] = []
-        self.on_acknowledged: Any = None
 
     def push(self, address: tuple[str, int], service: bytes) -> tuple[int, bytes]:
         stamp = len(self.sent)
@@ -197,7 +196,7 @@ async def test_datagram_without_acknowledgement_is_sent_once_more(
         world.hub.subscribers.clear()
         world.service_changes()
         if is_acknowledged:
-            world.datagrams.on_acknowledged(address, 0)
+            world.pushes.record_udp_ack(address, 0)
         await trio.sleep(100)
         sent = [(round(when - world.began, 3), to, datagram) for when, to, datagram in world.datagrams.sent]
         assert sent == [(0.0, address, b"0"), (10.0, address, b"0")][: 1 if is_acknowledged else 2]

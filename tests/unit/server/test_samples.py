@@ -10,6 +10,7 @@ import trio.testing
 
 from nacos_core.server.push.metrics import PushCounts, PushMetrics
 from nacos_core.server.samples import SAMPLE_SECONDS, SAMPLES_COUNT, AddressLoad, Samples
+from nacos_core.server.writes import Write
 
 
 async def test_sample_has_the_rates_of_its_interval(autojump_clock: trio.testing.MockClock) -> None:
@@ -50,7 +51,12 @@ def test_one_write_at_a_time_is_measured() -> None:
     samples = Samples(*parts)
     waiting: list[Any] = []
     results: list[object] = []
-    propose: Any = samples.timed(lambda command, complete: waiting.append(complete))
+
+    def propose(command: Any, complete: Any) -> None:
+        write = Write(command, "client", None, complete, iter(()))
+        assert samples.time_write(write)
+        waiting.append(write.complete)
+
     propose("first", results.append)
     propose("second", results.append)
     assert (results, samples._timed_count) == ([], 0)

@@ -29,7 +29,6 @@ def test_socket_of_a_loopback_node_is_not_reachable_from_outside(addresses: list
 
 
 async def test_push_is_received_and_acknowledged() -> None:
-    port = UdpPort(["127.0.0.1"], Supervisor())
     acknowledged = trio.Event()
     received: list[tuple[tuple[str, int], int]] = []
 
@@ -37,7 +36,7 @@ async def test_push_is_received_and_acknowledged() -> None:
         received.append((address, stamp))
         acknowledged.set()
 
-    port.on_acknowledged = on_acknowledged
+    port = UdpPort(["127.0.0.1"], Supervisor(), on_acknowledged)
     with trio.fail_after(PATIENCE_S), trio.socket.socket(type=trio.socket.SOCK_DGRAM) as client:
         await client.bind(("127.0.0.1", 0))
         here = client.getsockname()

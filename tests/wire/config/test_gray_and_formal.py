@@ -12,6 +12,8 @@ import nacos_core.testing
 from nacos_core.errors import NotReady
 from nacos_core.features.config.commands import PublishGray, RemoveConfig, RemoveGray
 from nacos_core.features.config.gray import parse_terms
+from nacos_core.features.replicas.tasks.versions import Versions
+from nacos_core.replication.commands import encode
 from nacos_core.replication.proposals import Proposer
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import CONFIG, KEY, Team, id_of
@@ -74,7 +76,9 @@ def remove_embedded(config: Config) -> None:
 def remove_as_0_2_0(config: Config) -> None:
     server = config.node.server
     command = RemoveConfig("public", phrases.GROUP, config.data_id)
-    server._background.wait_for(Proposer(server._running.node._raft).apply(command))
+    raft = server._running.node._raft
+    past_all_steps = Proposer(raft, lambda command, complete: raft.propose(encode(command), complete))
+    server._background.wait_for(past_all_steps.apply(command))
     assert config.read(INSIDE).text == "experiment", "the command itself must not change"
 
 
@@ -185,15 +189,15 @@ def test_removal_keeps_a_release_that_follows_it_in_the_same_batch(config: Confi
 
 
 def test_release_that_cannot_be_ended_is_reported(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
-    raft = config.node.server._running.node._raft
-    encode = raft.encode_command
+    versions = config.node.server._running.node._context.own(Versions)
+    admit = versions.encode
 
     def refuse_endings(command: Any) -> bytes:
         if isinstance(command, RemoveGray) and command.name == "beta":
             raise NotReady("there is no leader")
-        return encode(command)
+        return admit(command)
 
-    monkeypatch.setattr(raft, "encode_command", refuse_endings)
+    monkeypatch.setattr(versions, "encode", refuse_endings)
     answer = config.ask("DELETE", ADMIN)
     assert (answer.status >= 500, "the gray release beta" in answer.text) == (True, True)
     assert config.listed() == ["beta"]

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 import trio
 
@@ -27,7 +27,6 @@ from nacos_core.errors import (
     NacosCoreError,
     NotReady,
 )
-from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
@@ -40,7 +39,6 @@ if TYPE_CHECKING:
     from nacos_core._core import Log
     from nacos_core.consensus.raft.configuration import Change, Configuration
     from nacos_core.consensus.raft.messages import ReplicaMessage
-    from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Complete
     from nacos_core.system.services import ThreadRunner
     from nacos_core.system.stalls import Stalls
@@ -69,14 +67,7 @@ OLD_FOLDER: Final = Trouble(
 )
 
 
-class Admission(Protocol):
-    """Decides which writes may enter the log."""
-
-    def admit(self, command: "Command | msgspec.Raw", decided: Callable[[NacosCoreError | None], None]) -> None:
-        """Call ``decided`` with the refusal or None, now or later, in the order of the writes."""
-
-    def stop(self) -> None:
-        """Pass on all waiting writes, because the node stops."""
+Admit: TypeAlias = "Callable[[msgspec.Raw, Callable[[NacosCoreError | None], None]], None]"
 
 
 class RaftDriver:
@@ -90,6 +81,7 @@ class RaftDriver:
         supervisor: handles unexpected errors.
         stalls: receives the times of timers, syncs and writes, to explain delays.
         is_connected: returns whether there is a connection to a member.
+        admit_forwarded: at the leader, gets each forwarded write. It calls back with None or a refusal, in their order.
     """
 
     def __init__(
@@ -105,7 +97,9 @@ class RaftDriver:
         supervisor: "Supervisor",
         stalls: "Stalls | None" = None,
         is_connected: Callable[[str], bool] = lambda node_id: False,
+        admit_forwarded: Admit,
     ) -> None:
+        self._admit_forwarded = admit_forwarded
         self.replica = replica
         self._log = log
         self._sync = sync
@@ -132,10 +126,6 @@ class RaftDriver:
         self._applying_since = 0.0
         self._delay_recorded_at: float | None = None
         self._has_leader = True
-        self.encode_command: Callable[[Command], bytes] = commands.encode
-        """Encodes a proposed command. It may refuse the command by raising a ``NacosCoreError``."""
-        self.admission: Admission | None = None
-        """Gets the proposed writes, and at the leader the forwarded ones."""
         self._replay: LoadWatch | None = LoadWatch()
         """Watches the memory until this node has caught up."""
         self._restored_bytes = replica.applied_bytes
@@ -146,23 +136,13 @@ class RaftDriver:
 
     # --- requests of clients ---------------------------------------------------------------------------------------
 
-    def propose(self, command: "Command", complete: "Complete") -> None:
-        """Queue a command until ``flush``. ``complete`` receives its outcome or an error."""
-        if self.admission is None or self._is_stopped:
-            self._propose(command, complete, None)
-        else:
-            self.admission.admit(command, partial(self._propose, command, complete))
-
-    def _propose(self, command: "Command", complete: "Complete", refusal: NacosCoreError | None) -> None:
-        if self._is_stopped or refusal is not None:
-            _call(complete, refusal or NotReady("the node is stopping"))
+    def propose(self, encoded: bytes, complete: "Complete") -> None:
+        """Queue an entry until ``flush``. ``complete`` receives its outcome or an error. Only ``Writes`` calls this."""
+        if self._is_stopped:
+            _call(complete, NotReady("the node is stopping"))
             return
-        try:
-            encoded = self.encode_command(command)
-            if len(encoded) > COMMAND_BYTES_MAX:
-                raise CommandRefused(f"this change has {len(encoded)} bytes; the limit is {COMMAND_BYTES_MAX}")
-        except NacosCoreError as error:
-            complete(error)
+        if len(encoded) > COMMAND_BYTES_MAX:
+            _call(complete, CommandRefused(f"this change has {len(encoded)} bytes; the limit is {COMMAND_BYTES_MAX}"))
             return
         proposed = trio.current_time()
 
@@ -264,8 +244,8 @@ class RaftDriver:
         Raises:
             ValueError, LogError: the message is invalid.
         """
-        if isinstance(message, Forward) and self.admission is not None and self.replica.is_leader:
-            self.admission.admit(message.command, partial(self._take_forwarded, sender_id, message))
+        if isinstance(message, Forward) and self.replica.is_leader:
+            self._admit_forwarded(message.command, partial(self._take_forwarded, sender_id, message))
             return
         if isinstance(message, InstallSnapshot) and not message.offset and not message.is_last:
             with suppress(ValueError):  # the whole snapshot is checked later
@@ -422,8 +402,6 @@ class RaftDriver:
     def stop(self) -> None:
         """Stop applying entries, and complete all pending writes with their outcome or an error."""
         self._is_stopped = True
-        if self.admission is not None:
-            self.admission.stop()
         self._complete_writes(self.replica.last_applied)
         self.replica.stop("the node stopped before the write was confirmed")
 

@@ -7,8 +7,17 @@ from nacos_core.features.accounts.api import access_tokens, console, login, oidc
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
-from nacos_core.server.feature import Feature, Host
+from nacos_core.server.context import Guard
+from nacos_core.server.feature import Basis, Feature, Host
 from nacos_core.system.services import SerialRunner
+
+
+def _make_authenticator(basis: Basis) -> Guard | None:
+    if not basis.settings.auth:
+        return None
+    from nacos_core.features.accounts.tasks.authentication import make_authenticator
+
+    return make_authenticator(basis, basis.state[Accounts])
 
 
 def _open(host: Host) -> None:
@@ -24,10 +33,6 @@ def _open(host: Host) -> None:
             run_in_thread=host.run_in_thread,
         )
     )
-    if host.settings.auth:
-        from nacos_core.features.accounts.tasks.authentication import make_authenticator
-
-        host.context.authenticator = make_authenticator(host, accounts)
 
 
 async def _start(host: Host) -> None:
@@ -39,6 +44,7 @@ FEATURE: Final = Feature(
     state=[lambda state: Accounts(state.hub)],
     commands=commands.COMMANDS,
     endpoints=[console, login, users, roles, access_tokens, oidc],
+    authenticator=_make_authenticator,
     open=_open,
     start=_start,
 )

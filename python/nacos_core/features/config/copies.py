@@ -2,24 +2,23 @@
 
 from collections.abc import Iterator
 from enum import Enum
-from itertools import chain, islice
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 import msgspec
 
-from nacos_core.errors import AlreadyExists, InvalidParameter, NacosCoreError, OverQuota
+from nacos_core.errors import AlreadyExists, ConfigRefused, InvalidParameter, NacosCoreError, OverQuota
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    from collections.abc import Callable, Iterable
 
     from nacos_core.features.config.commands import PublishConfig
-    from nacos_core.replication.commands import Outcome
+    from nacos_core.replication.proposals import Result
 
 Item = TypeVar("Item")
 
 CONCURRENT_COUNT = 64
-BATCH_COUNT = 256
-"""Commands that are prepared together."""
+_OF_ONE_CONFIG = (AlreadyExists, OverQuota, ConfigRefused)
+"""Errors after which the other configurations can still be written."""
 
 
 class Policy(Enum):
@@ -40,16 +39,13 @@ class Policy(Enum):
             raise InvalidParameter(f"Parameter 'policy' is {name!r}, allowed are {known}") from None
 
 
-class BatchRunner(Protocol):
-    """Runs long work without delaying other requests (``server.background``)."""
+class Runner(Protocol):
+    """Makes the writes of one request, and long work, without delaying other requests."""
 
     async def apply_all(
-        self, commands: "Sequence[PublishConfig]", at_once_count: int, *, until_failure: bool = False
-    ) -> "list[Outcome | NacosCoreError]":
-        """Apply commands, up to ``at_once_count`` at a time, and return their results.
-
-        With ``until_failure``, commands after the first failure are not applied and have no result.
-        """
+        self, commands: "Iterable[PublishConfig]", at_once_count: int, is_last: "Callable[[Result], bool]"
+    ) -> "list[Result]":
+        """See ``Writes.apply_all``."""
 
     async def for_each(self, items: "Iterable[Item]", do: "Callable[[Item], None]") -> None:
         """Call ``do`` for each item, in slices."""
@@ -78,10 +74,10 @@ class BulkResult(msgspec.Struct, rename="camel", omit_defaults=True):
     converted_data: list[Name] = msgspec.field(default_factory=list)
     """Files of an archive that had a byte-order mark. Nacos does not have this field."""
 
-    def skip(self, command: "PublishConfig") -> None:
+    def skip(self, name: Name) -> None:
         """Add a configuration that was not written."""
         self.skip_count += 1
-        self.skip_data.append(Name(command.data_id, command.group))
+        self.skip_data.append(name)
 
 
 def taken_from(items: list[Item]) -> Iterator[Item]:
@@ -108,7 +104,7 @@ def planned(
 async def write(
     commands: "list[PublishConfig]",
     policy: Policy,
-    runner: BatchRunner,
+    runner: Runner,
     explain: "Callable[[OverQuota], object]" = str,
 ) -> BulkResult:
     """Publish the configurations in order, and remove the commands from the list.
@@ -117,27 +113,38 @@ async def write(
         explain: returns the message for a configuration that exceeds a quota.
 
     Raises:
-        NacosCoreError: a write failed, and not because the configuration exists or a quota is exceeded.
+        NacosCoreError: the whole write was refused, or a part failed for another reason than its own configuration.
     """
-    replaces = policy is Policy.OVERWRITE
-    # ABORT must write one by one: nothing after the first existing configuration may be written.
+    # ABORT must write one by one: nothing after the first failure may be written.
     aborts = policy is Policy.ABORT
+    names: list[Name] = []
     copied = BulkResult(0, 0)
-    rest = taken_from(commands)
-    while batch := [msgspec.structs.replace(each, create_only=not replaces) for each in islice(rest, BATCH_COUNT)]:
-        results = await runner.apply_all(batch, 1 if aborts else CONCURRENT_COUNT, until_failure=aborts)
-        for command, result in zip(batch, results, strict=False):
-            match result:
-                case AlreadyExists() if aborts:
-                    copied.fail_data.append(Name(command.data_id, command.group))
-                case OverQuota():
-                    copied.fail_data.append(Name(command.data_id, command.group, str(explain(result))))
-                case AlreadyExists():
-                    copied.skip(command)
-                case NacosCoreError():
-                    raise result
-                case _:
-                    copied.succ_count += 1
-        if aborts and copied.fail_data:
-            await runner.for_each(chain(batch[len(results) :], rest), copied.skip)
+
+    def prepare(command: "PublishConfig") -> "PublishConfig":
+        names.append(Name(command.data_id, command.group))
+        return msgspec.structs.replace(command, create_only=policy is not Policy.OVERWRITE)
+
+    def is_last(result: "Result") -> bool:
+        return isinstance(result, NacosCoreError) and (aborts or not isinstance(result, _OF_ONE_CONFIG))
+
+    def count(result: "Result") -> None:
+        name = next(rest)
+        match result:
+            case AlreadyExists() if aborts:
+                copied.fail_data.append(name)
+            case AlreadyExists():
+                copied.skip(name)
+            case OverQuota():
+                copied.fail_data.append(Name(name.data_id, name.group, str(explain(result))))
+            case ConfigRefused():  # it would remove a protection
+                copied.fail_data.append(Name(name.data_id, name.group, str(result)))
+            case NacosCoreError():
+                raise result
+            case _:
+                copied.succ_count += 1
+
+    results = await runner.apply_all(map(prepare, taken_from(commands)), 1 if aborts else CONCURRENT_COUNT, is_last)
+    rest = taken_from(names)
+    await runner.for_each(taken_from(results), count)
+    await runner.for_each(rest, copied.skip)
     return copied

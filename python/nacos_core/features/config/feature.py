@@ -1,5 +1,6 @@
 """Configurations, with history, gray releases, schemas and quotas."""
 
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
@@ -30,21 +31,30 @@ from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
 from nacos_core.features.config.tasks.orphans import OrphanRemover
+from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.schemas import ContentValidator
+from nacos_core.options import Strictness
 from nacos_core.server.feature import Feature, Host
+from nacos_core.server.writes import Step
 
 
 def _open(host: Host) -> None:
-    context, strictness = host.context, host.settings.config_validation
     host.keep(ConfigCommands(host.hub.configs.get))
-    context.propose = OrphanRemover(context, context.propose).propose
-    host.proposer.propose = OrphanRemover(context, host.proposer.propose).propose
-    validator = host.keep(
-        ContentValidator(strictness, context.state, context.propose, host.process_events, host.open_process)
-    )
-    context.propose, context.validate = validator.propose, validator.check_all
-    host.keep_running("schemas", validator.run)
+    strictness = host.settings.config_validation
+    if strictness is not Strictness.OFF:
+        validator = ContentValidator(strictness, host.context.state, host.process_events, host.open_process)
+        host.keep_running("schemas", host.keep(validator).run)
+
+
+def _steps(host: Host) -> Iterator[Step]:
+    context = host.context
+    protections = Protections(context.state, context.background)
+    yield Step("protections", protections.check, protections.check_all)
+    if host.settings.config_validation is not Strictness.OFF:
+        validator = context.own(ContentValidator)
+        yield Step("validation", validator.check, validator.check_all)
+    yield Step("orphans", OrphanRemover(context).watch)
 
 
 async def _start(host: Host) -> None:
@@ -88,6 +98,7 @@ FEATURE: Final = Feature(
     ],
     rare_endpoints=[f"{__package__}.api.applies"],
     open=_open,
+    steps=_steps,
     start=_start,
     free_surplus=lambda context, missing_bytes: free_history(context.hub.configs, missing_bytes),
 )

@@ -23,7 +23,7 @@ def _open(host: Host) -> None:
 
 
 def _guard_writes(host: Host) -> Proposer:
-    return Proposer(host.raft, partial(host.context.own(Outages).guard, host.raft.propose))
+    return Proposer(host.raft, partial(host.context.own(Outages).guard, host.proposer.propose))
 
 
 async def _start(host: Host) -> None:
@@ -43,5 +43,11 @@ async def _start(host: Host) -> None:
 
 
 FEATURE: Final = Feature(
-    state=[lambda state: Locks()], commands=commands.COMMANDS, endpoints=[console, grpc], open=_open, start=_start
+    state=[lambda state: Locks()],
+    commands=commands.COMMANDS,
+    endpoints=[console, grpc],
+    open=_open,
+    start=_start,
+    find_staying=lambda context: context.own(Outages).find_connections(),
+    on_redirect=lambda context, connection: context.own(Claimants).note_redirect(connection),
 )

@@ -63,7 +63,7 @@ class Outages:
     """
 
     def __init__(self, host: "Host") -> None:
-        self._raft = host.raft
+        self._raft, self._propose = host.raft, host.proposer.propose
         self._locks = host.context.state[Locks]
         self._clock = host.context.log_clock
         self._settled_term: int | None = None
@@ -71,7 +71,6 @@ class Outages:
         self._renewals: dict[Name, RenewLock] = {}
         """Renewals that this node makes for clients of its own."""
         self._pending: set[Name] = set()
-        host.context.standing.find_staying = self.find_connections
 
     def guard(self, propose: Propose, command: Command, complete: Complete) -> None:
         """Propose a command for locks."""
@@ -111,7 +110,7 @@ class Outages:
         for name, renewal in list(self._renewals.items()):
             if name not in self._pending:
                 self._pending.add(name)
-                self.guard(self._raft.propose, renewal, partial(self._end_renewal, renewal))
+                self.guard(self._propose, renewal, partial(self._end_renewal, renewal))
         self._raft.flush()
 
     def _end_renewal(self, renewal: RenewLock, result: Result) -> None:
@@ -131,7 +130,7 @@ class Outages:
             return
         self._settled_term = None
         if (even_if_unknown and term is None) or any(self._locks.find_ending(self._clock() + LOCK_GRACE_MS)):
-            self._raft.propose(ProlongLocks(LOCK_GRACE_MS), settle)
+            self._propose(ProlongLocks(LOCK_GRACE_MS), settle)
         else:
             self._settled_term = term
 
@@ -161,7 +160,6 @@ class Claimants:
         """Unsent notifications, by ticket."""
         self._has_notices = trio.Event()
         self._must_check = trio.Event()
-        host.context.standing.on_redirect = self._note_redirect
         locks.on_turn = lambda waiter: self._note(waiter, "AVAILABLE")
         locks.on_timeout = lambda waiter: self._note(waiter, "TIMEOUT")
         locks.on_link = lambda: self._must_check.set()  # the event is replaced
@@ -231,7 +229,8 @@ class Claimants:
         ended = tuple((closed or lost)[:LOCKS_EXPIRED_COUNT])
         return DisconnectLocks(ended, 0 if closed else LOCK_GRACE_MS, LOCKS_EXPIRED_COUNT)
 
-    def _note_redirect(self, connection: int) -> None:
+    def note_redirect(self, connection: int) -> None:
+        """Remember that the client of a connection was asked to move to another server."""
         if connection in self._open:
             self._open[connection] = True
 

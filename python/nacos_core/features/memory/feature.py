@@ -8,14 +8,20 @@ from nacos_core.features.memory.tasks.limits import MemberLimits
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
+from nacos_core.server.writes import Step
 from nacos_core.system.resources import memory_bytes_max
 
 
 def _open(host: Host) -> None:
     """Start at once: a member that is still catching up may already lead."""
-    admission = host.raft.admission = host.keep(MemoryAdmission(host, MemberLimits(host, memory_bytes_max())))
+    admission = host.keep(MemoryAdmission(host, MemberLimits(host, memory_bytes_max())))
     host.context.standing.sources.append(admission.troubles)
     host.keep_running("memory", admission.run)
+
+
+def _steps(host: Host) -> Iterator[Step]:
+    admission = host.context.own(MemoryAdmission)
+    yield Step("memory", admission.admit, stop=admission.stop)
 
 
 def _metrics(context: Context) -> Iterator[Family]:
@@ -28,4 +34,4 @@ def _metrics(context: Context) -> Iterator[Family]:
     yield single("memory_refusals_total", "counter", text, admission.refusals_count)
 
 
-FEATURE: Final = Feature(open=_open, metrics=_metrics)
+FEATURE: Final = Feature(open=_open, steps=_steps, metrics=_metrics)

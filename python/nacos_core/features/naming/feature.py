@@ -1,7 +1,7 @@
 """Service discovery: services, instances, their metadata and their health."""
 
 import random
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
@@ -26,15 +26,20 @@ from nacos_core.features.naming.api import (
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
+from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
 from nacos_core.system.networks import parse_networks
 
 
+def _allows_pushes(state: StateMachine) -> Callable[[], bool]:
+    switches = state[ClusterSwitches]
+    return lambda: switches.current.push_enabled
+
+
 def _open(host: Host) -> None:
     context, switches = host.context, host.context.state[ClusterSwitches]
-    context.pushes.is_enabled = lambda: switches.current.push_enabled
     host.handle(_core.PersistentInstance, partial(persistent.handle, context))
     host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
     if host.settings.health_check_networks:
@@ -47,7 +52,7 @@ def _open(host: Host) -> None:
             run_in_thread=host.run_in_thread,
             rng=random.Random(host.random_bytes(8)),
             switches=lambda: switches.current,
-            propose=host.raft.propose,
+            propose=host.proposer.propose,
             process_events=host.process_events,
             supervisor=host.supervisor,
         )
@@ -68,7 +73,7 @@ async def _start(host: Host) -> None:
     expiry = partial(
         run_metadata_expiry,
         hub=host.hub,
-        propose=host.raft.propose,
+        propose=host.proposer.propose,
         wall_clock=context.wall_clock,
         sees_all=lambda: context.distro.sees_all,
         process_events=host.process_events,
@@ -110,5 +115,6 @@ FEATURE: Final = Feature(
     ],
     open=_open,
     start=_start,
+    allows_pushes=_allows_pushes,
     metrics=_measure,
 )

@@ -3,29 +3,20 @@
 from collections.abc import Iterator
 from typing import Final
 
-import msgspec
-
-from nacos_core._core import __version__
-from nacos_core.errors import DECODING_ERRORS, StartError
 from nacos_core.features.replicas import api
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.comparisons import Comparisons
 from nacos_core.features.replicas.tasks.versions import Versions
-from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.system.storage import Storage
-
-FATAL_ENTRIES_FILE: Final = "fatal-entries.json"
+from nacos_core.server.writes import Step
 
 
 def _open(host: Host) -> None:
     """Start the tasks at once: a member that is still catching up may already fail to apply a command, or lead."""
     context = host.context
-    context.state.fatal_entries = _load_fatal_entries(host.storage)
-    versions = host.keep(Versions(host.raft, host.cluster, context.state))
-    host.raft.encode_command = versions.encode
+    versions = host.keep(Versions(host.raft, host.proposer, host.cluster, context.state))
     host.keep_running("versions", versions.run)
     if host.cluster is not None:
         comparisons = Comparisons(
@@ -39,17 +30,8 @@ def _open(host: Host) -> None:
         host.keep_running("comparisons", comparisons.run)
 
 
-def _load_fatal_entries(storage: Storage) -> FatalEntries:
-    try:
-        record = msgspec.json.decode(storage.read(FATAL_ENTRIES_FILE), type=FatalRecord)
-    except FileNotFoundError:
-        record = FatalRecord()
-    except (OSError, *DECODING_ERRORS) as error:
-        raise StartError(f"cannot read {storage.place / FATAL_ENTRIES_FILE}: {error}. Remove it") from None
-    return FatalEntries(
-        record if record.program == __version__ else FatalRecord(__version__),
-        lambda changed: storage.replace(FATAL_ENTRIES_FILE, msgspec.json.encode(changed)),
-    )
+def _steps(host: Host) -> Iterator[Step]:
+    yield Step("version", host.context.own(Versions).admit)
 
 
 def _metrics(context: Context) -> Iterator[Family]:
@@ -65,4 +47,4 @@ def _metrics(context: Context) -> Iterator[Family]:
         yield single("repairs_total", "counter", text, comparisons.repairs_count)
 
 
-FEATURE: Final = Feature(commands=[FinishUpgrade], endpoints=[api], open=_open, metrics=_metrics)
+FEATURE: Final = Feature(commands=[FinishUpgrade], endpoints=[api], open=_open, steps=_steps, metrics=_metrics)

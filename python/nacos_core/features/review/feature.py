@@ -10,10 +10,12 @@ from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
+from nacos_core.server.writes import Step
 
 
-def _open(host: Host) -> None:
-    host.context.gate = ReviewGate(host.context)
+def _steps(host: Host) -> Iterator[Step]:
+    gate = ReviewGate(host.context)
+    yield Step("review", gate.check, gate.check_all)
 
 
 async def _start(host: Host) -> None:
@@ -40,7 +42,7 @@ FEATURE: Final = Feature(
     state=[Reviews],
     commands=commands.COMMANDS,
     rare_endpoints=[f"{__package__}.api.protections", f"{__package__}.api.requests"],
-    open=_open,
+    steps=_steps,
     start=_start,
     count_surplus=_count_surplus,
     free_surplus=_free_surplus,

@@ -110,7 +110,7 @@ class SavedReviews(msgspec.Struct):
 
 
 class Reviews:
-    """Protections and requests. While there are any, the commands of the log pass through ``_intercept``.
+    """Protections and requests. The commands of the log pass through ``intercept``.
 
     Checking there covers every way into the log, and also a write that another member admitted before it knew of the
     protection.
@@ -123,6 +123,7 @@ class Reviews:
         self.protections: dict[str, Protection] = {}
         self.protected_registries: set[str] = set()
         """The protected namespaces in which all resources of the AI registry need a review."""
+        self.intercepted_namespaces: frozenset[str] = frozenset()
         self._requests: dict[int, Request] = {}
         self.last_id = 0
         self.token_creators: dict[str, tuple[int, str]] = {}
@@ -275,11 +276,11 @@ class Reviews:
         self._note_change()
 
     def _note_change(self) -> None:
-        self._state.intercepted_namespaces = frozenset(self.protections)
-        self._state.intercept = self._intercept if self.protections or self._requests else None
+        self.intercepted_namespaces = frozenset(self.protections)
         self.on_change()
 
-    def _intercept(self, command: "Command", index: int, now_ms: int) -> "RawOutcome":
+    def intercept(self, command: "Command", index: int, now_ms: int) -> "RawOutcome":
+        """See ``Interceptor.intercept``."""
         if self.protections and (blocking := self.find_blocking(command)):
             return Refusal("refused", explain_protection(blocking[0].namespace, command))
         outcome = self._state.apply_command(command, index, now_ms)

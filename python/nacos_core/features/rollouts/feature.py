@@ -1,28 +1,50 @@
 """Rollouts of configurations in steps, which stop themselves."""
 
+from functools import partial
 from typing import Final
 
+import trio
+
 from nacos_core.features.rollouts import commands
+from nacos_core.features.rollouts.broken_polls import BrokenPolls
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
+from nacos_core.server.push.long_poll import WaitingRequest
+
+
+def _open(host: Host) -> None:
+    host.keep(BrokenPolls(host.state[Rollouts]))
 
 
 async def _start(host: Host) -> None:
-    rollouts = host.context.state[Rollouts]
+    host.keep_running("rollouts", partial(_run, host))
 
-    def drive_from_the_first_rollout_on() -> None:
-        if rollouts.active:
-            from nacos_core.features.rollouts.tasks import RolloutDriver
 
-            RolloutDriver(host)  # it replaces ``on_change``
+async def _run(host: Host) -> None:
+    """Drive the rollouts while there are any. The driver is loaded for the first one."""
+    rollouts = host.state[Rollouts]
+    while True:
+        host.context.own(BrokenPolls).forget_ended()
+        while not rollouts.active:
+            changed = trio.Event()
+            rollouts.on_change = changed.set
+            await changed.wait()
+        from nacos_core.features.rollouts.tasks import RolloutDriver
 
-    rollouts.on_change = drive_from_the_first_rollout_on
-    rollouts.on_change()
+        await RolloutDriver(host).run()
+
+
+def _note_broken_poll(context: Context, request: WaitingRequest) -> None:
+    if context.state[Rollouts].active:
+        context.own(BrokenPolls).note(request.client_ip, request.stored_keys())
 
 
 FEATURE: Final = Feature(
     state=[lambda state: Rollouts()],
     commands=commands.COMMANDS,
     rare_endpoints=[f"{__package__}.api"],
+    open=_open,
     start=_start,
+    on_broken_poll=_note_broken_poll,
 )

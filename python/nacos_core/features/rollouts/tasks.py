@@ -10,6 +10,7 @@ import trio
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.rollouts.broken_polls import BrokenPolls
 from nacos_core.features.rollouts.commands import Decision, NoteRollout, name_of
 from nacos_core.features.rollouts.judge import Judge
 from nacos_core.features.rollouts.state import Rollout, Rollouts, find_interference
@@ -33,30 +34,16 @@ class _Instance(msgspec.Struct, gc=False):
 
 
 class RolloutDriver:
-    """The work of one node for all rollouts. It sleeps while there are none."""
+    """The work of one node for all rollouts."""
 
     def __init__(self, host: Host) -> None:
         self._host, self._context = host, host.context
         self._rollouts = host.context.state[Rollouts]
-        self._rounds: dict[Key, tuple[int, int]] = {}
-        self._judges: dict[Key, Judge] = {}
-        self._changed = trio.Event()
+        self._broken_polls = host.context.own(BrokenPolls)
+        self._judges: dict[tuple[int, int], Judge] = {}
+        """By the id of the rollout and its round, so that each round starts without memories."""
         self._aliases: set[tuple[str, str]] = set()
         self._aliases_lock = trio.Lock()
-        self._rollouts.on_change = self._follow_rounds
-        self._follow_rounds()
-        host.context.cluster_query.answer(_TOPIC, self.report)
-        host.keep_running("rollouts", self._run)
-
-    def _follow_rounds(self) -> None:
-        """Start each round without memories. This runs before its clients are notified."""
-        polls = self._context.pushes.long_polls
-        rounds = {key: (each.id, each.round) for key, each in self._rollouts.active.items()}
-        kept = {key for key in rounds if rounds[key] == self._rounds.get(key)}
-        polls.broken = {key: polls.broken[key] if key in kept else set() for key in rounds}
-        self._judges = {key: self._judges[key] if key in kept else Judge() for key in rounds}
-        self._rounds = rounds
-        self._changed.set()
 
     async def report(self, text: str) -> list[Row]:
         """Return the clients of this node for the configuration with this key in JSON."""
@@ -66,7 +53,7 @@ class RolloutDriver:
             return []
         deliveries = context.hub.configs.deliveries(*key, polls=polls.find_requests(*key))
         addresses = await context.background.run_in_thread(
-            group_listeners, key[1], key[2], deliveries, sorted(polls.broken[key])
+            group_listeners, key[1], key[2], deliveries, self._broken_polls.find(rollout.id, rollout.round)
         )
         if any(each.current_count < each.listeners_count for each in addresses):
             context.cluster_query.remind_listeners(key)
@@ -93,25 +80,28 @@ class RolloutDriver:
                 self._aliases = found
         return self._aliases
 
-    async def _run(self) -> None:
+    async def run(self) -> None:
+        """Report the clients of this node, and as the leader decide, until no rollout is active."""
+        self._context.cluster_query.answer(_TOPIC, self.report)
         await self._context.cluster.wait_resumed()
-        while True:
-            while not self._rollouts.active:
-                self._changed = trio.Event()
-                await self._changed.wait()
+        while self._rollouts.active:
+            self._broken_polls.forget_ended()
             clients_count = 0
             if self._host.raft.replica.is_leader and self._context.is_ready():
                 healthy_counts = await self._count_healthy()
                 clients_count = healthy_counts.total()
+                rounds = [(each.id, each.round) for each in self._rollouts.active.values()]
+                self._judges = {round: self._judges.get(round) or Judge() for round in rounds}
                 async with trio.open_nursery() as nursery:
                     for rollout in self._rollouts.active.values():
                         clients_count += rollout.baseline.listeners_count
                         # Judges count in stamps, which no correction of the time moves.
                         round_ms = rollout.round_ms - self._context.log_clock.time.shift_ms
                         stamped = msgspec.structs.replace(rollout, round_ms=round_ms)
-                        nursery.start_soon(self._drive, stamped, self._judges[rollout.key], healthy_counts)
+                        judge = self._judges[rollout.id, rollout.round]
+                        nursery.start_soon(self._drive, stamped, judge, healthy_counts)
             else:
-                self._judges = {key: Judge() for key in self._judges}
+                self._judges = {}
             await trio.sleep(SURVEY_SECONDS + clients_count * _SECONDS_PER_CLIENT)
 
     async def _drive(self, rollout: Rollout, judge: Judge, healthy_counts: Counter[str]) -> None:

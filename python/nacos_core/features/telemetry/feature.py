@@ -1,12 +1,23 @@
 """Metrics, traces, and log lines for slow requests."""
 
+from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
 from nacos_core.features.telemetry.api import metrics
 from nacos_core.features.telemetry.api.sources import Sources
 from nacos_core.features.telemetry.tasks.slow_requests import run_slow_requests
-from nacos_core.server.feature import Feature, Host
+from nacos_core.server.context import Tracer
+from nacos_core.server.feature import Basis, Feature, Host
+from nacos_core.server.writes import Step
+
+
+def _make_tracer(basis: Basis) -> Tracer | None:
+    if not basis.settings.otlp_endpoint:
+        return None
+    from nacos_core.features.telemetry.tasks.traces import make_traces
+
+    return basis.keep(make_traces(basis))
 
 
 def _open(host: Host) -> None:
@@ -18,9 +29,17 @@ def _open(host: Host) -> None:
     )
     host.keep(sources)
     if host.settings.otlp_endpoint:
-        from nacos_core.features.telemetry.tasks.traces import trace_requests
+        from nacos_core.features.telemetry.tasks.traces import Traces
 
-        trace_requests(host.context, host.handlers, host.raft, host.resources)
+        host.context.pushes.observe(host.context.own(Traces))
+
+
+def _steps(host: Host) -> Iterator[Step]:
+    yield Step("timing", host.samples.time_write)
+    if host.settings.otlp_endpoint:
+        from nacos_core.features.telemetry.tasks.traces import Traces
+
+        yield Step("traces", host.context.own(Traces).trace_write)
 
 
 async def _start(host: Host) -> None:
@@ -31,4 +50,4 @@ async def _start(host: Host) -> None:
         )
 
 
-FEATURE: Final = Feature(endpoints=[metrics], open=_open, start=_start)
+FEATURE: Final = Feature(endpoints=[metrics], tracer=_make_tracer, open=_open, steps=_steps, start=_start)

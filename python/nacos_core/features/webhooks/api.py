@@ -6,7 +6,7 @@ from urllib.parse import urlsplit
 import msgspec
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.errors import InvalidParameter, NacosCoreError
+from nacos_core.errors import InvalidParameter
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.webhooks import rules
 from nacos_core.features.webhooks.answers import NotDelivered
@@ -14,7 +14,6 @@ from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, Remov
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Target, Webhooks
 from nacos_core.features.webhooks.tasks.sender import Sender, resolve
-from nacos_core.server.audit import Writes
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_text, text
@@ -100,14 +99,16 @@ class DescribedWebhook(OneWebhook):
 async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
     """Add a webhook and return its secret. It gets the events from now on."""
     secret = call.context.own(rules.Secrets).make()
-    await _apply(call, AddTarget(await _read(call, params, Target(params.name, "", "standard", secret))))
+    target = await _read(call, params, Target(params.name, "", "standard", secret))
+    await call.context.writes.apply(AddTarget(target), call.request)
     return AddedWebhook(params.name, secret)
 
 
 @endpoint(PUT(_PATH), access="administrator", response=bool, statuses=(404,))
 async def change_webhook(call: Call, params: DescribedWebhook) -> bool:
     """Change a webhook. Omitted parameters, its secret and its waiting events stay."""
-    await _apply(call, ChangeTarget(await _read(call, params, _find(call, params.name))))
+    target = await _read(call, params, _find(call, params.name))
+    await call.context.writes.apply(ChangeTarget(target), call.request)
     return True
 
 
@@ -160,9 +161,3 @@ async def _read(call: Call, params: DescribedWebhook, old: Target) -> Target:
     except NotDelivered as error:
         raise InvalidParameter(str(error)) from None
     return target
-
-
-async def _apply(call: Call, command: AddTarget | ChangeTarget) -> None:
-    (result,) = await Writes(call.context, call.request).apply_all([command], 1)
-    if isinstance(result, NacosCoreError):
-        raise result

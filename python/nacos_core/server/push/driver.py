@@ -58,6 +58,8 @@ class Pushes:
         visible_index: returns the index up to which all live members have applied it. Listeners are notified of
             configuration changes up to this index.
         is_threaded_member: whether this is a member of a cluster in which other threads answer listeners.
+        is_enabled: returns whether changes of services are pushed.
+        on_broken_poll: gets each long poll whose client has closed its connection.
     """
 
     def __init__(
@@ -72,6 +74,8 @@ class Pushes:
         applied_index: Callable[[], int] = lambda: 0,
         visible_index: Callable[[], int] = lambda: 0,
         is_threaded_member: bool = False,
+        is_enabled: Callable[[], bool] = lambda: True,
+        on_broken_poll: "Callable[[WaitingRequest], None]" = lambda request: None,
     ) -> None:
         self._hub = hub
         self._state_machine = state_machine
@@ -85,13 +89,12 @@ class Pushes:
         """Of services, and of configurations."""
         self._service_watches = FuzzyPushes(hub, fuzzy.SERVICES, _tracker(retries.SERVICES), _tracker(retries.SERVICES))
         self._config_watches = FuzzyPushes(hub, fuzzy.CONFIGS, _tracker(retries.CONFIGS), _tracker(retries.CONFIGS))
-        self._long_polls = LongPolls()
+        self._long_polls = LongPolls(on_broken_poll)
         self._udp = UdpSubscribers()
         self._udp_pacing = UdpPacing()
         self._udp_port = udp_port
         self._is_ready = is_ready
-        self.is_enabled: Callable[[], bool] = lambda: True
-        """Returns whether changes of services are pushed."""
+        self._is_enabled = is_enabled
         self._applied_index = applied_index
         self._visible_index = visible_index
         self._changed_configs: deque[tuple[int, list[Key], list[Key]]] = deque()
@@ -102,8 +105,6 @@ class Pushes:
             hub.configs.withhold_new_changes()
         self._may_have_listeners = False
         """False until the node is ready for the first time. Until then it may apply a long log."""
-        if udp_port is not None:
-            udp_port.on_acknowledged = self._record_udp_ack
         self._observer: PushObserver | None = None
         self._watchers: dict[tuple[str, Key], dict[object, Watcher]] = {}
         self._sleeps_until = inf
@@ -267,7 +268,7 @@ class Pushes:
             self._notify_listeners(key, trio.current_time(), self._wall_clock())
 
     def _services_changed(self, now: float) -> None:
-        if not self.is_enabled():
+        if not self._is_enabled():
             self._hub.naming.forget_new_subscribers()  # the response already contained the list
             return  # the registry collects changes until pushes are enabled again
         pushed_count = 0
@@ -328,7 +329,8 @@ class Pushes:
             self._udp.record_sent(subscriber.address, stamp, datagram, now)
             self._udp_pacing.record_sent((key, subscriber), stamp, now)
 
-    def _record_udp_ack(self, address: Address, stamp: int) -> None:
+    def record_udp_ack(self, address: Address, stamp: int) -> None:
+        """Record that a 1.x client has acknowledged a datagram."""
         self._udp.record_ack(address, stamp)
         if (subscription := self._udp_pacing.record_ack(address, stamp)) is not None:
             self._push_over_udp(*subscription, trio.current_time())

@@ -34,18 +34,25 @@ class WaitingRequest(msgspec.Struct, eq=False):
     user: str | None = None
     """User of the request. None: authentication is off."""
 
+    def stored_keys(self) -> list[Key]:
+        """Return namespace, group and data id of each configuration that it listens to."""
+        return [_store_key(key) for key in self.keys]
+
 
 class LongPolls:
-    """All waiting requests of a node."""
+    """All waiting requests of a node.
 
-    def __init__(self) -> None:
+    Args:
+        on_broken: gets each request whose client has closed its connection.
+    """
+
+    def __init__(self, on_broken: Callable[[WaitingRequest], None] = lambda request: None) -> None:
+        self._on_broken = on_broken
         self._by_key: dict[Key, dict[WaitingRequest, KnownKey]] = {}
         self._by_connection: dict[int, dict[WaitingRequest, None]] = {}
         self._deadlines: Deadlines[WaitingRequest] = Deadlines()
         self.outdated = OutdatedPolls()
         """Recent requests that did not wait, because their client was behind."""
-        self.broken: dict[Key, set[str]] = {}
-        """For the keys that a rollout has entered here: addresses that have closed their connection during a poll."""
 
     def __len__(self) -> int:
         return len(self._deadlines)
@@ -103,11 +110,7 @@ class LongPolls:
     def drop_connection(self, connection: int) -> None:
         """Drop the requests of a closed connection."""
         for request in list(self._by_connection.get(connection, ())):
-            if self.broken:
-                for key in request.keys:
-                    addresses = self.broken.get(_store_key(key))
-                    if addresses is not None and len(addresses) < LONG_POLLS_COUNT_MAX:
-                        addresses.add(request.client_ip)
+            self._on_broken(request)
             self._forget(request)
 
     def next_deadline(self) -> float:

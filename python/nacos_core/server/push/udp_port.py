@@ -51,9 +51,15 @@ class UdpPort:
 
     Args:
         addresses: addresses of the node. If all are loopback addresses, the socket is not reachable from other hosts.
+        on_acknowledged: gets the address of a subscriber, and the stamp that it has acknowledged.
     """
 
-    def __init__(self, addresses: Sequence[str], supervisor: "Supervisor") -> None:
+    def __init__(
+        self,
+        addresses: Sequence[str],
+        supervisor: "Supervisor",
+        on_acknowledged: "Callable[[tuple[str, int], int], None]" = lambda address, stamp: None,
+    ) -> None:
         self._supervisor = supervisor
         own = [address for address in addresses if ":" not in address]
         default_host = "127.0.0.1" if all(map(is_loopback, addresses)) else "0.0.0.0"
@@ -61,7 +67,7 @@ class UdpPort:
         self._socket: socket.socket | None = None
         self._stamp = 0
         self._opened = trio.Event()
-        self.on_acknowledged: Callable[[tuple[str, int], int], None] = lambda address, stamp: None
+        self._on_acknowledged = on_acknowledged
 
     def push(self, address: tuple[str, int], service: bytes) -> tuple[int, bytes]:
         """Send a service to a subscriber. Return the datagram, and the stamp that its acknowledgement repeats.
@@ -111,7 +117,7 @@ class UdpPort:
         except DECODING_ERRORS:
             return
         if answer.type == _ACKNOWLEDGEMENT:
-            self.on_acknowledged(address, answer.last_ref_time)
+            self._on_acknowledged(address, answer.last_ref_time)
 
     def _open(self) -> socket.socket:
         # Open the socket for the first push: most nodes have no 1.x subscribers.

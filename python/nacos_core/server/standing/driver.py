@@ -77,6 +77,8 @@ class MemberHealth:
 
     Args:
         cluster: None for a single node.
+        on_redirect: gets each connection whose client is sent away.
+        find_staying: returns connections that would lose something by a move. They stay as long as this node serves.
     """
 
     def __init__(
@@ -88,6 +90,8 @@ class MemberHealth:
         distro: "DistroDriver",
         pushes: "Pushes",
         process_events: Callable[[], None],
+        on_redirect: Callable[[int], None],
+        find_staying: Callable[[], set[int]],
     ) -> None:
         self._hub = hub
         self._replica = replica
@@ -97,10 +101,8 @@ class MemberHealth:
         self._process_events = process_events
         self.sources: list[Callable[[], Iterable[Trouble]]] = [] if cluster is None else [cluster.troubles]
         """Each returns the current troubles of one part of the node."""
-        self.on_redirect: Callable[[int], None] = lambda connection: None
-        """Called for each connection whose client is sent away."""
-        self.find_staying: Callable[[], set[int]] = set
-        """Returns connections that would lose something by a move. They stay as long as this node serves."""
+        self._on_redirect = on_redirect
+        self._find_staying = find_staying
         self.is_serving = False
         """Whether the node answers the requests of clients."""
         self.is_current = False
@@ -217,7 +219,7 @@ class MemberHealth:
     def redirect(self, clients: Iterable[tuple[int, str]], address: str) -> None:
         """Ask clients to move to another server. See ``ask_to_reconnect``."""
         for client in clients:
-            self.on_redirect(client[0])
+            self._on_redirect(client[0])
             ask_to_reconnect(self._hub, [client], address)
 
     def refresh(self) -> None:
@@ -287,7 +289,7 @@ class MemberHealth:
         if self.is_serving and prospects is Prospects.NONE:
             return False
         now, connections = trio.current_time(), self._hub.connections
-        staying = self.find_staying() if self.is_serving else ()
+        staying = self._find_staying() if self.is_serving else ()
         ids = self._connection_ids = {each: name for each, name in connections.clients() if each not in staying}
         if self._moves is None:
             self._moves = Moves(lambda connection: self._describe_client(self._connection_ids[connection]), now)

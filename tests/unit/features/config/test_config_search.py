@@ -19,6 +19,7 @@ from nacos_core.node.features import ROUTES
 from nacos_core.server.background import BACKGROUND_COUNT_MAX, BACKGROUND_TURN_SECONDS, Background
 from nacos_core.server.call import Call
 from nacos_core.server.writers import writer_of
+from nacos_core.server.writes import Step, Write, Writes
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 
     from nacos_core._core import HttpRequest
     from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Proposer
+    from nacos_core.replication.proposals import Consensus
     from nacos_core.server.context import Context
 
 COUNT = 100_000
@@ -77,10 +78,9 @@ def test_search_by_name_runs_in_slices(hub: _core.Hub) -> None:
 class World:
     """Background tasks, with a counter of processed events."""
 
-    def __init__(self, nursery: trio.Nursery, proposer: object = None) -> None:
+    def __init__(self, nursery: trio.Nursery) -> None:
         self.background = Background(
             nursery=nursery,
-            proposer=cast("Proposer", proposer),
             run_in_thread=trio.to_thread.run_sync,
             process_events=self._process_events,
         )
@@ -187,21 +187,30 @@ class Large:
 
 
 class Refusing:
-    """Proposer that refuses all commands."""
+    """A log that refuses all commands."""
 
-    async def apply(self, _: object) -> None:
-        refused = AlreadyExists()
-        raise refused
+    def propose(self, entry: bytes, complete: Callable[[object], None]) -> None:
+        complete(AlreadyExists())
+
+    def flush(self) -> None:
+        pass
+
+
+def encode_nothing(write: Write) -> bool:
+    write.entry = b"entry"
+    return True
 
 
 async def test_refused_commands_are_freed() -> None:
     gc.disable()
     try:
         async with trio.open_nursery() as nursery:
-            background = World(nursery, Refusing()).background
+            background = World(nursery).background
+            writes = Writes(cast("Consensus", Refusing()), background)
+            writes.open([Step("version", encode_nothing)])
             commands = [Large() for _ in range(3)]
             gone = [weakref.ref(each) for each in commands]
-            reasons = await background.apply_all(cast("list[Command]", commands), 2)
+            reasons = await writes.apply_all(cast("list[Command]", commands), cast("HttpRequest", None), 2)
             assert [type(reason) for reason in reasons] == [AlreadyExists] * 3
             del commands
             assert [each() for each in gone] == [None] * 3

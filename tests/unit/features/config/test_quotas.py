@@ -159,7 +159,6 @@ def test_new_description_notifies_no_listener(world: World) -> None:
     assert world.machine.take_changed_configs() == []
 
 
-@pytest.mark.parametrize("batch_count", [2, copies.BATCH_COUNT])
 @pytest.mark.parametrize(
     ("policy", "expected"),
     [
@@ -172,10 +171,7 @@ async def test_bulk_write_reports_configurations_over_a_quota(
     world: World,
     policy: Policy,
     expected: tuple[int, list[str], list[str]],
-    batch_count: int,
-    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(copies, "BATCH_COUNT", batch_count)
     world.publish("there")
     run = [PublishConfig("a", "G", name, b"y", "text") for name in ("1", "there", "2", "3", "4", "5")]
     copied = await copies.write(run, policy, ImmediateRunner(world.apply))

@@ -24,6 +24,7 @@ from nacos_core.node import Node, run_node
 from nacos_core.node.features import make_state_machine
 from nacos_core.node.runtime import Runtime
 from nacos_core.options import Strictness
+from nacos_core.server.writes import Write
 from nacos_core.settings import Settings
 
 if TYPE_CHECKING:
@@ -365,27 +366,28 @@ class Gate:
         self.processed = 0
         hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
         state = make_state_machine(hub, lambda: 1)
-        self.gate = ContentValidator(
-            Strictness.ERROR, state, self.take, self.process_events, trio.lowlevel.open_process
-        )
+        self.gate = ContentValidator(Strictness.ERROR, state, self.process_events, trio.lowlevel.open_process)
 
     def process_events(self) -> None:
         self.processed = len(self.results)
 
-    def take(self, command: Command, complete: Any) -> None:
-        self.passed.append(command)
-        complete(None)
+    def take(self, write: Write) -> bool:
+        self.passed.append(write.command)
+        return True
+
+    def write(self, command: Command) -> Write:
+        return Write(command, "embedded", None, self.results.append, iter((self.gate.check, self.take)))
 
     def propose(self, content: str, schema: str | None = PORT) -> PublishConfig:
         command = PublishConfig("public", "G", "a", content.encode(), "json" if schema else "text", schema=schema)
-        self.gate.propose(command, self.results.append)
+        self.write(command).proceed()
         return command
 
 
 async def test_unchecked_commands_pass_and_a_full_queue_refuses() -> None:
     world = Gate()
     plain = world.propose("{}", None)
-    world.gate.propose(removal := RemoveConfig("public", "G", "a"), world.results.append)
+    world.write(removal := RemoveConfig("public", "G", "a")).proceed()
     assert world.passed == [plain, removal]
     waiting = [world.propose('{"port": 1}') for _ in range(CHECKS_WAITING_COUNT_MAX)]
     assert world.results == [None, None]
@@ -393,7 +395,7 @@ async def test_unchecked_commands_pass_and_a_full_queue_refuses() -> None:
     assert isinstance(world.results.pop(), Overloaded)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(world.gate.run)
-        await world.gate.check_all(waiting[:1])  # it waits for all the others
+        await world.gate.check_all(None, [world.write(waiting[0])])  # it waits for all the others
         nursery.cancel_scope.cancel()
     assert world.passed[2:] == waiting
     assert world.processed == len(world.results), "each result is sent at once"
@@ -405,14 +407,14 @@ async def test_stopping_node_refuses_waiting_checks() -> None:
 
     async def check_all(command: Command) -> None:
         try:
-            await world.gate.check_all([command])
+            await world.gate.check_all(None, [world.write(command)])
         except NacosCoreError as error:
             outcomes.append(error)
 
     async with trio.open_nursery() as nursery, trio.open_nursery() as running:
         running.start_soon(world.gate.run)
         hard = PublishConfig("public", "G", "a", b"1", "json", schema=branching("allOf"))
-        world.gate.propose(hard, world.results.append)
+        world.write(hard).proceed()
         await trio.testing.wait_all_tasks_blocked(0.05)
         world.propose('{"port": 1}')
         nursery.start_soon(check_all, hard)

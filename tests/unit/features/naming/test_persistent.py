@@ -45,7 +45,7 @@ class Log:
         self.machine = make_state_machine(hub, lambda: 1)
         self.commands: list[Command] = []
 
-    def propose(self, command: Command, complete: Callable[[Any], None]) -> None:
+    def propose_as(self, origin: str, command: Command, complete: Callable[[Any], None]) -> None:
         self.commands.append(command)
         (raw,) = self.machine.apply([(1, 1, msgspec.Raw(commands.encode(command)))])
         complete(read_outcome(raw))
@@ -57,7 +57,7 @@ class World:
     def __init__(self) -> None:
         self.hub = a_hub()
         self.log = Log(self.hub)
-        self.context = SimpleNamespace(hub=self.hub, propose=self.log.propose)
+        self.context = SimpleNamespace(hub=self.hub, writes=self.log)
         self.connection = self.hub.connections.open("127.0.0.1", 1, grpc=False, now_ms=1)
         (event,) = self.hub.connections.feed(self.connection, REGISTER, 1)
         assert isinstance(event, _core.PersistentInstance), "the core must delegate the request"
@@ -106,7 +106,7 @@ def test_persistent_service_refuses_new_ephemeral_instances() -> None:
     world.answer()
     with pytest.raises(_core.KindConflict, match="is persistent service, can't register ephemeral instance"):
         world.hub.naming.register(world.hub.naming.open_publisher(), *SERVICE, EPHEMERAL, 1)
-    world.log.propose(DeregisterPersistent(*SERVICE, world.event.instance), lambda result: None)
+    world.log.propose_as("client", DeregisterPersistent(*SERVICE, world.event.instance), lambda result: None)
     world.hub.naming.register(publisher, *SERVICE, EPHEMERAL, 1)
     assert [host["ip"] for host in hosts(world.hub)] == ["10.0.0.2"]
 
@@ -131,7 +131,7 @@ def test_snapshot_is_restored_beside_ephemeral_instances() -> None:
 )
 def test_failed_write_is_reported_with_its_reason(error: NacosCoreError, status: int) -> None:
     world = World()
-    world.context.propose = lambda command, complete: complete(error)
+    world.context.writes = SimpleNamespace(propose_as=lambda origin, command, complete: complete(error))
     answer = world.answer()
     assert answer.startswith(f"HTTP/1.1 {status} ".encode())
     assert str(error).encode() in answer.partition(b"\r\n\r\n")[2]

@@ -138,9 +138,9 @@ async def test_optional_field_of_a_new_version_is_dropped_until_the_step(
     command = PublishConfig(*KEY, b"1", "text", message="why")
     async with open_node(port=None, data=old_folder) as node:
         for each in (command, Permit("ann", command)):
-            assert b"why" not in node._raft.encode_command(each)
+            assert b"why" not in node._context.own(Versions).encode(each)
         await node.finish_upgrade()
-        assert b"why" in node._raft.encode_command(command)
+        assert b"why" in node._context.own(Versions).encode(command)
 
 
 def test_manual_lists_each_command_and_field_that_needs_a_version() -> None:

@@ -104,7 +104,7 @@ def test_write_that_follows_the_protection_in_the_log_is_refused() -> None:
     outcomes = state.apply([(index, 1, encode(each)) for index, each in enumerate(commands, 1)])
     assert outcomes[2][0] == "refused"
     assert [name for name in "abc" if state.hub.configs.md5("prod", "G", name)] == ["a", "c"]
-    assert state.intercept is None
+    assert state[Reviews].intercepted_namespaces == frozenset()
 
 
 def test_request_beyond_a_quota_changes_nothing() -> None:

@@ -4,9 +4,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from nacos_core import limits
-from nacos_core.errors import NacosCoreError
 from nacos_core.features.accounts.listing import matches_pattern
-from nacos_core.server.audit import Writes
 from nacos_core.server.call import Call
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import ALWAYS, Parameters, text
@@ -39,7 +37,5 @@ class List(Parameters):
 
 async def apply(call: Call, command: "Command", message: str) -> RestResult[str]:
     """Append a command to the log and return ``message`` once it is applied; raise the error if it is refused."""
-    (result,) = await Writes(call.context, call.request).apply_all([command], 1)
-    if isinstance(result, NacosCoreError):
-        raise result
+    await call.context.writes.apply(command, call.request)
     return rest_result(message)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from nacos_core.features.accounts.tasks.ldap import Directory, Unavailable
     from nacos_core.features.accounts.tasks.ldap import Identity as ExternalIdentity
     from nacos_core.features.accounts.tasks.oidc import Provider
-    from nacos_core.server.feature import Host
+    from nacos_core.server.feature import Basis
     from nacos_core.system.clock import WallClock
     from nacos_core.system.services import RandomBytes
 
@@ -295,16 +295,16 @@ def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str
     return read_identity(headers, parameters, request.path if isinstance(request, _core.HttpRequest) else "")
 
 
-def make_authenticator(host: "Host", accounts: "Accounts") -> Authenticator:
+def make_authenticator(basis: "Basis", accounts: "Accounts") -> Authenticator:
     """Return the authenticator of a node."""
-    settings, nursery, wall_clock = host.settings, host.tasks("logins"), host.context.wall_clock
-    renew = HashRenewal(host.proposer, host.random_bytes).renew
+    settings, nursery, wall_clock = basis.settings, basis.tasks("logins"), basis.wall_clock
+    renew = HashRenewal(basis.proposer, basis.random_bytes).renew
     logins = Logins(
         nursery=nursery,
         accounts=accounts,
-        process_events=host.process_events,
+        process_events=basis.process_events,
         renew=renew,
-        run_in_thread=host.run_in_thread,
+        run_in_thread=basis.run_in_thread,
     )
     nursery.start_soon(partial(run_token_expiry, accounts=accounts, wall_clock=wall_clock))
     provider = directory = None
@@ -316,17 +316,17 @@ def make_authenticator(host: "Host", accounts: "Accounts") -> Authenticator:
         from nacos_core.features.accounts.tasks.ldap import Directory
 
         directory = Directory(
-            settings, nursery=nursery, random_bytes=host.random_bytes, process_events=host.process_events
+            settings, nursery=nursery, random_bytes=basis.random_bytes, process_events=basis.process_events
         )
     return Authenticator(
-        hub=host.hub,
+        hub=basis.hub,
         tokens=logins.tokens,
-        checked_passwords=CheckedPasswords(host.random_bytes(limits.KEY_BYTES_MIN)),
+        checked_passwords=CheckedPasswords(basis.random_bytes(limits.KEY_BYTES_MIN)),
         check_password=logins.check,
         accounts=accounts,
         wall_clock=wall_clock,
         now=trio.current_time,
-        random_bytes=host.random_bytes,
+        random_bytes=basis.random_bytes,
         provider=provider,
         directory=directory,
     )

@@ -13,7 +13,6 @@ from nacos_core.features.ai.rules import Reason, Refused, Unreadable
 from nacos_core.features.ai.state import Files, Resource, Version
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import check_key
-from nacos_core.server import audit
 from nacos_core.server.applications import needs_no_login
 from nacos_core.server.authorization import ANY, Action, check, check_whole, config_reader, is_administrator
 from nacos_core.server.call import DEFERRED, Call, Deferred
@@ -160,7 +159,7 @@ class Target:
         if command is None:
             complete(None)
         else:
-            audit.propose(context, self.request, command, complete)
+            context.writes.propose(command, complete, self.request)
 
     def reply_to_change(
         self,

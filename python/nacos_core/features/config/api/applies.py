@@ -12,17 +12,15 @@ from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import Applied, AppliedChange, Applies, ApplyChanges, Change, build_undo
 from nacos_core.features.config.discretion import hide_usage
-from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.namespaces.rules import check_id
-from nacos_core.server.audit import Writes
 from nacos_core.server.authorization import ANY, REFUSED, check, check_administrator, config_reader, may, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Body, Parameters, composed, text
 from nacos_core.server.responses import CONFLICT, NOT_FOUND, VALIDATION
+from nacos_core.server.review_terms import wants_review
 from nacos_core.server.writers import RequestError
 
 _NAMED_CONFLICTS_COUNT: Final = 10
@@ -188,7 +186,7 @@ class Undo(OneApply):
 async def undo_apply(call: Call, asked: Undo) -> ApplySummary:
     """Take an apply back as a whole, unless one of its configurations has changed since. This is a new apply."""
     context, request = call.context, call.request
-    await context.background.proposer.confirm()  # another member may have answered the apply
+    await context.writes.confirm()  # another member may have answered the apply
     record = _find(call, asked.id)
     if not all(may(context, request, action, "config", (ANY, ANY, ANY)) for action in ("r", "w")):
 
@@ -254,26 +252,23 @@ async def _apply(call: Call, command: ApplyChanges) -> ApplySummary:
         check(context, request, "w", "config", change.command.key)
         check(context, request, "r", "config", change.command.key)  # the result confirms a guess of the revision
 
-    def check_change(change: Change) -> None:
-        if lost := check_protections(context.hub, change.command):
-            raise lost
+    def measure(change: Change) -> None:
         if old := context.hub.configs.get(*change.command.key):
             old_sizes.append(len(old.content) + len(old.schema or ""))
 
     await context.background.for_each(command.changes, check_rights)
     # The checks read the current versions, so this member must have those that the caller has read.
-    await context.background.proposer.confirm()
+    await context.writes.confirm()
     command = msgspec.structs.replace(command, compared_event_id=context.hub.configs.last_event_id)
     await _refuse_conflicts(call, command)
-    await context.background.for_each(command.changes, check_change)
+    await context.background.for_each(command.changes, measure)
     command.check_counts(0, 0, 0 if command.undoes else sum(old_sizes), "bytes of old versions to keep for an undo")
-    await context.own(ContentValidator).check_all(command.edits())
-    if context.gate is not None and context.gate.is_for_review(request):
+    if wants_review(request):
         # A request waits, while others work on.
         command = msgspec.structs.replace(command, guards=[], counts={}, compared_event_id=None)
     auditor = context.auditor if request.user is not None else None
     notes = [auditor.watch(request, each) for each in command.edits()] if auditor is not None else []
-    (result,) = await Writes(context, request).apply_all([command], 1)
+    (result,) = await context.writes.apply_all([command], request, 1)
     if isinstance(result, CasMismatch):
         await _refuse_conflicts(call, command)
         raise RequestError(409, CONFLICT, "nothing was applied: a configuration has changed since it was read")

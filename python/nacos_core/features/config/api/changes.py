@@ -22,7 +22,6 @@ from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.server.audit import Writes
 from nacos_core.server.authorization import config_reader
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, CLIENT, CONSOLE, DELETE, POST, PUT, Variant, endpoint
@@ -234,7 +233,7 @@ async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult
         )
         for namespace, group, data_id, _ in each_found(search)
     )
-    for result in await Writes(call.context, call.request).apply_all(commands, _WRITES_AT_ONCE_COUNT):
+    for result in await call.context.writes.apply_all(commands, call.request, _WRITES_AT_ONCE_COUNT):
         if isinstance(result, NacosCoreError):
             raise result
     await background.run_in_thread(search.release)

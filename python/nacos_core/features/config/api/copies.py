@@ -9,22 +9,23 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import copies
-from nacos_core.features.config.copies import BulkResult, Name, Policy
+from nacos_core.features.config.copies import BulkResult, Policy
 from nacos_core.features.config.discretion import hide_usage
-from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.rules import check_key
-from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.features.namespaces.rules import NamespaceAbsent
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.server import responses
-from nacos_core.server.audit import Writes
 from nacos_core.server.authorization import author_of, check, check_namespace, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.responses import Code, Reply
+from nacos_core.server.review_terms import wants_review
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
     from nacos_core.features.config.commands import PublishConfig
+    from nacos_core.replication.proposals import Result
 
 
 class NotCopied(Exception):
@@ -98,32 +99,33 @@ def check_write(call: Call, command: "PublishConfig") -> None:
 
 
 async def write_copies(call: Call, asked: CopyTarget, commands: "list[PublishConfig]", policy: Policy) -> BulkResult:
-    """Validate all copies, then publish them. Those that would remove a protection are reported as failed.
+    """Publish the copies. Those that would remove a protection are reported as failed.
 
     Raises:
         ConfigRefused: a content is invalid. Nothing was written.
+        Submitted: the sender has asked for a review.
     """
     context, request = call.context, call.request
-    accepted: list[PublishConfig] = []
-    refused: list[Name] = []
-
-    def add(command: "PublishConfig") -> None:
-        if lost := check_protections(context.hub, command):
-            refused.append(Name(command.data_id, command.group, str(lost)))
-        else:
-            accepted.append(command)
-
-    await context.background.for_each(copies.taken_from(commands), add)
     explain = partial(hide_usage, config_reader(context, request), asked.namespace)
     try:
-        await context.own(ContentValidator).check_all(accepted)
+        if wants_review(request):  # the reviewer sees what the policy would write now; this always raises
+            await context.writes.apply_all(copies.planned(commands, policy, context.hub.configs.md5), request, 1)
+        return await copies.write(commands, policy, _Runner(call), explain)
     except ConfigRefused as error:
         raise explain(error) from None
-    writes = Writes(context, request)
-    await writes.announce(copies.planned(accepted, policy, context.hub.configs.md5))
-    copied = await copies.write(accepted, policy, writes, explain)
-    copied.fail_data += refused
-    return copied
+
+
+class _Runner:
+    """Implements ``copies.Runner`` for a request."""
+
+    def __init__(self, call: Call) -> None:
+        self._call = call
+        self.for_each = call.context.background.for_each
+
+    async def apply_all(
+        self, commands: "Iterable[PublishConfig]", at_once_count: int, is_last: "Callable[[Result], bool]"
+    ) -> "list[Result]":
+        return await self._call.context.writes.apply_all(commands, self._call.request, at_once_count, is_last)
 
 
 def refuse(call: Call, error: NotCopied) -> Reply:

@@ -9,7 +9,6 @@ from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.gray import parse_terms, refuse_own_rules, refuse_unused
 from nacos_core.features.config.rules import DEFAULT_TYPE, check_key, read_message
-from nacos_core.server import audit
 from nacos_core.server.authorization import author_of, check, config_reader
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
 from nacos_core.server.grpc_responses import CONFIG_ABSENT
@@ -83,7 +82,7 @@ def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
         else:
             call.answer()
 
-    audit.propose(call.context, call.request, command, finish)
+    call.context.writes.propose(command, finish, call.request)
 
 
 def _named_attributes(sent: dict[str, str | None]) -> dict[str, str | None]:

@@ -10,23 +10,24 @@ from nacos_core.features.config.orphans import build_endings
 if TYPE_CHECKING:
     from nacos_core.features.config.commands import RemoveGray
     from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Complete, Propose, Result
+    from nacos_core.replication.proposals import Complete, Result
     from nacos_core.server.context import Context
+    from nacos_core.server.writes import Write
 
 _logger = logging.getLogger(__name__)
 
 
 class OrphanRemover:
-    """A step on the way to the log. It reads the history, so it needs no list of the commands that remove."""
+    """The step of the stage ``orphans``. It reads the history, so it needs no list of the commands that remove."""
 
-    def __init__(self, context: "Context", propose: "Propose") -> None:
-        self._context = context
+    def __init__(self, context: "Context") -> None:
+        self._writes = context.writes
         self._configs = context.hub.configs
-        self._propose = propose
 
-    def propose(self, command: "Command", complete: "Complete") -> None:
-        """Propose a command like ``RaftDriver.propose``. ``complete`` gets ``OutcomeUnknown`` if a release remains."""
-        self._propose(command, partial(self._follow_up, command, complete, self._configs.last_event_id))
+    def watch(self, write: "Write") -> bool:
+        """Delay the result of a write until its orphans have ended. It becomes ``OutcomeUnknown`` if one remains."""
+        write.complete = partial(self._follow_up, write.command, write.complete, self._configs.last_event_id)
+        return True
 
     def _follow_up(self, command: "Command", complete: "Complete", after_id: int, result: "Result") -> None:
         if isinstance(result, NacosCoreError) or not self._configs.gray_count():
@@ -51,6 +52,5 @@ class OrphanRemover:
             if not waiting_count:
                 complete(result)
 
-        gate = self._context.gate
         for each in endings:
-            self._propose(each if gate is None else gate.admit_consequence(each), partial(note, each))
+            self._writes.propose_as("consequence", each, partial(note, each))

@@ -26,8 +26,8 @@ from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Complete, Propose
     from nacos_core.replication.state_machine import StateMachine
+    from nacos_core.server.writes import Request, Write
     from nacos_core.system.services import OpenProcess
 
 SCHEMA_CPU_SECONDS: Final = 1.0
@@ -41,7 +41,7 @@ SCHEMA_ANSWER_SECONDS: Final = 15.0
 SCHEMA_LOOKS_COUNT: Final = 256
 """Configurations of a bulk write that are scanned for schemas before other tasks run."""
 CHECKS_SECONDS: Final = 300.0
-"""Timeout for the validation of all contents of one import or clone."""
+"""Timeout for the validation of all contents of one request."""
 CHECKS_WAITING_COUNT_MAX: Final = 1024
 """Contents that wait for validation."""
 CHECKS_WAITING_BYTES_MAX: Final = 64 * 1024 * 1024
@@ -156,10 +156,10 @@ class _Queue:
 
 
 class ContentValidator:
-    """Validates commands before they are proposed to the log.
+    """The step of the stage ``validation``.
 
     Args:
-        propose: proposes a command.
+        strictness: WARN or ERROR.
         process_events: called after each check, to send the command or the error.
     """
 
@@ -167,57 +167,42 @@ class ContentValidator:
         self,
         strictness: Strictness,
         state: "StateMachine",
-        propose: "Propose",
         process_events: Callable[[], None],
         open_process: "OpenProcess",
     ) -> None:
         self._strictness = strictness
         self._state, self._hub = state, state.hub
-        self._propose = propose
         self._process_events = process_events
         self._small, self._large = _Queue(SchemaProcess(open_process)), _Queue(SchemaProcess(open_process))
         self._is_stopped = False
 
-    @property
-    def is_disabled(self) -> bool:
-        """Return whether validation is off."""
-        return self._strictness is Strictness.OFF
+    def check(self, write: "Write") -> bool:
+        """Hold a write until its contents are checked. An invalid one ends it with ``ConfigRefused``.
 
-    def propose(self, command: "Command", complete: "Complete") -> None:
-        """Propose a command like ``RaftDriver.propose``, after validation if needed.
-
-        ``complete`` gets ``ConfigRefused`` for an invalid content or a lost protection, and ``Overloaded`` if too many
-        are waiting.
+        Raises:
+            Overloaded: too many are waiting.
+            NotReady: the node is stopping.
         """
-        edits = find_config_edits(command, self._state)
-        if lost := self._check_protections(edits):
-            complete(lost)
-            return
-        subjects = () if self.is_disabled else [it for each in edits if (it := plan_check(self._hub, each))]
+        edits = find_config_edits(write.command, self._state)
+        subjects = [subject for each in edits if (subject := plan_check(self._hub, each))]
         if not subjects:
-            self._propose(command, complete)
-            return
+            return True
         queue = self._queue_of(subjects[0]) if len(subjects) == 1 else self._large
         size = sum(len(each.content) for each in subjects)
 
         def done(refused: NacosCoreError | None) -> None:
             queue.waiting_bytes -= size
-            refused = refused or self._check_protections(edits)  # other writes went ahead meanwhile
-            if refused is None:
-                self._propose(command, complete)
-            else:
-                complete(refused)
+            write.resume(refused or self._check_protections(edits))  # other writes went ahead meanwhile
 
+        self._refuse_if_stopped()
         try:
-            self._refuse_if_stopped()
             if queue.waiting_bytes and queue.waiting_bytes + size > CHECKS_WAITING_BYTES_MAX:
                 raise trio.WouldBlock
-            queue.add.send_nowait((command, done))
-            queue.waiting_bytes += size
-        except NotReady as error:
-            complete(error)
+            queue.add.send_nowait((write.command, done))
         except trio.WouldBlock:
-            complete(Overloaded("too many contents wait to be checked, please try again later"))
+            raise Overloaded("too many contents wait to be checked, please try again later") from None
+        queue.waiting_bytes += size
+        return False
 
     def _check_protections(self, edits: "Sequence[ConfigEdit]") -> ConfigRefused | None:
         for each in edits:
@@ -225,25 +210,22 @@ class ContentValidator:
                 return lost
         return None
 
-    async def check_all(self, commands: "Sequence[Command]") -> None:
-        """Validate commands without proposing them, so that a bulk write starts only if all contents are valid.
+    async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
+        """Validate a bulk write, which starts only if all its contents are valid.
 
         Raises:
             ConfigRefused: a content is invalid, or the checks take too long.
             NotReady: the node is stopping.
         """
-        if self.is_disabled:
-            return
         with trio.move_on_after(CHECKS_SECONDS):
-            for number, command in enumerate(commands):
+            edits = (edit for each in writes for edit in find_config_edits(each.command, self._state))
+            for number, edit in enumerate(edits):
                 if number % SCHEMA_LOOKS_COUNT == 0:
                     await trio.lowlevel.checkpoint()
-                for edit in find_config_edits(command, self._state):
-                    if (subject := plan_check(self._hub, edit)) is not None:
-                        await self._check(self._queue_of(subject), edit)
+                if (subject := plan_check(self._hub, edit)) is not None:
+                    await self._check(self._queue_of(subject), edit)
             return
-        count = len(commands)
-        raise ConfigRefused(f"checking {count} configurations takes more than {CHECKS_SECONDS:g} s: use fewer")
+        raise _too_slow()
 
     async def _check(self, queue: _Queue, command: "Command") -> None:
         self._refuse_if_stopped()
@@ -263,8 +245,6 @@ class ContentValidator:
 
     async def run(self) -> None:
         """Run the checks until cancelled."""
-        if self.is_disabled:
-            return
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._run, self._small)
             nursery.start_soon(self._run, self._large)
@@ -285,7 +265,10 @@ class ContentValidator:
             self._drain(queue)
 
     async def _verdict(self, process: SchemaProcess, command: "Command") -> NacosCoreError | None:
+        deadline = trio.current_time() + CHECKS_SECONDS
         for edit in find_config_edits(command, self._state):
+            if trio.current_time() > deadline:
+                return _too_slow()
             if refused := await self._check_edit(process, edit):
                 return refused
         return None
@@ -329,3 +312,7 @@ class ContentValidator:
             except trio.WouldBlock:
                 return
             self._deliver(done, NotReady(_STOPPING))
+
+
+def _too_slow() -> ConfigRefused:
+    return ConfigRefused(f"checking these configurations takes more than {CHECKS_SECONDS:g} s: use fewer")

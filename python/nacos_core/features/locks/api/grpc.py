@@ -57,7 +57,7 @@ class _Operation:
         self._kind, self._key = self._name
         self._acquisitions = call.context.own(Acquisitions)
         self._outages = call.context.own(Outages)
-        self._propose = partial(self._outages.guard, call.context.propose)
+        self._propose = partial(self._outages.guard, partial(call.context.writes.propose_as, "client"))
         self._acquired = call.request.connection, (call.request.user, self._key)
         self._is_of_old_client = self._kind == MUTEX and lock.wait_time is None
 

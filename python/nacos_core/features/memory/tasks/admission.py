@@ -7,21 +7,19 @@ members, so concurrent writes cannot share the same room.
 
 import logging
 from collections import deque
-from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-import msgspec
 import trio
 
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, Overloaded
 from nacos_core.replication.commands import ITEM_BYTES, Command, Growth
-from nacos_core.replication.versions import unwrap_entry
 from nacos_core.system.memory import MIB
 
 if TYPE_CHECKING:
     from nacos_core.features.memory.tasks.limits import MemberLimits
     from nacos_core.server.feature import Host
+    from nacos_core.server.writes import Write
     from nacos_core.system.troubles import Trouble
 
 _STEP_SECONDS: Final = 1.0
@@ -32,19 +30,18 @@ _LOG_WAIT_SECONDS: Final = 3.0
 _INLINE_BYTES: Final = MIB
 """A smaller state is measured without a thread."""
 _LOG_SECONDS: Final = 60.0
-
-Decided: TypeAlias = Callable[[NacosCoreError | None], None]
+_NO_GROWTH: Final = Growth()
 
 _logger = logging.getLogger(__name__)
 
 
 class _Waiting(NamedTuple):
     growth: Growth
-    decided: Decided
+    write: "Write"
 
 
 class MemoryAdmission:
-    """The ``Admission`` of a node."""
+    """The step of the stage ``memory``."""
 
     def __init__(self, host: "Host", limits: "MemberLimits") -> None:
         self._host, self._raft, self._replica = host, host.raft, host.raft.replica
@@ -59,6 +56,7 @@ class MemoryAdmission:
         self._waiting: deque[_Waiting] = deque()
         self._waiting_bytes = 0
         self._wake = trio.Event()
+        self._is_stopped = False
         self._rests_until = self._logs_at = float("-inf")
         self._freeing: Command | None = None
         """The command that makes room for the waiting writes, and so must pass them."""
@@ -72,24 +70,27 @@ class MemoryAdmission:
         """Return the warning, if there is one."""
         return self.limits.room.find_troubles(self.stored_bytes)
 
-    def admit(self, command: Command | msgspec.Raw, decided: Decided) -> None:
-        """See ``Admission.admit``."""
-        if command is self._freeing:
-            decided(None)
-            return
-        growth = Growth() if self.limits.does_leader_check() else self._find_growth(command)
+    def admit(self, write: "Write") -> bool:
+        """Pass on a write that certainly fits. Others wait for a measurement, and later writes wait behind them."""
+        if write.command is self._freeing or self._is_stopped:
+            return True
+        try:
+            growth = _NO_GROWTH if self.limits.does_leader_check() else write.command.growth(self._state)
+        except (*DECODING_ERRORS, NacosCoreError):
+            growth = _NO_GROWTH  # it cannot be applied either
         if not self._waiting and (not growth.bytes_count or self._certainly_fits(growth)):
             self._reserved_bytes += growth.bytes_count
-            decided(None)
-        elif growth.bytes_count and self._waiting_bytes > self.limits.room.limit_bytes:
-            decided(_overloaded())
-        else:
-            self._waiting_bytes += growth.bytes_count
-            self._waiting.append(_Waiting(growth, decided))
-            self._wake.set()
+            return True
+        if growth.bytes_count and self._waiting_bytes > self.limits.room.limit_bytes:
+            raise _overloaded()
+        self._waiting_bytes += growth.bytes_count
+        self._waiting.append(_Waiting(growth, write))
+        self._wake.set()
+        return False
 
     def stop(self) -> None:
-        """See ``Admission.stop``."""
+        """Pass on all writes from now on: the stopped log refuses them."""
+        self._is_stopped = True
         while self._waiting:
             self._answer(None)
 
@@ -125,14 +126,6 @@ class MemoryAdmission:
             for each in self.troubles():
                 _logger.warning("%s: bytes=%d limit=%d", each.text, self.stored_bytes, self.limits.room.limit_bytes)
 
-    def _find_growth(self, command: Command | msgspec.Raw) -> Growth:
-        try:
-            if not isinstance(command, Command):
-                command = self._state.decode_command(unwrap_entry(command))
-            return command.growth(self._state)
-        except (*DECODING_ERRORS, NacosCoreError):
-            return Growth()  # it cannot be applied either
-
     def _estimate(self) -> int:
         """Return the measured bytes plus an upper bound of later writes, including those of earlier leaders."""
         replica = self._replica
@@ -142,7 +135,10 @@ class MemoryAdmission:
 
     def _certainly_fits(self, growth: Growth) -> bool:
         estimate, room = self._estimate(), self.limits.room
-        if estimate > room.limit_bytes // 4 and self._replica.is_leader and self._raft.applied_term is None:
+        limit_bytes = room.limit_bytes
+        if estimate + growth.bytes_count <= limit_bytes // 4:  # the frequent case
+            return True
+        if estimate > limit_bytes // 4 and self._replica.is_leader and self._raft.applied_term is None:
             return False  # entries of an earlier leader are not applied yet, and their size is unknown
         return not room.find_missing(estimate, growth)
 
@@ -206,9 +202,9 @@ class MemoryAdmission:
         self._answer(error)
 
     def _answer(self, refusal: NacosCoreError | None) -> None:
-        growth, decided = self._waiting.popleft()
+        growth, write = self._waiting.popleft()
         self._waiting_bytes -= growth.bytes_count
-        decided(refusal)
+        write.resume(refusal)
 
 
 def _overloaded() -> Overloaded:

@@ -29,7 +29,7 @@ def handle(context: Context, event: "PersistentInstance") -> None:
             reply = _http_response(event.api == "v3", error)
             context.hub.connections.reply_http(event.connection, event.call, *reply)
 
-    context.propose(build(event.namespace, event.group, event.service, event.instance), finish)
+    context.writes.propose_as("client", build(event.namespace, event.group, event.service, event.instance), finish)
 
 
 def _http_response(is_v3: bool, error: NacosCoreError | None) -> Reply:

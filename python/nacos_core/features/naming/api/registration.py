@@ -18,7 +18,6 @@ from nacos_core.features.naming.api.parameters import (
     whole_number,
 )
 from nacos_core.features.naming.changes import Pairs
-from nacos_core.server import audit
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, DELETE, GET, POST, PUT, core_endpoint
 from nacos_core.server.parameters import NAMESPACE_ID_INPUT, Input, Parameters, composed, flag, optional_flag, text
@@ -146,4 +145,4 @@ def note_instance(context: Context, request: HttpRequest) -> None:
     namespace = namespace_of(get("namespaceId") or get("tenant") or get("namespace"))
     values = [f"{each}={get(each)}" for each in _OF_REGISTRATION if request.method == "POST" and get(each)]
     detail = " ".join([f"{get('ip')}:{get('port')}", *values])
-    audit.note(context, request, action, f"{namespace}:{group}:naming/{name}", detail)
+    context.note(request, action, f"{namespace}:{group}:naming/{name}", detail)

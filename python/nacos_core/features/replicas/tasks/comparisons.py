@@ -100,7 +100,7 @@ class Comparisons:
         self._disputed: tuple[str, ...] = ()
         self._last: tuple[int, int, Report] | None = None
         """The last report of this member, after its index and the number of restorations before it."""
-        state_machine.on_failure = self._wake_up
+        state_machine.when_failed(self._wake_up)
         cluster.answer(AskReport, self._handle_ask_report)
         cluster.listen(Judged, self._handle_judged)
         cluster.listen(WantComparison, self._handle_want_comparison)

@@ -11,11 +11,13 @@ from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions
 from nacos_core.replication.versions import FIRST_TRACKED_VERSION, VersionState
+from nacos_core.server.writes import Encoded, Write
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.raft.configuration import Member
     from nacos_core.consensus.raft.driver import RaftDriver
+    from nacos_core.replication.proposals import Proposer
     from nacos_core.replication.state_machine import StateMachine
 
 _logger = logging.getLogger(__name__)
@@ -32,8 +34,11 @@ class Versions:
         cluster: None for a single node.
     """
 
-    def __init__(self, raft: "RaftDriver", cluster: "ClusterDriver | None", machine: "StateMachine") -> None:
+    def __init__(
+        self, raft: "RaftDriver", proposer: "Proposer", cluster: "ClusterDriver | None", machine: "StateMachine"
+    ) -> None:
         self._raft, self._replica = raft, raft.replica
+        self._proposer = proposer
         self._cluster = cluster
         self._state = state = machine[VersionState]
         self._machine = machine
@@ -45,7 +50,7 @@ class Versions:
         """The version that the snapshot on disk needs."""
         self._is_recording = False
         self._changed = trio.Event()
-        state.on_change = self._handle_change
+        state.when_changed(self._handle_change)
         self._handle_change()
         if cluster is not None:
             cluster.when_connected(self._handle_connected)
@@ -58,6 +63,12 @@ class Versions:
     def by_address(self) -> dict[str, int | None]:
         """Return the version of each member; None if it was never seen."""
         return {member.address: self._version_of(member.node_id) for member in self._members()}
+
+    def admit(self, write: Write) -> bool:
+        """Give a write its log entry. This is the step of the stage ``version``."""
+        command = write.command
+        write.entry = bytes(command.entry) if isinstance(command, Encoded) else self.encode(command)
+        return True
 
     def encode(self, command: commands.Command) -> bytes:
         """Return the log entry for a command.
@@ -157,10 +168,12 @@ class Versions:
     def _propose(self, entry: bytes) -> None:
         def complete(result: object) -> None:
             self._is_recording = False  # after an error, ``run`` tries again
+            if not isinstance(result, NacosCoreError):
+                self._changed.set()  # another record may have become due meanwhile
 
         if self._replica.leader_id and not self._replica.has_to_apply and not self._is_recording:
             self._is_recording = True
-            self._replica.propose(entry, complete, trio.current_time())
+            self._proposer.propose(Encoded(entry), complete)
             self._raft.flush()
 
     async def _save_needed(self) -> None:

@@ -1,20 +1,18 @@
-"""The gate that the commands of all requests pass: it refuses them, lets them through, or stores them for review.
+"""The step of the stage ``review``: it refuses the writes of requests, lets them pass, or stores them for review.
 
 ``Reviews`` checks the protections again when a command is applied. Only a ``Permit`` of this gate passes that check.
 """
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final
-from urllib.parse import parse_qsl
 
-from nacos_core._core import HttpRequest
-from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError
+from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, Overloaded
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
-from nacos_core.features.config.commands import ConfigEdit, find_config_edits
-from nacos_core.features.config.protections import check_protections
+from nacos_core.features.config.commands import ConfigEdit
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.review.commands import (
@@ -28,8 +26,10 @@ from nacos_core.features.review.edits import find_edits, find_plain, permission_
 from nacos_core.features.review.state import RESOURCES_VERSION, Reach, Reviews, explain_protection
 from nacos_core.replication.commands import Command, encode
 from nacos_core.replication.versions import VersionState
-from nacos_core.server import audit
 from nacos_core.server.authorization import REFUSED, check, is_administrator
+from nacos_core.server.background import BUSY
+from nacos_core.server.review_terms import Submitted, read_terms, wants_review
+from nacos_core.server.writes import Write
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context, Request
@@ -41,10 +41,6 @@ SCHEDULE_MS_MAX: Final = 366 * 86_400_000
 
 NO_AUTHENTICATION: Final = "a review needs two people, and this server does not know its users: start it with --auth on"
 
-_HEADER: Final = "nacos-review"
-"""Carries the parameters as a query, for gRPC and for clients that cannot add parameters."""
-_NAMES: Final = frozenset({"review", "reviewAt", "reviewId"})
-
 
 class ReviewNeeded(NacosCoreError, Coded):
     """A direct write to a protected namespace. Nothing was written."""
@@ -54,24 +50,31 @@ class ReviewNeeded(NacosCoreError, Coded):
 
 
 class ReviewGate:
-    """Implements the server's ``Gate``."""
+    """Decides about the changes of protected namespaces (docs/review.md)."""
 
     def __init__(self, context: "Context") -> None:
         self._context = context
         self._reviews = context.state[Reviews]
 
-    def concerns(self, request: "Request") -> bool:
-        """Return whether the commands of a request need the methods below."""
-        if self._reviews.protections:
-            return True
-        if type(request) is HttpRequest:
-            return _HEADER in request.headers or not request.parameters.keys().isdisjoint(_NAMES)
-        return _HEADER in map(str.lower, request.headers)
+    def check(self, write: Write) -> bool:
+        """Pass a write on, with a permit if it needs one. Hold it for good if its sender wants a review."""
+        if write.request is None:  # a consequence of an applied change needs no review of its own
+            if self._reviews.find_blocking(write.command):
+                write.command = Permit("", write.command)
+        elif wants_review(write.request):
+            if not self._context.background.start(partial(self._submit_one, write.request, write)):
+                raise Overloaded(BUSY)
+            return False
+        elif self._reviews.protections:
+            write.command = self.admit(write.request, write.command)
+        return True
 
-    def is_for_review(self, request: "Request") -> bool:
-        """Return whether the sender wants a review. A mistake in that wish must not turn into a direct write."""
-        terms = _read_terms(request)
-        return bool(terms) and (terms.get("review") != "override" or "reviewAt" in terms or "reviewId" in terms)
+    async def check_all(self, request: "Request | None", writes: Sequence[Write]) -> None:
+        """Pass all parts of a bulk write on, or none. Raise ``Submitted`` if they were stored for review."""
+        if request is not None and wants_review(request):
+            raise await self._submit(request, [each.command for each in writes])
+        if self._reviews.protections:
+            await self._context.background.for_each(writes, self.check)
 
     def admit(self, request: "Request", command: Command) -> Command:
         """Return the command for the log.
@@ -92,7 +95,7 @@ class ReviewGate:
             blocking = [each for each in blocking if not context.state[Accounts].has_any_role(user, each.roles)]
             if not blocking:
                 return Permit(user, command)
-            if terms := _read_terms(request):
+            if terms := read_terms(request):
                 if not is_administrator(context, request):
                     raise Denied(f"{REFUSED} Only an administrator can override the protection of a namespace.")
                 return Override(user, command, _require_message(terms, "the reason of the override"))
@@ -104,19 +107,16 @@ class ReviewGate:
             raise ConfigRefused(f"namespace {namespace} is protected; {NO_AUTHENTICATION}, {remedy}")
         raise ReviewNeeded(explain_protection(namespace, command))
 
-    def admit_consequence(self, command: Command) -> Command:
-        """Return the command for the log that completes an applied change, and so needs no review of its own."""
-        return Permit("", command) if self._reviews.find_blocking(command) else command
-
-    async def submit(self, request: "Request", commands: Sequence[Command]) -> NacosCoreError:
-        """Store commands for review, and return ``Submitted`` or the error that refuses them."""
+    async def _submit_one(self, request: "Request", write: Write) -> None:
+        result: NacosCoreError
         try:
-            return await self._submit(request, commands)
+            result = await self._submit(request, [write.command])
         except NacosCoreError as error:
-            return error.with_traceback(None)
+            result = error.with_traceback(None)
+        write.resume(result)
 
-    async def _submit(self, request: "Request", commands: Sequence[Command]) -> audit.Submitted:
-        context, terms = self._context, _read_terms(request)
+    async def _submit(self, request: "Request", commands: Sequence[Command]) -> Submitted:
+        context, terms = self._context, read_terms(request)
         stage = terms.get("review", "")
         if stage not in ("open", "draft"):
             allowed = "open or draft, or override without reviewAt and reviewId"
@@ -141,22 +141,21 @@ class ReviewGate:
             if id or not isinstance(command, ConfigEdit) or not find_edits(context.state, [command])[0].is_empty:
                 changes.append(command)
 
-        await context.background.proposer.confirm()
+        await context.writes.confirm()
         await context.background.for_each(commands, add)
         encoded = list(map(encode, changes[: REQUEST_CHANGES_COUNT_MAX + 1]))
         if len(encoded) > REQUEST_CHANGES_COUNT_MAX or sum(map(len, encoded)) > REQUEST_BYTES_MAX:
             limits = f"{REQUEST_CHANGES_COUNT_MAX} configurations and {REQUEST_BYTES_MAX // 1024**2} MiB"
             raise ConfigRefused(f"a request has at most {limits}: split the change")
-        await validate(context, changes)
         save = SaveResourceRequest if changes and isinstance(changes[0], ChangeResource) else SaveRequest
-        saved = await context.background.proposer.apply(save(id, user, message, at_ms, stage == "draft", encoded))
+        saved = await context.writes.proposer("client").apply(save(id, user, message, at_ms, stage == "draft", encoded))
         assert isinstance(saved, int), "refusals are raised"
-        audit.note(context, request, "review.save", f"request {saved}", f"{stage}: {message}" if message else stage)
+        context.note(request, "review.save", f"request {saved}", f"{stage}: {message}" if message else stage)
         if stage == "draft":
             news = f"is a draft; `nacos-core review submit {saved}` asks for its review"
         else:
             news = f"waits for a second person: nacos-core review show {saved}"
-        return audit.Submitted(saved, stage, f"request {saved} {news}")
+        return Submitted(saved, stage, f"request {saved} {news}")
 
 
 def reviews_resources(context: "Context") -> bool:
@@ -192,27 +191,6 @@ def check_not_early(context: "Context", at_ms: int) -> None:
             "a clock was ahead or has jumped, so this request might be applied before its time: follow the advice of "
             "`nacos-core doctor`, or approve it again in 10 minutes"
         )
-
-
-async def validate(context: "Context", commands: Sequence[Command]) -> None:
-    """Raise the error that a direct write of these commands would get from the validation."""
-    for each in commands:
-        for edit in find_config_edits(each, context.state):
-            if lost := check_protections(context.hub, edit):
-                raise lost
-    assert context.validate is not None, "the feature of configurations sets it"
-    await context.validate(commands)
-
-
-def _read_terms(request: "Request") -> Mapping[str, str]:
-    """Return the parameters of a request if it mentions a review."""
-    if isinstance(request, HttpRequest):
-        parameters, query = request.parameters, request.headers.get(_HEADER)
-    else:  # the payload of gRPC keeps the case of names
-        parameters, query = {}, next((it for name, it in request.headers.items() if name.lower() == _HEADER), None)
-    if query is not None:
-        return {"review": "", **parameters, **dict(parse_qsl(query))}
-    return {} if parameters.keys().isdisjoint(_NAMES) else parameters
 
 
 def _require_message(terms: Mapping[str, str], meaning: str) -> str:

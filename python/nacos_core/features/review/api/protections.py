@@ -73,7 +73,7 @@ async def protect_namespace(call: Call, asked: NewProtection) -> Deferred:
     if reviews_resources(context) and context.state[VersionState].used < RESOURCES_VERSION:
         # A new cluster has no upgrade to finish, but the members check resources only once the log has this version.
         with suppress(MembersTooOld):
-            await context.background.proposer.apply(FinishUpgrade(RESOURCES_VERSION))
+            await context.writes.proposer("client").apply(FinishUpgrade(RESOURCES_VERSION))
     if asked.covers_ai is None:
         return call.propose(Protect(namespace, roles, groups))
     return call.propose(ProtectWithAi(namespace, roles, groups, asked.covers_ai))

@@ -10,7 +10,7 @@ from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.review.api import differences
-from nacos_core.features.review.api.gate import check_not_early, check_time, require_user, validate
+from nacos_core.features.review.api.gate import check_not_early, check_time, require_user
 from nacos_core.features.review.commands import ApproveRequest, RejectRequest, ReviseRequest, WithdrawRequest
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.resources import is_visible
@@ -156,7 +156,7 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
         raise Denied(f"{REFUSED} Only its author changes a request, with the right to write its configurations.")
     check_time(call.context, asked.at_ms)
     if asked.renews:
-        await validate(call.context, call.context.state[Reviews].decode(request))
+        await call.context.writes.check(call.context.state[Reviews].decode(request))
     is_draft = request.stage == "draft" if asked.is_draft is None else asked.is_draft
     message = read_message(asked.message)
     command = ReviseRequest(request.id, user, request.revision, message, asked.at_ms, is_draft, asked.renews)
@@ -244,7 +244,7 @@ def _find(call: Call, id: int, action: "Right") -> Request:
 
 async def _find_latest(call: Call, id: int) -> tuple[Request, str]:
     user = require_user(call.context, call.request)
-    await call.context.background.proposer.confirm()
+    await call.context.writes.confirm()
     return _find(call, id, "w"), user
 
 

@@ -7,7 +7,8 @@ that a node without traces runs none of this code.
 import os
 import threading
 from collections import OrderedDict
-from collections.abc import Callable, MutableMapping
+from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, cast
 
 import trio
@@ -15,7 +16,6 @@ import trio
 from nacos_core import _core, limits
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError, StartError
-from nacos_core.replication.proposals import Proposer
 from nacos_core.system.clock import wall_nanoseconds
 
 try:
@@ -30,13 +30,12 @@ except ImportError:
     raise StartError("--otlp-endpoint needs nacos-core[otel]") from None
 
 if TYPE_CHECKING:
-    from contextlib import ExitStack
-
     from nacos_core._core import GrpcRequest, HttpRequest, Hub
     from nacos_core.consensus.raft.driver import RaftDriver
     from nacos_core.replication.commands import Command
-    from nacos_core.replication.proposals import Complete, Propose, Result
-    from nacos_core.server.context import Context
+    from nacos_core.replication.proposals import Complete, Result
+    from nacos_core.server.feature import Basis
+    from nacos_core.server.writes import Write
 
 TRACED_PUSH_SECONDS: Final = 5.0
 """Pushes that are sent later do not belong to the trace of the change."""
@@ -44,7 +43,6 @@ TRACES_EXPORT_SECONDS: Final = 5.0
 TRACES_CLOSE_SECONDS: Final = 0.3
 
 
-Handlers: TypeAlias = MutableMapping[type, Callable[[Any], None]]
 Id: TypeAlias = tuple[int, int]
 """Numbers of a connection, and of a request or push on it."""
 
@@ -52,11 +50,11 @@ _ERROR: Final = trace.Status(trace.StatusCode.ERROR)
 _SUCCESS: Final = b'{"resultCode":200'
 
 
-def trace_requests(context: "Context", handlers: Handlers, raft: "RaftDriver", resources: "ExitStack") -> None:
-    """Trace the requests that reach ``handlers`` from now on."""
-    settings = context.settings
-    names = {"service.name": "nacos-core", "service.version": context.version}
-    names["service.instance.id"] = context.cluster.node_id
+def make_traces(basis: "Basis") -> "Traces":
+    """Return the traces of a node."""
+    settings = basis.settings
+    names = {"service.name": "nacos-core", "service.version": _core.__version__}
+    names["service.instance.id"] = basis.raft.replica.node_id
     # Arguments override the variables of OpenTelemetry, but these values are only defaults.
     resource = Resource.create(names).merge(OTELResourceDetector().detect())
     has_timeout = any(os.environ.get(f"OTEL_EXPORTER_OTLP_{part}TIMEOUT") for part in ("", "TRACES_"))
@@ -64,8 +62,8 @@ def trace_requests(context: "Context", handlers: Handlers, raft: "RaftDriver", r
     provider = TracerProvider(resource=resource, shutdown_on_exit=False)
     exporter = OTLPSpanExporter(f"{settings.otlp_endpoint}/v1/traces", timeout=timeout)
     provider.add_span_processor(BatchSpanProcessor(exporter))
-    resources.callback(_close, provider)
-    Traces(provider.get_tracer("nacos_core", context.version), raft).attach(context, handlers)
+    basis.resources.callback(_close, provider)
+    return Traces(provider.get_tracer("nacos_core", _core.__version__), basis.raft)
 
 
 def _close(provider: TracerProvider) -> None:
@@ -87,14 +85,9 @@ class Traces:
         self._changes: OrderedDict[Key, tuple[float, otel.Context]] = OrderedDict()
         """Traces of the last changed configurations, to which their pushes belong, and when they end."""
 
-    def attach(self, context: "Context", handlers: Handlers) -> None:
-        """Wrap the handlers of requests, their responses and their writes."""
-        for kind, describe in ((_core.HttpRequest, _describe_http), (_core.GrpcRequest, _describe_grpc)):
-            handlers[kind] = self._traced(handlers[kind], describe)
-        context.hub = cast("Hub", _TracedHub(context.hub, self.end_request))
-        context.propose = self._traced_propose(context.propose)
-        context.background.proposer = Proposer(self._raft, self._traced_propose(context.background.proposer.propose))
-        context.pushes.observe(self)
+    def trace_responses(self, hub: "Hub") -> "Hub":
+        """See ``Tracer.trace_responses``."""
+        return cast("Hub", _TracedHub(hub, self.end_request))
 
     def end_request(self, id: Id, *, is_error: bool, status: int | None = None) -> None:
         """End the span of a request, which now has its response."""
@@ -122,14 +115,16 @@ class Traces:
                 span.set_status(_ERROR)
             span.end()
 
-    def _traced(
-        self, handle: Callable[[Any], None], describe: Callable[[Any], tuple[str, dict[str, str]]]
-    ) -> Callable[[Any], None]:
+    def trace_handler(self, handle: Callable[[Any], None]) -> Callable[[Any], None]:
+        """See ``Tracer.trace_handler``."""
+
         def handle_traced(request: "HttpRequest | GrpcRequest") -> None:
             if not request.authorized:  # the core sends the request again once its sender is known
                 handle(request)
                 return
-            name, attributes = describe(request)
+            name, attributes = (
+                _describe_http(request) if isinstance(request, _core.HttpRequest) else _describe_grpc(request)
+            )
             parent = self._propagator.extract(request.headers)
             span = self._tracer.start_span(name, parent, trace.SpanKind.SERVER, attributes)
             _keep(self._requests, (request.connection, request.call), span)
@@ -141,29 +136,26 @@ class Traces:
 
         return handle_traced
 
-    def _traced_propose(self, propose: "Propose") -> "Propose":
-        def propose_traced(command: "Command", complete: "Complete") -> None:
-            parent = otel.get_current()
-            if not trace.get_current_span(parent).is_recording():
-                propose(command, complete)
-                return
-            started_ns = wall_nanoseconds()
+    def trace_write(self, write: "Write") -> bool:
+        """Add the spans of a write to the trace of its request, once it has its result."""
+        parent = otel.get_current()
+        if trace.get_current_span(parent).is_recording():
+            write.complete = partial(self._end_write, write.command, parent, wall_nanoseconds(), write.complete)
+        return True
 
-            def finish(result: "Result") -> None:
-                ended_ns = applied_ns = wall_nanoseconds()
-                if isinstance(result, NacosCoreError):
-                    self._add_span("log", parent, started_ns, ended_ns, is_error=True)
-                else:
-                    waited_ns = int((trio.current_time() - self._raft.completed_write_applied_at) * 1e9)
-                    applied_ns = min(max(started_ns, ended_ns - waited_ns), ended_ns)
-                    self._add_span("log", parent, started_ns, applied_ns)
-                    self._add_span("replication", parent, applied_ns, ended_ns)
-                    self._remember_change(command, parent)
-                complete(result)
-
-            propose(command, finish)
-
-        return propose_traced
+    def _end_write(
+        self, command: "Command", parent: otel.Context, started_ns: int, complete: "Complete", result: "Result"
+    ) -> None:
+        ended_ns = wall_nanoseconds()
+        if isinstance(result, NacosCoreError):
+            self._add_span("log", parent, started_ns, ended_ns, is_error=True)
+        else:
+            waited_ns = int((trio.current_time() - self._raft.completed_write_applied_at) * 1e9)
+            applied_ns = min(max(started_ns, ended_ns - waited_ns), ended_ns)
+            self._add_span("log", parent, started_ns, applied_ns)
+            self._add_span("replication", parent, applied_ns, ended_ns)
+            self._remember_change(command, parent)
+        complete(result)
 
     def _add_span(
         self, name: str, parent: otel.Context, started_ns: int, ended_ns: int, *, is_error: bool = False

@@ -1,0 +1,37 @@
+"""The methods of ``Node`` that a feature implements. Optional features are loaded only when they are asked."""
+
+from typing import TYPE_CHECKING
+
+from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
+from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.replication.versions import VERSION
+
+if TYPE_CHECKING:
+    from nacos_core.features.encryption.status import EncryptionStatus
+    from nacos_core.server.context import Context
+
+
+def find_generated_password(context: "Context") -> str | None:
+    """See ``Node.generated_password``."""
+    return context.own(AdministratorPassword).generated
+
+
+def find_dns_port(context: "Context") -> int | None:
+    """See ``Node.dns_port``."""
+    if context.settings.dns_port is None:
+        return None
+    from nacos_core.features.dns.tasks import DnsPort
+
+    return context.own(DnsPort).port
+
+
+async def find_encryption_status(context: "Context") -> "EncryptionStatus":
+    """See ``Node.encryption_status``."""
+    from nacos_core.features.encryption.api import find_status
+
+    return await find_status(context)
+
+
+async def finish_upgrade(context: "Context") -> None:
+    """See ``Node.finish_upgrade``."""
+    await context.writes.proposer("embedded").apply(FinishUpgrade(VERSION))

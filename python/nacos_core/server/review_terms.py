@@ -1,0 +1,42 @@
+"""How a request asks for a review instead of a change, and how it is answered (docs/review.md)."""
+
+from collections.abc import Mapping
+from typing import Final
+from urllib.parse import parse_qsl
+
+from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.errors import Coded, NacosCoreError
+
+_HEADER: Final = "nacos-review"
+"""Carries the parameters as a query, for gRPC and for clients that cannot add parameters."""
+_NAMES: Final = frozenset({"review", "reviewAt", "reviewId"})
+
+
+class Submitted(NacosCoreError, Coded):
+    """The change was stored for review instead of being made. It is an error, so that nobody takes it for done."""
+
+    status = 202
+    code = (20202, "submitted for review")
+
+    def __init__(self, id: int, state: str, text: str) -> None:
+        super().__init__(text)
+        self.data = {"id": id, "state": state}
+
+
+def wants_review(request: HttpRequest | GrpcRequest) -> bool:
+    """Return whether the sender wants a review. A mistake in that wish must not turn into a direct write."""
+    if type(request) is GrpcRequest and _HEADER not in map(str.lower, request.headers):  # the frequent case
+        return False
+    terms = read_terms(request)
+    return bool(terms) and (terms.get("review") != "override" or "reviewAt" in terms or "reviewId" in terms)
+
+
+def read_terms(request: HttpRequest | GrpcRequest) -> Mapping[str, str]:
+    """Return the parameters of a request if it mentions a review."""
+    if isinstance(request, HttpRequest):
+        parameters, query = request.parameters, request.headers.get(_HEADER)
+    else:  # the payload of gRPC keeps the case of names
+        parameters, query = {}, next((it for name, it in request.headers.items() if name.lower() == _HEADER), None)
+    if query is not None:
+        return {"review": "", **parameters, **dict(parse_qsl(query))}
+    return {} if parameters.keys().isdisjoint(_NAMES) else parameters

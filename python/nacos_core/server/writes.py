@@ -1,0 +1,259 @@
+"""The one way to the log: every write passes the stages of ``STAGES`` in order, and is then proposed to Raft.
+
+A publication, for example: its handler builds a ``PublishConfig`` and calls ``Writes.propose``. ``Write.proceed`` hands
+it to each step, and the last one to the log. The result comes back through ``Write.complete``, to the handler.
+
+Features declare the steps (``Feature.steps``). One that is switched off declares none, and so costs nothing.
+"""
+
+import logging
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, get_args
+
+import msgspec
+import trio
+
+from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.errors import DECODING_ERRORS, NacosCoreError
+from nacos_core.replication.commands import Command, Outcome, encode
+from nacos_core.replication.proposals import Complete, Consensus, Proposer, Result
+from nacos_core.replication.versions import unwrap_entry
+
+if TYPE_CHECKING:
+    from nacos_core.server.background import Background
+
+Request: TypeAlias = HttpRequest | GrpcRequest
+
+Origin: TypeAlias = Literal[
+    "request",  # an HTTP or gRPC request, which has a user if authentication is on
+    "client",  # made for a client, but neither reviewed nor audited: locks, persistent instances, saving a review
+    "embedded",  # the program that embeds the node
+    "node",  # tasks of the node, and its records of versions
+    "consequence",  # completes a write that was applied
+    "forwarded",  # at the leader: a write that has passed the stages of another member
+]
+
+STAGES: Final[Mapping[str, Sequence[Origin]]] = {
+    # Lets a change of a protected namespace pass, refuses it, or stores it for review. A write of another origin gets
+    # no permit, so the state refuses it when it is applied.
+    "review": ("request", "consequence"),
+    # Adds spans to the trace of the request.
+    "traces": ("request", "client"),
+    # Plays the faults of ``nacos_core.testing``.
+    "faults": ("request", "client"),
+    # Refuses to remove the encryption or the schema of a configuration as a side effect.
+    "protections": ("request", "client", "embedded"),
+    # Checks contents against their types and schemas. Writes that need no check overtake those that wait here.
+    "validation": ("request", "client", "embedded"),
+    # After the write: ends the gray releases of removed configurations.
+    "orphans": ("request", "embedded", "node"),
+    # Refuses data for which the memory has no room. It keeps the order of the writes.
+    "memory": ("request", "client", "embedded", "node", "consequence", "forwarded"),
+    # Encodes the command so that all members can apply it, or refuses it.
+    "version": ("request", "client", "embedded", "node", "consequence"),
+    # After the write: records it in the audit log.
+    "audit": ("request",),
+    # After the write: measures how long it took.
+    "timing": ("request", "client"),
+}
+"""The stages in their order, each with the origins whose writes pass it."""
+
+Handle: TypeAlias = Callable[["Write"], bool]
+CheckAll: TypeAlias = Callable[[Request | None, Sequence["Write"]], Awaitable[None]]
+
+_logger = logging.getLogger(__name__)
+
+
+class Step(msgspec.Struct, frozen=True):
+    """The work of one feature in a stage. Steps of the same stage run in the order of the features."""
+
+    stage: str
+    handle: Handle
+    """Returns True to pass a write on, and raises a ``NacosCoreError`` to refuse it. False: the step holds the write,
+    and calls its ``resume`` later."""
+    check_all: CheckAll | None = None
+    """Replaces ``handle`` for a bulk write, and gets its request and all its writes before the first is made. It
+    raises an error to refuse them all, or sets the ``refusal`` of some."""
+    stop: Callable[[], None] | None = None
+    """Resumes the writes that the step holds, because the node stops."""
+
+
+class Write(msgspec.Struct, eq=False):
+    """A command on its way to the log."""
+
+    command: Command
+    origin: Origin
+    request: Request | None
+    """Only the origin ``request`` has one."""
+    complete: Complete
+    """Gets the result. A step that needs it too puts its own callback here, which calls the earlier one."""
+    remaining: Iterator[Handle]
+    entry: bytes = b""
+    """The encoded command, from the stage ``version`` on."""
+    refusal: NacosCoreError | None = None
+    """Why this part of a bulk write is left out."""
+
+    def proceed(self) -> None:
+        """Pass the remaining steps, until one refuses or holds this write. The log is a step that holds it."""
+        try:
+            for handle in self.remaining:
+                if not handle(self):
+                    return
+        except NacosCoreError as error:
+            self.complete(error.with_traceback(None))
+        else:
+            self.complete(None)  # a forwarded write, which Raft appends itself
+
+    def resume(self, refusal: NacosCoreError | None = None) -> None:
+        """Go on after a step has held this write, or end it. It raises nothing into the task of that step."""
+        try:
+            if refusal is None:
+                self.proceed()
+            else:
+                self.complete(refusal)
+        except Exception:
+            _logger.exception("a waiting write failed")
+
+
+class Encoded(Command, frozen=True):
+    """A write that is a log entry already: a forwarded command, or a record of versions."""
+
+    need = "nothing"
+
+    entry: bytes | msgspec.Raw
+
+    def parts(self, state: Any) -> Sequence[Command]:
+        """Return the command in the entry."""
+        try:
+            return (state.decode_command(unwrap_entry(self.entry)),)
+        except DECODING_ERRORS:
+            return ()  # it cannot be applied either
+
+
+class Writes:
+    """Takes all writes of a node. It accepts them once ``open`` has given it the steps of the features."""
+
+    def __init__(self, raft: Consensus, background: "Background") -> None:
+        self._raft = raft
+        self._background = background
+        self._steps: list[Step] = []
+        self._single: dict[Origin, list[Handle]] = {}
+        self._bulk_checks: dict[Origin, list[CheckAll]] = {}
+        self._after_bulk_checks: dict[Origin, list[Handle]] = {}
+
+    def open(self, steps: Iterable[Step]) -> None:
+        """Sort the steps into the way of each origin. Raise ``ValueError`` for a stage that ``STAGES`` lacks."""
+        self._steps = sorted(steps, key=lambda step: list(STAGES).index(step.stage))
+        for origin in get_args(Origin):
+            passed = [step for step in self._steps if origin in STAGES[step.stage]]
+            log = [] if origin == "forwarded" else [self._append]
+            self._single[origin] = [step.handle for step in passed] + log
+            self._bulk_checks[origin] = [step.check_all for step in passed if step.check_all]
+            self._after_bulk_checks[origin] = [step.handle for step in passed if not step.check_all] + log
+
+    def stop(self) -> None:
+        """End the writes that wait in a step. Call this after Raft has stopped."""
+        for step in self._steps:
+            if step.stop is not None:
+                step.stop()
+
+    # --- single writes
+
+    def propose(self, command: Command, complete: Complete, request: Request) -> None:
+        """Start the write of a request. ``complete`` gets the outcome once it is applied, or an error."""
+        Write(command, "request", request, complete, iter(self._single["request"])).proceed()
+
+    def propose_as(self, origin: Origin, command: Command, complete: Complete) -> None:
+        """Start a write that has no request."""
+        Write(command, origin, None, complete, iter(self._single[origin])).proceed()
+
+    def admit_forwarded(self, entry: msgspec.Raw, decided: Callable[[Any], None]) -> None:
+        """Call ``decided`` with None if the leader may append the write of another member, or with the refusal."""
+        self.propose_as("forwarded", Encoded(entry), decided)
+
+    async def apply(self, command: Command, request: Request) -> Outcome:
+        """Make the write of a request, and return its outcome. See ``Proposer.apply``."""
+        return await Proposer(self._raft, partial(self.propose, request=request)).apply(command)
+
+    def proposer(self, origin: Origin) -> Proposer:
+        """Return this way to the log for a caller whose writes all have one origin."""
+        return Proposer(self._raft, partial(self.propose_as, origin))
+
+    async def confirm(self) -> None:
+        """Wait until this node has applied all writes that were committed before. See ``Proposer.confirm``."""
+        await self.proposer("node").confirm()
+
+    def _append(self, write: Write) -> bool:
+        self._raft.propose(write.entry or encode(write.command), write.complete)
+        return False
+
+    # --- bulk writes
+
+    async def apply_all(
+        self,
+        commands: Iterable[Command],
+        request: Request,
+        at_once_count: int,
+        is_last: Callable[[Result], bool] = lambda result: False,
+    ) -> list[Result]:
+        """Check all commands of a request, then apply up to ``at_once_count`` at a time, and return their results.
+
+        Args:
+            is_last: returns True for a result after which no further command is started. Those have no result.
+
+        Raises:
+            NacosCoreError: a step has refused them all, or stored them for review. None was applied.
+        """
+        waiting = await self._check_all(commands, "request", request)
+        waiting.reverse()  # each write is freed once it is made: freeing all at once would block other tasks
+        results: list[Result] = []
+        has_ended = False
+
+        async def apply_some() -> None:
+            nonlocal has_ended
+            while waiting and not has_ended:
+                number = len(results)
+                results.append(None)
+                results[number] = await self._apply_checked(waiting.pop())
+                has_ended = has_ended or is_last(results[number])
+
+        async with trio.open_nursery() as nursery:
+            for _ in range(min(at_once_count, len(waiting))):
+                nursery.start_soon(apply_some)
+        return results
+
+    async def check(self, commands: Iterable[Command]) -> None:
+        """Raise the error with which a bulk write of these commands would be refused, apart from their review."""
+        for write in await self._check_all(commands, "client", None):
+            if write.refusal is not None:
+                raise write.refusal
+
+    async def _check_all(self, commands: Iterable[Command], origin: Origin, request: Request | None) -> list[Write]:
+        writes: list[Write] = []
+        later = self._after_bulk_checks[origin]
+
+        def add(command: Command) -> None:
+            writes.append(Write(command, origin, request, _ignore, iter(later)))
+
+        await self._background.for_each(commands, add)
+        for check_all in self._bulk_checks[origin]:
+            await check_all(request, [each for each in writes if each.refusal is None])
+        return writes
+
+    async def _apply_checked(self, write: Write) -> Result:
+        if write.refusal is not None:
+            return write.refusal
+
+        def proceed(_: Command, complete: Complete) -> None:
+            write.complete = complete
+            write.proceed()
+
+        try:
+            return await Proposer(self._raft, proceed).apply(write.command)
+        except NacosCoreError as error:
+            return error.with_traceback(None)  # the traceback would keep this frame alive, and with it the command
+
+
+def _ignore(result: Result) -> None:
+    """Stand for the callback of a write that has not begun."""
