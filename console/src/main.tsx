@@ -5,7 +5,7 @@ import { Failure, toApiError } from "./components/data";
 import { address } from "./address";
 import { loadSession } from "./session";
 import { App } from "./shell/shell";
-import type { ApiError } from "./api/client";
+import { type ApiError, useReview } from "./api/client";
 import "./styles/base.css";
 import "./styles/components.css";
 import "./styles/shell.css";
@@ -21,6 +21,7 @@ function Root() {
   return error.value ? <Failure error={error.value} retry={start} /> : <App />;
 }
 
+useReview(async (...given) => (await import("./views/review/offer")).offerReview(...given));
 render(<Root />, document.getElementById("app") as HTMLElement);
 start();
 // The view is loaded beside the session, not after it.

@@ -11,8 +11,12 @@ FILES = {path: path.read_text() for path in SOURCES.rglob("*.ts*")}
 
 
 def imports_of(path: Path) -> set[Path]:
-    """Return the files that a file imports when it is loaded, also for their types only."""
+    """Return the files that a file imports at once or on demand, also for their types only.
+
+    The `load` of a view does not count: it only names a page, and pages link to each other through the list of views.
+    """
     names = re.findall(r'^(?:import|export)\b[^;]*? from "(\.[^"]*)"', FILES[path], re.MULTILINE)
+    names += re.findall(r'(?<!load: \(\) => )\bimport[( ]"(\.[^"]*)"', FILES[path])
     found = {(path.parent / f"{name}{suffix}").resolve() for name in names for suffix in (".ts", ".tsx")}
     for pattern in re.findall(r'import\.meta\.glob.*\("([^"]*)"', FILES[path]):
         found |= {each.resolve() for each in path.parent.glob(pattern)}

@@ -79,6 +79,18 @@ export function useLogin(given: Login): void {
   login = given;
 }
 
+/** Handles a write that a protected namespace has refused. `repeat` sends it again, with the terms of a review. */
+type OfferReview = (
+  refusal: ApiError,
+  message: string,
+  repeat: (terms: Record<string, string>) => Promise<Response>,
+) => Promise<Response>;
+let offerReview: OfferReview = (refusal) => Promise.reject(refusal);
+
+export function useReview(given: OfferReview): void {
+  offerReview = given;
+}
+
 type Values = Record<string, string | number | boolean | undefined>;
 
 function encode(values: object): URLSearchParams {
@@ -121,7 +133,6 @@ export async function send(method: string, path: string, init: RequestInit = {})
   const { code, message } = explain(await response.text());
   const error = new ApiError(response.status, code, message || t("status", { status: response.status }));
   if (code === REVIEW_NEEDED && !headers.has(REVIEW_HEADER)) {
-    const { offerReview } = await import("../views/review/offer");
     const sent = init.body instanceof URLSearchParams ? init.body : new URL(path, location.href).searchParams;
     return offerReview(error, sent.get("changeMessage") ?? "", (terms) => {
       const withTerms = new Headers(init.headers);

@@ -8,6 +8,7 @@ import nacos_core.testing
 from nacos_core.node.features import FEATURES, ROUTES, make_routes
 from nacos_core.server.routes import Routes
 from nacos_core.settings import Settings
+from support.timed_node import TimedNode
 from wire.client import GrpcConnection, call_http
 
 
@@ -35,10 +36,12 @@ def test_node_that_exempts_applications_from_logins_has_all_routes_from_the_star
 )
 def test_first_request_gets_the_same_status_as_later_ones(method: str, path: str, status: int) -> None:
     with nacos_core.testing.server() as server:
-        assert [call_http(server.port, method, f"/nacos/v3/admin/{path}").status for _ in range(2)] == [status] * 2
+        assert [call_http(TimedNode(server).port, method, f"/nacos/v3/admin/{path}").status for _ in range(2)] == [
+            status
+        ] * 2
 
 
 def test_first_unknown_grpc_request_gets_the_same_answer_as_later_ones() -> None:
-    with nacos_core.testing.server() as server, GrpcConnection(server.port + 1000) as connection:
+    with nacos_core.testing.server() as server, GrpcConnection(TimedNode(server).grpc_port) as connection:
         connection.set_up()
         assert [connection.call("UnknownRequest", {}).body["errorCode"] for _ in range(2)] == [302, 302]

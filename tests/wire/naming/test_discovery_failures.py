@@ -94,7 +94,9 @@ def test_instances_of_a_crashed_node_stay_for_the_grace_period(site: Site) -> No
 def test_client_that_changes_nodes_stays_listed(site: Site) -> None:
     connection = site.provide(0, "10.0.0.1")
     site.wait_listed(["10.0.0.1"])
+    consumers = []
     for number in range(3):
+        consumers.append(site.keep(Consumer(site.nodes[(number + 2) % 3])))
         site.cluster.kill(number)
         connection.close()
         site.check_listed(["10.0.0.1"], 3)
@@ -102,6 +104,10 @@ def test_client_that_changes_nodes_stays_listed(site: Site) -> None:
         site.check_listed(["10.0.0.1"], 3)
         site.cluster.restart(number)
         site.check_listed(["10.0.0.1"], 3)
+    site.provide(2, "10.0.0.2")  # its push follows all others
+    both = ("10.0.0.1", "10.0.0.2")
+    wait_until(lambda: both in consumers[-1].told, PATIENCE_S, lambda: f"{consumers[-1].told}")
+    assert {told for each in consumers for told in each.told} == {both[:1], both}, "no subscriber got an empty list"
 
 
 def test_redirected_nacos_client_stays_listed(site: Site) -> None:

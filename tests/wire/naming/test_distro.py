@@ -278,31 +278,6 @@ async def test_discovery_works_without_leader_and_majority(cluster: nacos_core.E
     assert left.is_ready
 
 
-async def test_client_that_changes_nodes_stays_listed(cluster: nacos_core.EmbeddedCluster) -> None:
-    counts: list[int] = []
-
-    async def watch(task_status: trio.TaskStatus[None]) -> None:
-        async with cluster[2].naming.subscribe("orders") as states:
-            await anext(states)
-            task_status.started()
-            async for state in states:
-                counts.append(len(state.hosts))
-
-    async with trio.open_nursery() as nursery:
-        await nursery.start(watch)
-        await cluster[0].naming.register("orders", "10.0.0.1", 80)
-        await until(lambda: bool(counts))
-        await cluster.kill(0)
-        await cluster[1].naming.register("orders", "10.0.0.1", 80)
-        await cluster.start(0)
-        await until(lambda: cluster[0].is_ready)
-        await until(lambda: is_linked(cluster[2], cluster[0]))
-        await cluster[0].naming.register("orders", "10.0.0.2", 80)  # its push follows all others
-        await until(lambda: 2 in counts)
-        nursery.cancel_scope.cancel()
-    assert set(counts) == {1, 2}
-
-
 async def test_consistency_endpoint_shows_members_and_owners(cluster: nacos_core.EmbeddedCluster) -> None:
     await cluster[0].naming.register("orders", "10.0.0.1", 80)
     await until(lambda: listed(cluster[1]) == ["10.0.0.1:80"])
