@@ -78,7 +78,7 @@ def test_error_of_a_bug_starts_a_comparison(
         raise error
 
     comparisons = []
-    log.state.on_failure = lambda: comparisons.append(log.index)
+    log.state.when_failed(lambda: comparisons.append(log.index))
     monkeypatch.setattr(config.PublishConfig, "_edit", fail)
     assert log.apply(command) == ["failed", FAILED.format(type(error).__name__)]
     assert comparisons == [1]
@@ -143,4 +143,4 @@ def test_apply_above_a_lowered_quota_is_not_called_done(log: Log) -> None:
     removal = Change(config.RemoveConfig(*KEY), revision_of(log.state.hub.configs.get(*KEY)))
     outcome = read_outcome(log.apply(ApplyChanges([removal, Change(publish("c"), "")])))
     assert isinstance(outcome, OutcomeUnknown)
-    assert "without its part config.publish dev:G:config/c: namespace 'dev' has 1 " in str(outcome)
+    assert str(outcome).endswith("without its part config.publish dev:G:config/c: a quota would be exceeded")

@@ -493,7 +493,9 @@ def report_part(state: "StateMachine", index: int, part: Command, problem: Probl
     Edits are checked before the first part is applied. The refusal of one is therefore unexpected, and a failure.
     """
     name = " ".join((str(part.__struct_config__.tag), *(part.describe() or ())[:1]))
-    text = f"the change was made without its part {name}: {problem.text or problem.kind}"
+    # The text of a quota has figures that not every writer may read.
+    why = "a quota would be exceeded" if problem.kind.startswith("quota.") else problem.text or problem.kind
+    text = f"the change was made without its part {name}: {why}"
     if isinstance(part, ConfigEdit) and isinstance(problem, Refusal):
         state.fail(index, CommandRefused(text))
     return Incomplete(text=text)
