@@ -90,19 +90,13 @@ export function ChangeSettings({ resource, onClose, onDone }: ChangeProps) {
   const errorOf = (name: "labels" | "grants") => (isChanged(name) && !readPairs(now[name]) ? t("notPairs") : undefined);
 
   const save = async () => {
-    // Grants come first: after a change of the owner, the user may no longer give them.
-    const old = new Map(Object.entries(resource.grants));
-    for (const username of grants && isChanged("grants") ? new Set([...old.keys(), ...grants.keys()]) : []) {
-      const { name: resourceName, ...place } = keyOf(resource);
-      const [action, grant] = [grants?.get(username), { ...place, resourceName, username }];
-      if (action === old.get(username)) continue;
-      await (action ? api.post("/nacos/v3/auth/visibility", { ...grant, action }) : api.delete("/nacos/v3/auth/visibility", grant));
-    }
+    // One write for all settings, so that a protected namespace gets them as one request.
     await api.put(RESOURCE, {
       ...keyOf(resource),
       ...(isChanged("description") && { description: now.description }),
       ...(isChanged("tags") && { tags: now.tags.replaceAll("，", ",") }),
       ...(isChanged("labels") && labels && { labels: JSON.stringify(Object.fromEntries(labels)) }),
+      ...(isChanged("grants") && grants && { grants: JSON.stringify(Object.fromEntries(grants)) }),
       ...(isChanged("scope") && { scope: now.scope }),
       ...(isChanged("owner") && { owner: now.owner }),
       ...(isChanged("enabled") && { enabled: now.enabled }),

@@ -209,16 +209,23 @@ class ChangedResource(OneResource):
     scope: str = text("scope", "PUBLIC or PRIVATE.")
     is_enabled: bool | None = optional_flag("enabled", "Whether applications get its online versions.")
     owner: str = text("owner", "Name of the new owner.", strip=True)
+    grants: str = text("grants", "All grants: a JSON object with r or rw for each user.")
 
 
 @endpoint(PUT(*both("/resources")), access="permission", response=AiResource, statuses=(404, 500))
 def change_resource(call: Call, asked: ChangedResource) -> Deferred:
-    """Change the settings of a resource that the request names. Scope and owner need the owner or an administrator."""
+    """Change the settings of a resource that the request names. Only owners and administrators change who sees it."""
 
     def edit(each: Resource, actor: Actor) -> Resource:
         each = lifecycle.describe(each, asked.description, None if asked.tags is None else read_tags(asked.tags))
         if asked.labels:
             each = lifecycle.set_labels(asked.target.kind, each, read_json("labels", asked.labels, dict[str, str]))
+        if asked.grants:  # before the owner, who may then no longer give them
+            given = read_json("grants", asked.grants, dict[str, str])
+            for user in sorted(each.grants.keys() - given.keys()):
+                each = lifecycle.set_grant(each, actor, user, "")
+            for user, action in given.items():
+                each = lifecycle.set_grant(each, actor, user, _read_grant(action))
         if asked.scope and (asked.scope.upper() != each.scope or not each.owner):
             each = lifecycle.set_scope(each, actor, asked.scope)
         if asked.owner not in ("", each.owner):
@@ -362,12 +369,16 @@ class Grant(Parameters):
 )
 def change_grant(call: Call, asked: Grant) -> Deferred:
     """Let a user see or change a resource of the AI registry (POST), or take that back (DELETE)."""
-    action = "" if call.request.method == "DELETE" else {"r": "r", "w": "rw", "rw": "rw"}.get(asked.action)
-    if action is None:
-        raise Refused(Reason.INVALID, "parameter `action` must be r, w or rw")
+    action = "" if call.request.method == "DELETE" else _read_grant(asked.action)
     return asked.target.answer_change(
         call, "grant", lambda each, actor: lifecycle.set_grant(each, actor, asked.user, action)
     )
+
+
+def _read_grant(action: str) -> str:
+    if action not in ("r", "w", "rw"):
+        raise Refused(Reason.INVALID, f"the action of a grant must be r, w or rw, got {action[:20]!r}")
+    return "r" if action == "r" else "rw"
 
 
 class SearchedResources(Parameters):
