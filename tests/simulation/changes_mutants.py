@@ -19,6 +19,7 @@ from nacos_core.features.rollouts.judge import Judge
 from nacos_core.features.rollouts.state import find_interference
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.delivery import Delivery
+from nacos_core.replication.commands import Refusal
 from nacos_core.simulation.changes import ChangesSimulation
 from nacos_core.simulation.disks import DiskProfile
 from nacos_core.simulation.faults import FaultProfile
@@ -78,6 +79,7 @@ def apply_a_part_of_a_request(patch: pytest.MonkeyPatch) -> None:
 
 def run_no_scheduled_request(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Reviews, "next_due", lambda self, *delay: None)
+    patch.setattr("nacos_core.simulation.changes.reviews.SCHEDULE_SECONDS", 10.0)
 
 
 def requests_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
@@ -105,7 +107,6 @@ def skip_the_removals_of_an_apply(patch: pytest.MonkeyPatch) -> None:
 
 def acknowledge_refused_applies(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, ApplyChanges.apply, "return refusal", "return state[Applies].add(now_ms, self, [])")
-    patch.setattr(ApplyChanges, "_find_touched", lambda self, hub: None)
 
 
 def refuse_after_applying(patch: pytest.MonkeyPatch) -> None:
@@ -113,7 +114,7 @@ def refuse_after_applying(patch: pytest.MonkeyPatch) -> None:
 
     def apply(self: ApplyChanges, *arguments: Any) -> Any:
         outcome = original(self, *arguments)
-        return outcome if outcome == 1 else ["cas", ""]
+        return outcome if outcome == 1 else Refusal("cas")
 
     patch.setattr(ApplyChanges, "apply", apply)
 
@@ -203,7 +204,7 @@ class Mutant:
 
 MUTANTS = [
     Mutant(protect_nothing, races, ("Only Approved Changes",)),
-    Mutant(approve_any_revision, races, ("Only Approved Changes", "Bases Hold")),
+    Mutant(approve_any_revision, races, ("Only Approved Changes", "Bases Hold", "Decided Once")),
     Mutant(let_authors_approve, races, ("Only Approved Changes", "Bases Hold")),
     Mutant(ignore_changed_bases, races, ("Bases Hold",)),
     Mutant(reject_closed_requests, races, ("Decided Once", "Requests Are Atomic")),
