@@ -62,11 +62,11 @@ def _resume(context: Context, routes: Routes, request: "GrpcRequest") -> None:
 
 
 def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
+    if request.type not in routes.response_types:  # neither the core nor a loaded endpoint answers it
+        if routes.hold(context.background, partial(_resume, context, routes, request)):
+            return
+        routes.load(context.hub)
     endpoint = routes.grpc_endpoints.get(request.type)
-    if endpoint is None and routes.hold(context.background, partial(_resume, context, routes, request)):
-        return
-    if endpoint is None and routes.load(context.hub):
-        endpoint = routes.grpc_endpoints.get(request.type)
     if not request.authorized:
         assert context.authenticator is not None, "without authentication the core authorizes everything"
         response_type = _find_response_type(context, routes, request)

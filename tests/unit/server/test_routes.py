@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
+from importlib import import_module
+
 import pytest
 
 import nacos_core.testing
 from nacos_core.node.features import FEATURES, ROUTES, make_routes
+from nacos_core.server import routes
 from nacos_core.server.routes import Routes
 from nacos_core.settings import Settings
 from support.timed_node import TimedNode
+from wire import phrases
 from wire.client import GrpcConnection, call_http
 
 
 def test_rare_endpoints_are_of_version_3_and_replace_no_others() -> None:
-    routes = Routes(FEATURES)
-    operations, grpc_endpoints, first = routes.operations, routes.grpc_endpoints, set(routes)
-    assert (routes.load(None), routes.load(None)) == (True, False)
-    assert {route.version for route in set(routes) - first} == {3}
-    assert set(routes) == set(ROUTES)
-    assert all(routes.operations[key] is each for key, each in operations.items())
-    assert all(routes.grpc_endpoints[kind] is each for kind, each in grpc_endpoints.items())
+    own = Routes(FEATURES)
+    operations, grpc_endpoints, first = own.operations, own.grpc_endpoints, set(own)
+    assert (own.load(None), own.load(None)) == (True, False)
+    assert {route.version for route in set(own) - first} == {3}
+    assert set(own) == set(ROUTES)
+    assert all(own.operations[key] is each for key, each in operations.items())
+    assert all(own.grpc_endpoints[kind] is each for kind, each in grpc_endpoints.items())
 
 
 def test_nodes_of_one_process_load_separately() -> None:
@@ -45,3 +49,14 @@ def test_first_unknown_grpc_request_gets_the_same_answer_as_later_ones() -> None
     with nacos_core.testing.server() as server, GrpcConnection(TimedNode(server).grpc_port) as connection:
         connection.set_up()
         assert [connection.call("UnknownRequest", {}).body["errorCode"] for _ in range(2)] == [302, 302]
+
+
+def test_requests_of_applications_load_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Python also sees the requests that the core answers, unless the core knows their credentials."""
+    loaded = []
+    monkeypatch.setattr(routes, "import_module", lambda name: loaded.append(name) or import_module(name))
+    with nacos_core.testing.server(auth=True) as server, GrpcConnection(TimedNode(server).grpc_port) as connection:
+        connection.set_up()
+        assert connection.call("SubscribeServiceRequest", phrases.subscribe("orders")).body["errorCode"] == 403
+        assert call_http(TimedNode(server).port, "GET", "/nacos/v1/ns/instance/list").status == 403
+    assert loaded == []
