@@ -253,7 +253,13 @@ class Node:
         tracer = create_one((each.tracer for each in features), basis)
         self._context: Context = self._make_context(basis, background, tracer)
         dispatcher = Dispatcher(
-            self._context, routes, compatibility, self._make_forwarding(), self._stalls, self._supervisor, tracer
+            self._context,
+            routes,
+            compatibility,
+            forwarding=self._make_forwarding(),
+            stalls=self._stalls,
+            supervisor=self._supervisor,
+            tracer=tracer,
         )
         self._dispatch = dispatcher.dispatch
         self._host = Host(**msgspec.structs.asdict(basis), context=self._context, handlers=dispatcher.handlers)

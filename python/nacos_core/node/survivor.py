@@ -121,10 +121,10 @@ def _apply_all(log: Log, identity: Identity) -> Survivor:
     data = frozen.encode()
     LoadWatch().require(len(data))
     return Survivor(
-        snapshots.decode(bytes(data)),
-        identity.node_id,
-        frozen.term,
-        frozen.index,
-        frozen.index - known_index,
-        state[LogTime].shift_ms,
+        snapshot=snapshots.decode(bytes(data)),
+        node_id=identity.node_id,
+        term=frozen.term,
+        index=frozen.index,
+        unconfirmed_count=frozen.index - known_index,
+        shift_ms=state[LogTime].shift_ms,
     )

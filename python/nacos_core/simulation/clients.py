@@ -183,7 +183,12 @@ class WriteCall(_ClientCall):
         self, clients: Clients, process: Process, operation: Operation, client: int, finished: Callable[[], None]
     ) -> None:
         call = Call(
-            client, operation.kind, operation.key, process.host.timeline.now, operation.value, operation.expected
+            client,
+            operation.kind,
+            operation.key,
+            called_at=process.host.timeline.now,
+            value=operation.value,
+            expected=operation.expected,
         )
         super().__init__(clients, process, call, finished)
         self.position = 0

@@ -165,7 +165,10 @@ def find_server(hub: "Hub", namespace: str, server_id: str) -> ServerRecord | No
         latest = names[-1] if names else ""
     list_fields = {name: value for name, value in fields.items() if name not in ("versionDetail", "version")}
     versions = tuple(stored.version_details)
-    return ServerRecord(namespace, server_id, stored.name, "", versions, list_fields).with_latest(latest)
+    record = ServerRecord(
+        namespace, id=server_id, name=stored.name, latest="", versions=versions, list_fields=list_fields
+    )
+    return record.with_latest(latest)
 
 
 def read_specification(content: bytes) -> Specification:

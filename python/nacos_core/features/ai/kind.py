@@ -123,7 +123,7 @@ class Kind:
         self, state: "StateMachine", before: Resource, after: Resource | None, action: str, actor: Actor
     ) -> "ChangeResource | Transaction":
         """Build the command that replaces a resource, or removes it."""
-        return ChangeResource(*before.key, before.revision, after, action)
+        return ChangeResource(*before.key, revision=before.revision, resource=after, action=action)
 
 
 def check_word(meaning: str, text: str) -> None:

@@ -64,8 +64,12 @@ class PromptKind(Kind):
         if copy != self._copy(state, before):
             publications = [PublishConfig(*key, copy, "json", source_user=user, source_ip=actor.ip)] if copy else []
             removal = RemoveConfig(*key, user, actor.ip)
-            transaction = Transaction(*key, state.hub.configs.md5(*key), publications, [] if copy else [removal])
-        return ChangeResource(*before.key, before.revision, after, action, transaction)
+            transaction = Transaction(
+                *key, md5=state.hub.configs.md5(*key), publications=publications, others=[] if copy else [removal]
+            )
+        return ChangeResource(
+            *before.key, revision=before.revision, resource=after, action=action, transaction=transaction
+        )
 
     def _copy(self, state: "StateMachine", prompt: Resource | None) -> bytes:
         """Return the content for ``LATEST_GROUP``; empty if the prompt has none."""

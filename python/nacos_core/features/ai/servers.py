@@ -164,7 +164,13 @@ class McpKind(Kind):
             raise Refused(Reason.EXISTS, f"{text}: change it once through this API")
         is_empty = not transaction.publications and not transaction.others
         stored = state[Resources].get_by_id(before.namespace, id_of(before)) or before  # it may have an older name
-        return ChangeResource(*stored.key, before.revision, row, action, None if is_empty else transaction)
+        return ChangeResource(
+            *stored.key,
+            revision=before.revision,
+            resource=row,
+            action=action,
+            transaction=None if is_empty else transaction,
+        )
 
 
 MCP: Final = McpKind()
@@ -282,7 +288,9 @@ class _Change:
                 others.append(RemoveConfig(self._namespace, group, data_id, self._actor.user or None, self._actor.ip))
             elif content is not None and (stored is None or stored.content != content):
                 publications.append(self._publish(group, data_id, content))
-        return Transaction(*key, configs.md5(*key), publications, [*others, *self._change_addresses()])
+        return Transaction(
+            *key, md5=configs.md5(*key), publications=publications, others=[*others, *self._change_addresses()]
+        )
 
     def _read(self, version: Version) -> Files:
         return MCP.read_files(self._state, self._before, version)
@@ -354,7 +362,7 @@ def _merge(state: "StateMachine", namespace: str, server_id: str, row: Resource 
     if record is None:
         if row is None:
             return None
-        record = ServerRecord(namespace, server_id, row.name, "", (), {})
+        record = ServerRecord(namespace, id=server_id, name=row.name, latest="", versions=(), list_fields={})
     server = row or Resource(namespace, MCP.name, record.name, attributes={"id": server_id})
     if record.name and not state[Resources].get((namespace, MCP.name, record.name)):  # renamed in the configuration
         server = replace(server, name=record.name)
@@ -362,7 +370,9 @@ def _merge(state: "StateMachine", namespace: str, server_id: str, row: Resource 
     versions = {each.name: each for each in server.versions if each.status != "online" or each.name in listed}
     for each in record.versions:
         time_ms = _read_time(each.release_date or "")
-        version = versions.get(each.version) or Version(each.version, "online", "", "", time_ms, time_ms)
+        version = versions.get(each.version) or Version(
+            name=each.version, status="online", author="", message="", created_ms=time_ms, updated_ms=time_ms
+        )
         own = {"description": _read_description(record.list_fields)} if each.is_latest else {}
         versions[each.version] = replace(
             version, attributes=version.attributes | own | {"date": each.release_date or ""}
@@ -375,7 +385,9 @@ def _merge(state: "StateMachine", namespace: str, server_id: str, row: Resource 
 def _record(server: Resource, fields: Document) -> ServerRecord:
     dates = {each.name: each.attributes.get("date", format_date(each.updated_ms)) for each in server.online}
     versions = tuple(VersionDetail(name, date or None) for name, date in dates.items())
-    record = ServerRecord(server.namespace, id_of(server), server.name, "", versions, fields)
+    record = ServerRecord(
+        server.namespace, id=id_of(server), name=server.name, latest="", versions=versions, list_fields=fields
+    )
     return record.with_latest(server.labels.get(lifecycle.LATEST, ""))
 
 

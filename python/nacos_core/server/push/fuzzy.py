@@ -93,8 +93,18 @@ def _group_key(key: Key) -> str:
 
 
 SERVICES: Final = WatchMessages(
-    "naming", "NamingFuzzyWatchSyncRequest", "NamingFuzzyWatchChangeNotifyRequest", 10, _service, _service_change
+    module="naming",
+    sync_request="NamingFuzzyWatchSyncRequest",
+    change_request="NamingFuzzyWatchChangeNotifyRequest",
+    batch_count=10,
+    describe=_service,
+    change=_service_change,
 )
 CONFIGS: Final = WatchMessages(
-    "config", "ConfigFuzzyWatchSyncRequest", "ConfigFuzzyWatchChangeNotifyRequest", 20, _config, _config_change
+    module="config",
+    sync_request="ConfigFuzzyWatchSyncRequest",
+    change_request="ConfigFuzzyWatchChangeNotifyRequest",
+    batch_count=20,
+    describe=_config,
+    change=_config_change,
 )

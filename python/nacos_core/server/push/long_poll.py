@@ -72,7 +72,7 @@ class LongPolls:
         """Keep a request until something changes. Return False if too many are waiting: answer this one now."""
         if len(self) >= LONG_POLLS_COUNT_MAX:
             return False
-        request = WaitingRequest(connection, call, list(keys), client_ip, tag, user)
+        request = WaitingRequest(connection, call, keys=list(keys), client_ip=client_ip, tag=tag, user=user)
         for key in request.keys:
             store_key = _store_key(key)
             self._by_key.setdefault(store_key, {})[request] = key

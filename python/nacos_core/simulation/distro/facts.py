@@ -89,7 +89,7 @@ class Facts:
         """Record a registration that a process has accepted."""
         instance = self.instances.setdefault(key, Instance())
         now = self._timeline.now
-        registration = Registration(key, process, version, now, is_address, now)
+        registration = Registration(key, process, version, since=now, is_address=is_address, beat_at=now)
         move, instance.move = instance.move, None
         if not instance.registrations and (move is None or now > move.since + MOVE_SECONDS):
             instance.first_version = version

@@ -77,7 +77,9 @@ class DistroSimulation:
         self.timeline = timeline = Timeline(seed, trace)
         self.profile = profile = profile or DistroProfile.from_rng(timeline.rng("profile"))
         self.facts = facts = Facts(timeline)
-        self.cluster = cluster = Cluster(timeline, profile.links, profile.node, nodes_count, facts, SERVICES)
+        self.cluster = cluster = Cluster(
+            timeline, profile.links, profile.node, nodes_count=nodes_count, facts=facts, services=SERVICES
+        )
         settings = profile.clients
         self.publishers = [
             GrpcPublisher(cluster, facts, f"grpc{number}", settings, f"10.0.1.{number}")

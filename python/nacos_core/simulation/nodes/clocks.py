@@ -131,7 +131,11 @@ class ClocksSimulation(Runner):
 
     async def _schedule(self, after_ms: int) -> None:
         change = encode(PublishConfig(*_SCHEDULED, b"new", "text"))
-        await self._apply(SaveRequest(0, "ann", "later", _true_ms() + after_ms, False, [change]))
+        await self._apply(
+            SaveRequest(
+                id=0, user="ann", message="later", at_ms=_true_ms() + after_ms, is_draft=False, changes=[change]
+            )
+        )
         if (stage := await self._apply(ApproveRequest(1, "bob", 1, ""))) != "scheduled":
             raise Violation("Heals", f"the request is not scheduled: {stage}")
 

@@ -156,7 +156,7 @@ class Ledger:
         self.state, expected = apply(before, index, self._stamped_ms, command)
         if isinstance(command, PublishConfig) and expected is not REFUSED:
             self.positions[int(command.content)] = index
-        self._lines.append(Record(index, self._stamped_ms, command, expected, before, self.state))
+        self._lines.append(Record(index, self._stamped_ms, command, expected=expected, before=before, after=self.state))
         self._indexes.append(index)
 
     def _check_asked(self, index: int, command: Command) -> None:

@@ -179,7 +179,7 @@ class Machine:
             log, sync = self._storage.log, self._storage.sync
             assert log is not None, "the node opens its log first"
             assert sync is not None, "the node opens its log first"
-            process = self.process = Process(self, node, log, scope, recorder, pause)
+            process = self.process = Process(host=self, node=node, log=log, scope=scope, recorder=recorder, pause=pause)
             process.wake_sync = sync.look
             process.check_syncing = lambda: sync.is_syncing
             current_process.set(process)

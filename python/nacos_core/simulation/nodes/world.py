@@ -61,7 +61,9 @@ class NodesSimulation(Runner):
         try:
             await trio.sleep(self.seconds)
             await trio.sleep_until(faults.stop())
-            await NodesHealing(cluster, self.ledger, calls.history, clients, lockers, grays, quotas).check()
+            await NodesHealing(
+                cluster, self.ledger, calls.history, clients=clients, lockers=lockers, grays=grays, quotas=quotas
+            ).check()
         finally:
             report.calls_count = calls.count
             report.answered_count = calls.answered_count

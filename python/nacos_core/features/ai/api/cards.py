@@ -172,7 +172,9 @@ class OfAgent(GrpcParameters):
     def read_target(self, call: GrpcCall, action: Action) -> Target:
         """Return the agent that the request names."""
         name = (self.agent_name or "").strip()
-        target = Target(call.context, call.request, action, AGENT, namespace_of(self.namespace_id), name)
+        target = Target(
+            call.context, call.request, action, kind=AGENT, namespace=namespace_of(self.namespace_id), name=name
+        )
         if not name:
             raise Refused(Reason.MISSING, "parameters `agentName` can't be empty or null")
         return target

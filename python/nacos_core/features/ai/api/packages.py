@@ -166,7 +166,9 @@ def _declare(kind: PackageKind, path: str, prefix: str) -> list[Endpoint]:
             card = read_json(card_parameter, text, Card) if text else None
         finally:  # a missing permission comes before an invalid card
             own = (card.name or "").strip() if card else ""
-            target = Target(call.context, call.request, "w", kind, namespace_of(namespace), name or own)
+            target = Target(
+                call.context, call.request, action="w", kind=kind, namespace=namespace_of(namespace), name=name or own
+            )
         if not target.name:
             raise Refused(
                 Reason.MISSING, f"Required parameter `{name_parameter}` or `{card_parameter}.name` not present"

@@ -38,7 +38,14 @@ def named(kind: Kind, parameter: str) -> Target:
 
     def read(call: Call, namespace: str | None, name: str | None) -> Target:
         name = (name or "").strip()
-        found = Target(call.context, call.request, action_of(call.request), kind, namespace_of(namespace), name)
+        found = Target(
+            call.context,
+            call.request,
+            action=action_of(call.request),
+            kind=kind,
+            namespace=namespace_of(namespace),
+            name=name,
+        )
         if not name:
             raise MissingParameter(parameter)
         return found

@@ -81,7 +81,9 @@ def query_prompt(call: Call, asked: QueriedPrompt) -> _Shown | Reply:
 def query_prompt_over_grpc(call: GrpcCall, asked: PromptQuery) -> None:
     """Return an online version of a prompt, by default the latest."""
     name = (asked.prompt_key or "").strip()
-    target = Target(call.context, call.request, "r", PROMPT, namespace_of(asked.namespace_id), name)
+    target = Target(
+        call.context, call.request, action="r", kind=PROMPT, namespace=namespace_of(asked.namespace_id), name=name
+    )
     if not name:
         raise Refused(Reason.MISSING, "parameters `promptKey` can't be empty or null")
     found = _query(target, (asked.version or "").strip(), (asked.label or "").strip(), asked.md5 or "")

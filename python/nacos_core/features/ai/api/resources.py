@@ -128,7 +128,9 @@ def _read_target(call: Call, namespace: str | None, kind: str | None, name: str 
     found = _read_kind(call, namespace, (kind or "").lower(), name)
     if not name:
         raise MissingParameter("name")
-    return Target(call.context, call.request, action_of(call.request), found, namespace, name)
+    return Target(
+        call.context, call.request, action=action_of(call.request), kind=found, namespace=namespace, name=name
+    )
 
 
 def _read_targets(call: Call, namespace: str | None, kinds: str | None, name: str | None = None) -> list[Target]:
@@ -172,7 +174,14 @@ def _summarize(target: Target, each: Resource) -> AiSummary:
 
 
 def _show_version(each: Version) -> AiVersion:
-    return AiVersion(each.name, each.status, each.author, each.message, each.created_ms, each.updated_ms)
+    return AiVersion(
+        version=each.name,
+        status=each.status,
+        author=each.author,
+        message=each.message,
+        create_time=each.created_ms,
+        update_time=each.updated_ms,
+    )
 
 
 def _show(target: Target, resource: Resource) -> AiResource:

@@ -159,7 +159,9 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
         await call.context.writes.check(call.context.state[Reviews].decode(request))
     is_draft = request.stage == "draft" if asked.is_draft is None else asked.is_draft
     message = read_message(asked.message)
-    command = ReviseRequest(request.id, user, request.revision, message, asked.at_ms, is_draft, asked.renews)
+    command = ReviseRequest(
+        request.id, user, request.revision, message=message, at_ms=asked.at_ms, is_draft=is_draft, renews=asked.renews
+    )
     return _propose(call, request, command)
 
 
@@ -301,16 +303,16 @@ def _summarize(call: Call, request: Request) -> ReviewRequest:
     return ReviewRequest(
         request.id,
         request.revision,
-        request.stage,
-        call.context.state[Reviews].is_stale(request),
-        request.author,
-        request.message,
-        request.namespaces,
-        request.edits[0].key[2],
-        len(request.edits),
-        request.created_ms,
-        request.changed_ms,
-        request.at_ms,
-        request.reviewer,
-        request.comment,
+        state=request.stage,
+        is_stale=call.context.state[Reviews].is_stale(request),
+        author=request.author,
+        message=request.message,
+        namespaces=request.namespaces,
+        first_data_id=request.edits[0].key[2],
+        changes_count=len(request.edits),
+        create_time=request.created_ms,
+        modify_time=request.changed_ms,
+        scheduled_time=request.at_ms,
+        reviewer=request.reviewer,
+        comment=request.comment,
     )
