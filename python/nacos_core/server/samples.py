@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 import trio
 
-from nacos_core.system.clock import elapsed_seconds
+from nacos_core.system.clock import monotonic_seconds
 from nacos_core.system.resources import resident_bytes
 
 if TYPE_CHECKING:
@@ -119,13 +119,13 @@ class Samples:
         """Measure the time until a write is applied. Only one is measured at a time, so parallel writes pay nothing."""
         if not self._is_timing:
             self._is_timing = True
-            write.complete = partial(self._end_timing, elapsed_seconds(), write.complete)
+            write.complete = partial(self._end_timing, monotonic_seconds(), write.complete)
         return True
 
     def _end_timing(self, started: float, complete: "Complete", result: "Result") -> None:
         self._is_timing = False
         self._timed_count += 1
-        self._write_seconds += elapsed_seconds() - started
+        self._write_seconds += monotonic_seconds() - started
         complete(result)
 
     async def run(self) -> None:

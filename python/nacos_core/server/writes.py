@@ -126,7 +126,7 @@ class Encoded(Command, frozen=True):
     def parts(self, state: Any) -> Sequence[Command]:
         """Return the command in the entry."""
         try:
-            return (state.decode_command(unwrap_entry(self.entry)),)
+            return (state.decode_command(unwrap_entry(msgspec.Raw(self.entry))),)
         except DECODING_ERRORS:
             return ()  # it cannot be applied either
 
@@ -147,7 +147,7 @@ class Writes:
         self._steps = sorted(steps, key=lambda step: list(STAGES).index(step.stage))
         for origin in get_args(Origin):
             passed = [step for step in self._steps if origin in STAGES[step.stage]]
-            log = [] if origin == "forwarded" else [self._append]
+            log: list[Handle] = [] if origin == "forwarded" else [self._append]
             self._single[origin] = [step.handle for step in passed] + log
             self._bulk_checks[origin] = [step.check_all for step in passed if step.check_all]
             self._after_bulk_checks[origin] = [step.handle for step in passed if not step.check_all] + log

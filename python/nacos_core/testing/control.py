@@ -17,6 +17,7 @@ import trio
 from nacos_core import _core
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError
 from nacos_core.server.responses import JSON
+from nacos_core.server.writes import Step
 from nacos_core.settings import is_loopback
 from nacos_core.testing.faults import Fault
 from nacos_core.testing.requests import check_selection
@@ -25,8 +26,9 @@ from nacos_core.testing.traffic import Handlers, Traffic
 if TYPE_CHECKING:
     from nacos_core._core import HttpRequest, RequestShown
     from nacos_core.server.context import Context
+    from nacos_core.server.writes import Step
     from nacos_core.system.supervision import Starter
-    from nacos_core.testing.server import RunningNode
+from nacos_core.testing.server import RunningNode
 
 Given: TypeAlias = dict[str, Any]
 """Parameters of a request."""
@@ -69,9 +71,9 @@ class ControlledTraffic(Traffic):
 
     def attach(
         self, context: "Context", handlers: Handlers, nursery: "Starter", process_events: Callable[[], None]
-    ) -> None:
+    ) -> list[Step]:
         """See ``Traffic.attach``."""
-        super().attach(context, handlers, nursery, process_events)
+        steps = super().attach(context, handlers, nursery, process_events)
         receive = handlers[_core.RequestShown]
 
         def receive_or_control(event: "RequestShown") -> None:
@@ -88,6 +90,7 @@ class ControlledTraffic(Traffic):
             process_events()
 
         handlers[_core.RequestShown] = receive_or_control
+        return steps
 
 
 class Control:
