@@ -103,8 +103,13 @@ def test_omitted_part_is_noticed(kind: type[Command], monkeypatch: pytest.Monkey
 
 def find_in_fields(value: object) -> Iterator[Command]:
     fields = msgspec.structs.astuple(value) if isinstance(value, msgspec.Struct) else value
-    for each in fields if isinstance(fields, list | tuple) else ():
-        yield from [each] if isinstance(each, Command) else find_in_fields(each)
+    if not isinstance(fields, list | tuple):
+        return
+    for each in fields:
+        if isinstance(each, Command):
+            yield each
+        else:
+            yield from find_in_fields(each)
 
 
 def test_every_command_in_a_field_is_a_part() -> None:
