@@ -26,9 +26,8 @@ from nacos_core.testing.traffic import Handlers, Traffic
 if TYPE_CHECKING:
     from nacos_core._core import HttpRequest, RequestShown
     from nacos_core.server.context import Context
-    from nacos_core.server.writes import Step
     from nacos_core.system.supervision import Starter
-from nacos_core.testing.server import RunningNode
+    from nacos_core.testing.server import RunningNode
 
 Given: TypeAlias = dict[str, Any]
 """Parameters of a request."""
