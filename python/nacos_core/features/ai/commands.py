@@ -4,7 +4,8 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 import msgspec
 
-from nacos_core.features.ai.state import Key, Resource, Resources
+from nacos_core.common.names import Key
+from nacos_core.features.ai.state import Resource, Resources
 from nacos_core.features.config.commands import Transaction
 from nacos_core.replication.commands import (
     Command,
