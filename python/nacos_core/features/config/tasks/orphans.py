@@ -5,6 +5,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
+from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.orphans import build_endings
 
 if TYPE_CHECKING:
@@ -26,6 +27,8 @@ class OrphanRemover:
 
     def watch(self, write: "Write") -> bool:
         """Delay the result of a write until its orphans have ended. It becomes ``OutcomeUnknown`` if one remains."""
+        if type(write.command) is PublishConfig and not self._configs.gray_count():
+            return True  # it removes nothing, and there are no orphans that a new configuration could inherit
         write.complete = partial(self._follow_up, write.command, write.complete, self._configs.last_event_id)
         return True
 
