@@ -151,11 +151,11 @@ async def run_client(
         on_move=lambda target: naming.register_before_move(target),
     )
     disk_cache = Cache(None if cache is None else Path(cache))
-    naming = NamingClient(session, disk_cache, namespace, chance)
+    naming: NamingClient = NamingClient(session, disk_cache, namespace, chance)
     failure: Exception | None = None
     async with anyio.create_task_group() as tasks:
         config = ConfigClient(session, disk_cache, namespace, tasks)
-        client = Client(config, naming, session, namespace)
+        client: Client = Client(config, naming, session, namespace)
         client.locks = LockClient(session, tasks)
         for run in (session.run, config.run, config.run_reconnects, naming.run, naming.run_saving, naming.watches.run):
             tasks.start_soon(run)

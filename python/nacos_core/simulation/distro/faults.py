@@ -169,8 +169,11 @@ class Faults(Schedule[Host]):
             return False
         seconds = self._long_seconds()
         if seconds > REDIRECT_SECONDS:
-            self._timeline.after(REDIRECT_SECONDS, self._redirect, host)
+            self._timeline.after(REDIRECT_SECONDS, self._redirect_isolated, host)
         return self._cut(self._links_of(host), seconds)
+
+    def _redirect_isolated(self, host: Host) -> None:
+        self._redirect(host)
 
     def _break_link(self, host: Host) -> bool:
         return self._cut(cuts.single(self._rng, host.node_id, self._others(host)), self._long_seconds())
