@@ -280,16 +280,16 @@ release: wheel
 
 ## docs: build the manual as a site with search into target/manual/site; fails for a broken link
 docs: .venv/.test-tools
-	$(BIN)/python docs/manual.py target/manual
+	$(BIN)/python docs/scripts/manual.py target/manual
 
 ## api: write docs/api.md and the tables of options and routes; needed after a change of what they show
 api: test-build
-	$(BIN)/python docs/api.py
-	$(BIN)/python docs/tables.py
+	$(BIN)/python docs/scripts/api.py
+	$(BIN)/python docs/scripts/tables.py
 
 ## screenshot: take the picture of the web console for the README; needs Chromium
 screenshot: test-build .venv/.test-tools
-	$(BIN)/python docs/screenshot.py
+	$(BIN)/python docs/scripts/screenshot.py
 
 ## notices: update the licence notices of the linked Rust crates; needed after a change of Cargo.lock
 notices:

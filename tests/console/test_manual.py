@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
     from playwright.sync_api import Browser, Page
 
-BUILD = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "manual.py"))["build"]
+BUILD = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "scripts" / "manual.py"))["build"]
 FILES = {
     ".gitignore": "secret.txt\n",
     "README.md": "# Project\n\n## Manual\n\n| Topic | |\n|---|---|\n| [locks.md](docs/locks.md) | locks |\n",

@@ -70,5 +70,5 @@ def test_reference_page_is_up_to_date() -> None:
 
 
 def test_tables_of_the_manual_are_up_to_date() -> None:
-    pages = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "tables.py"))["render"]()
+    pages = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "scripts" / "tables.py"))["render"]()
     assert pages == {page: page.read_text() for page in pages}, "run `make api`"

@@ -84,7 +84,7 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
 
     min_version: ClassVar[int] = 0
     """The first version that knows this command. A new command sets it to the present number of ``versions.VERSION``,
-    and gets a row in docs/tables.py."""
+    and gets a row in docs/scripts/tables.py."""
 
     need: ClassVar[Literal["room", "reserve", "nothing"]] = "room"
     """Its need of the memory for stored data (docs/limits.md). Commands that keep applications and accounts

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import nacos_core.testing
 
-FOLDER = Path(__file__).parent
+FOLDER = Path(__file__).parents[1]
 CONFIGS = {
     "orders.yaml": ("limits:\n  open-orders: 500\n", "Limits and features of the order service"),
     "orders-database.properties": ("pool.size=20\n", "Connection pool"),

@@ -128,5 +128,5 @@ def build(root: Path, folder: Path) -> Path:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description="Build the manual as a site.")
     parser.add_argument("folder", type=Path, help="gets the site in its folder `site`")
-    site = build(Path(__file__).resolve().parents[1], parser.parse_args().folder)
+    site = build(Path(__file__).resolve().parents[2], parser.parse_args().folder)
     print(f"To read it at http://127.0.0.1:8000: python3 -m http.server --bind 127.0.0.1 --directory {site}")

@@ -20,7 +20,7 @@ from nacos_core.features.naming.model import ServicePage
 from nacos_core.integrations import asgi, gunicorn, httpx, requests
 from nacos_core.node import embedded
 
-PAGE = Path(__file__).with_suffix(".md")
+PAGE = Path(__file__).parents[1] / "api.md"
 STUB = Path(nacos_core.__file__).with_name("_core.pyi")
 WIDTH = 120
 
