@@ -66,7 +66,8 @@ def test_import_loads_no_client_and_no_node() -> None:
 
 def test_reference_page_is_up_to_date() -> None:
     page = Path(__file__).parents[2] / "docs" / "api.md"
-    assert runpy.run_path(str(page.with_suffix(".py")))["render"]() == page.read_text(), "run `make api`"
+    script = runpy.run_path(str(page.parent / "scripts" / "api.py"))
+    assert script["render"]() == page.read_text(), "run `make api`"
 
 
 def test_tables_of_the_manual_are_up_to_date() -> None:
