@@ -346,7 +346,7 @@ MUTANTS = [
     Mutant(mutants.apply_what_was_applied, leader_changes, ("Applied Once",)),
     Mutant(mutants.sessions_missing_in_snapshots, leader_changes, ("Applied Once",)),
     Mutant(mutants.sessions_of_earlier_incarnations, leader_changes, ("Nothing Is Left Out", "Applied Once")),
-    Mutant(mutants.forget_open_writes, leader_changes, ("Heals",)),
+    Mutant(mutants.forget_open_writes, leader_changes, ("Heals", "Claims End With Connections")),
     Mutant(remember_one_result, leader_changes, ("Applied Once",)),
     Mutant(forget_removed_members, returning_members, ("Applied Once",)),
     Mutant(forget_all_at_a_change_of_members, returning_members, ("Applied Once",)),

@@ -21,6 +21,8 @@ READ_SECONDS_MAX: Final = 0.5
 UNPROTECTED_SECONDS_MAX: Final = 2.0
 SCHEDULED_SHARE: Final = 0.3
 REJECTED_SHARE: Final = 0.3
+LATE_SHARE: Final = 0.3
+"""Probability that a reviewer also considers requests that others have decided."""
 SCHEDULE_SECONDS: Final = 90.0
 """Time for scheduled requests to run. Clocks that have jumped back delay them."""
 PAGE_SIZE: Final = 20
@@ -138,7 +140,8 @@ class Reviews:
         await user.send("POST", CONFIG_PATH, **fields)
 
     async def _review(self, user: User) -> None:
-        listed = await user.send("GET", f"{REQUEST_PATH}/list", state="open", pageSize=2)
+        state = "all" if user.rng.random() < LATE_SHARE else "open"
+        listed = await user.send("GET", f"{REQUEST_PATH}/list", state=state, pageSize=2)
         if not listed.is_done or not listed.data["pageItems"]:
             return
         shown = await user.send("GET", REQUEST_PATH, id=user.rng.choice(listed.data["pageItems"])["id"])

@@ -89,8 +89,8 @@ class Rollouts:
         self._unsure_ids: set[int] = set()
         """Rollouts that a request with an unknown outcome may continue at any time."""
 
-    async def prepare(self) -> None:
-        """Create the configuration."""
+    async def publish(self) -> None:
+        """Publish a new formal version, while there are no faults."""
         await self._user.insist("POST", CONFIG_PATH, **KEY, content=self._user.new_content())
 
     async def run(self, until: trio.Event) -> None:
@@ -109,7 +109,7 @@ class Rollouts:
             raise Violation("Other Changes Win", f"a rollout has replaced a later publication: {change}")
 
     async def check(self) -> None:
-        """End the active rollout after the faults. Then make a harmless and a harmful rollout."""
+        """End the active rollout after the faults. Then make a harmless, an overtaken and a harmful rollout."""
         await self._follow(as_person="continue")
         await self._check_one_version()
         end = trio.current_time() + END_SECONDS
@@ -117,6 +117,7 @@ class Rollouts:
         while (rollout := await self._roll_out(self._user.new_content()))["state"] != "finished":
             if trio.current_time() >= end:
                 raise Violation(END, f"no harmless rollout finishes by itself: {rollout}")
+        await self._overtake()
         await self._check_one_version()
         await self._check_harmful()
         await self._check_one_version()
@@ -152,8 +153,9 @@ class Rollouts:
             return
         await trio.sleep(PAUSED_SECONDS)
         listed = await self._user.send("GET", f"{ROLLOUT_PATH}/list", **KEY)
-        for now in listed.data if listed.is_done else ():
-            if now["id"] == id and (now["step"] > paused.data["step"] or now["state"] == "finished"):
+        if listed.is_done and listed.data and (now := listed.data[0])["id"] == id:
+            has_gone_on = now["step"] > paused.data["step"] or now["state"] == "finished"
+            if has_gone_on:
                 raise Violation("Pauses Hold", f"a rollout was paused in step {paused.data['step']}, and is now {now}")
         await self._continue(id)
 
@@ -182,6 +184,12 @@ class Rollouts:
         await self._user.insist("POST", ROLLOUT_PATH, **_new_rollout(content))
         return await self._follow(as_person="abort")
 
+    async def _overtake(self) -> None:
+        """Publish another content during a rollout. ``on_change`` checks that it stays."""
+        await self._user.insist("POST", ROLLOUT_PATH, **_new_rollout(self._user.new_content()))
+        await self.publish()
+        await self._follow(as_person="abort")
+
     async def _check_harmful(self) -> None:
         content = f"{self._user.new_content()} {HARMFUL}"
         rollout = await self._roll_out(content)
@@ -191,7 +199,7 @@ class Rollouts:
 
     async def _check_one_version(self) -> None:
         if HARMFUL in self._formal:  # a person has allowed it without evidence
-            await self.prepare()
+            await self.publish()
 
         def has_no_release() -> bool:
             return not any(each.node.hub.configs.grays("public", GROUP, DATA_ID) for each in self._cluster.members())

@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 import trio
 
-from nacos_core.simulation.healing import SERVE_SECONDS, STEP_SECONDS
+from nacos_core.simulation.conditions import SERVE_SECONDS, STEP_SECONDS
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.calls import Calls
 from nacos_core.simulation.nodes.cluster import NodesCluster

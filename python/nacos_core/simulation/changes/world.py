@@ -15,7 +15,7 @@ from nacos_core.simulation.changes.rollouts import ADDRESSES, Rollouts
 from nacos_core.simulation.changes.sockets import SimulatedSockets
 from nacos_core.simulation.changes.users import PASSWORD, User
 from nacos_core.simulation.changes.webhooks import RECEIVER_IP, Receiver
-from nacos_core.simulation.healing import SERVE_SECONDS
+from nacos_core.simulation.conditions import SERVE_SECONDS
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.calls import Calls
 from nacos_core.simulation.nodes.cluster import NodesCluster
@@ -94,8 +94,9 @@ class ChangesSimulation(Runner):
         await administrator.log_in()
         await administrator.add_writers(writers)
         await self.receiver.prepare(administrator)
-        for part in (self.reviews, self.applies, self.rollouts):
-            await part.prepare()
+        await self.reviews.prepare()
+        await self.applies.prepare()
+        await self.rollouts.publish()
         for ip in ADDRESSES:
             nursery.start_soon(self.rollouts.applications.run, ip)
 
