@@ -812,6 +812,9 @@ class Naming:
         """
     def forget_new_subscribers(self) -> None:
         """Leave the subscriptions so far without their first push."""
+    @property
+    def has_changes(self) -> bool:
+        """Whether changed lists, appeared or disappeared services, or new subscriptions wait to be taken."""
     def take_presence_changes(self) -> list[tuple[str, str, str]]:
         """Return the services that appeared or disappeared since the last call, in order. Recorded only while there are
         watchers.
@@ -1162,8 +1165,10 @@ class Configs:
 
         With `by_tag` the client requests its tag, so it gets None if no release matches.
         """
-    def withhold(self, namespace: str, group: str, data_id: str, index: int) -> None:
-        """Hide a change from listeners until `release` is called with this log index or a later one."""
+    def withhold(self, keys: Sequence[tuple[str, str, str]], index: int) -> None:
+        """Hide changes from listeners until `release` is called with this log index or a later one."""
+    def select_listened(self, keys: Sequence[tuple[str, str, str]]) -> list[tuple[str, str, str]]:
+        """Return the keys to which a gRPC client listens, by name or by a pattern."""
     def withhold_new_changes(self) -> None:
         """Hide all changes from now until the next call, so that no other thread shows one before `withhold`."""
     def release(self, index: int) -> None:
@@ -1272,6 +1277,9 @@ class Distro:
         """Return whether records of this node would have expired if it had been current."""
     def leave(self) -> None:
         """Stop recording before this node shuts down. So the other nodes keep the publications of its connections."""
+    @property
+    def has_changes(self) -> bool:
+        """Whether `take_changes` has a batch."""
     def take_changes(self, bytes_max: int) -> bytes | None:
         """Return a batch of own records and removals that changed since the last call, in their current state.
 

@@ -105,9 +105,9 @@ class Story:
         for flight in self._under_way(pattern):
             self._cluster.hand_over(flight)
 
-    def drop(self, pattern: str = "*->*") -> None:
-        """Lose messages in flight."""
-        lost = self._under_way(pattern)
+    def drop(self, pattern: str = "*->*", kind: str = "") -> None:
+        """Lose messages in flight, all or those of one kind."""
+        lost = [flight for flight in self._under_way(pattern) if kind in ("", type(flight.message).__name__)]
         self._cluster.flights = [flight for flight in self._cluster.flights if flight not in lost]
 
     def cut(self, node_id: str) -> None:

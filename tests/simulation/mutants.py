@@ -122,6 +122,17 @@ def many_clients(seed: int, *, writes_share: float = 0.6, snapshot_log_bytes: in
     return Simulation(seed, seconds=5.0, profile=profile)
 
 
+def three_voters(seed: int) -> Simulation:
+    """Followers take offers: disks are slower than links, and links fail in one direction."""
+    profile = Profile(
+        links=LinkProfile(0.0002, 0.01, loss=0.1, duplication=0.02, is_ordered=False),
+        node=NodeProfile(disk=DiskProfile(0.0002, 0.02)),
+        clients=ClientProfile(clients_count=16, pause_seconds=0.01, writes_share=0.2),
+        faults=FaultProfile(pause_seconds=0.3, kinds=("one-way cut", "isolation", "power cut", "transfer", "stall")),
+    )
+    return Simulation(seed, nodes_count=3, seconds=5.0, profile=profile)
+
+
 def elections(seed: int) -> Simulation:
     """Permanent elections, because links fail briefly in one direction."""
     profile = Profile(
@@ -279,6 +290,14 @@ def heartbeats_with_every_commit(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, Follower.handle_heartbeat, " and log.last_term == message.term", "")
 
 
+def take_offers_before_the_sync(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Follower.commit_offered, "server.log.synced_index", "server.log.last_index")
+
+
+def offer_where_two_are_no_majority(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Leader._may_offer, "server.majority() == 2", "True")
+
+
 def apply_beyond_the_commit(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Replica, "commit_index", property(lambda self: self._log.last_index))
 
@@ -331,6 +350,10 @@ def trust_old_acknowledgements(patch: pytest.MonkeyPatch) -> None:
 
 def read_before_the_no_op(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(ReadIndex, "_may_begin", lambda self: True)
+
+
+def read_without_the_offers(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, ReadIndex.committed, "self._leader.offered_index", "0")
 
 
 def read_with_an_earlier_round(patch: pytest.MonkeyPatch) -> None:
@@ -428,6 +451,8 @@ MUTANTS = [
     Mutant(commit_older_terms_by_counting, split_votes, ("Own Term by Counting",)),
     Mutant(commit_with_one_node_too_few, storm, ("Elected by a Majority", "Committed Is Durable")),
     Mutant(heartbeats_with_every_commit, split_votes, ("State Machine Safety",)),
+    Mutant(take_offers_before_the_sync, three_voters, ("Committed Is Durable",)),
+    Mutant(offer_where_two_are_no_majority, storm, ("Committed Is Durable",)),
     Mutant(apply_beyond_the_commit, storm, ("Applied Is Committed",)),
     # Members
     Mutant(count_learners, changes, ("Elected by a Majority", "Committed Is Durable")),
@@ -438,6 +463,7 @@ MUTANTS = [
     Mutant(trust_old_acknowledgements, slips, ("Heals",)),
     # Reads
     Mutant(read_before_the_no_op, readers, ("Linearizability",)),
+    Mutant(read_without_the_offers, three_voters, ("Linearizability",)),
     Mutant(read_with_an_earlier_round, readers, ("Linearizability",)),
     Mutant(read_without_asking_anybody, storm, ("Linearizability",)),
     Mutant(read_before_it_is_applied, many_clients, ("Linearizability",)),

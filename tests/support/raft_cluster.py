@@ -10,9 +10,10 @@ import msgspec
 from nacos_core._core import Log, LogError
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.effects import RoleChanged
+from nacos_core.consensus.raft.interfaces import Listener
 from nacos_core.consensus.raft.jobs import LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM, bootstrap
-from nacos_core.consensus.raft.replica import Listener, Replica
+from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.state import Timing
 from nacos_core.errors import NotReady
 from nacos_core.replication.stream import Stream

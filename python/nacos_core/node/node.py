@@ -206,13 +206,14 @@ class Node:
             replica=self._make_replica(),
             log=self._log,
             sync=log_sync,
-            send=self._cluster.send if self._cluster is not None else lambda to, message: None,
+            send=self._cluster.send_now if self._cluster is not None else lambda messages: None,
             process_events=self._process_events,
             synced=self._remember_cluster,
             run_in_thread=runtime.run_in_thread,
             supervisor=self._supervisor,
             stalls=self._stalls,
             is_connected=self._cluster.is_connected if self._cluster is not None else lambda node_id: False,
+            has_listeners=lambda: self._pushes.has_listeners(),
             admit_forwarded=lambda entry, decided: self._writes.admit_forwarded(entry, decided),
         )
         if self._cluster is None:
@@ -375,7 +376,7 @@ class Node:
         start = self._host.keep_running
         self._nursery.start_soon(self._run_raft)
         if self._cluster is not None and self._peer_listener is not None:
-            self._cluster.attach(self._raft, partial(count_holdings, self._context))
+            self._cluster.attach(self._raft, self._process_events, partial(count_holdings, self._context))
             self._nursery.start_soon(self._cluster.run, self._peer_listener)
         else:
             self._distro.stand_alone(self._wall_clock())
@@ -495,8 +496,8 @@ class Node:
         attempt = self._supervisor.attempt
         self._dispatch_events()
         while True:
+            attempt("raft", self._raft.process_events)
             attempt("distro", self._distro.flush)
-            attempt("raft", self._raft.flush)
             attempt("pushes", self._pushes.process_events)
             if not self._dispatch_events():
                 break  # otherwise a response was sent, and the next request of its connection has begun

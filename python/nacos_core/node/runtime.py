@@ -18,7 +18,7 @@ from nacos_core.system.uptime import Uptime
 
 if TYPE_CHECKING:
     from nacos_core.consensus.peers.network import Network
-    from nacos_core.consensus.raft.replica import StateMachine
+    from nacos_core.consensus.raft.interfaces import StateMachine
     from nacos_core.system.storage import Storage
 
 

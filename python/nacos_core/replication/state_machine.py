@@ -210,6 +210,11 @@ class StateMachine:
             if key[1] in watchers:
                 watchers[key[1]](*key)
 
+    @property
+    def has_changed_configs(self) -> bool:
+        """Whether ``take_changed_configs`` or ``take_changed_grays`` has something."""
+        return bool(self._changed_configs or self._changed_grays)
+
     def take_changed_configs(self) -> list[Key]:
         """Return and clear the configurations whose content has changed, in order of their first change."""
         if not self._changed_configs:

@@ -119,7 +119,10 @@ class Invariants:
         commit_index = replica.machine.state.commit_index
         if commit_index != node.commit_index:
             before, node.commit_index = node.commit_index, commit_index
-            self._check_committed(node, process, before, configurations, was_leading or leading is not None)
+            # A follower is the first if it takes an offer, which must be of its present term.
+            is_offered = node.terms.get(commit_index) == replica.machine.current_term
+            may_be_first = was_leading or leading is not None or is_offered
+            self._check_committed(node, process, before, configurations, may_be_first)
         if replica.last_applied != node.last_applied:
             self._check_applied(node, process)
 
@@ -361,7 +364,7 @@ class Invariants:
         configurations_before: list[tuple[int, Configuration]],
         may_be_first: bool,
     ) -> None:
-        """Check that all nodes commit the same entries (5.4.3; LogInv) permanently, and that a leader is the first."""
+        """Check that all nodes commit the same entries (5.4.3; LogInv) permanently, and first in their own term."""
         after, node_id = node.commit_index, process.node_id
         if after < before:
             raise Violation("Monotonic Commit", f"{node_id} lowers its commit index from {before} to {after}")
@@ -376,7 +379,7 @@ class Invariants:
         if after < len(committed):
             return
         if not may_be_first:
-            raise Violation("State Machine Safety", f"{node_id} commits entry {after} before any leader")
+            raise Violation("State Machine Safety", f"{node_id} commits entry {after} without a leader")
         if node.leading is not None and node.terms.get(after) != node.leads_in_term:
             raise Violation(
                 "Own Term by Counting", f"{node_id} commits entry {after} of an older term by counting (5.4.2)"

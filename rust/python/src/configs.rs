@@ -11,12 +11,16 @@ use nacos_core::registry::ResourceKey;
 use nacos_core::replication::read_publication;
 use pyo3::exceptions::{PyTypeError, PyValueError};
 use pyo3::prelude::*;
+use pyo3::pybacked::PyBackedStr;
 use pyo3::types::{PyBytes, PyDict, PyFrozenSet, PyList, PyString};
 
 use crate::grays::{Outcome, SpecParts, spec_parts};
 use crate::hub::Configs;
 use crate::quotas;
 use crate::runs::EntryRun;
+
+/// Namespace, group and data id, in the memory of their Python strings.
+type SharedKey = (PyBackedStr, PyBackedStr, PyBackedStr);
 
 /// One version of a config. It shares its data with the store; a text is copied when Python reads it.
 #[pyclass(frozen, module = "nacos_core._core")]
@@ -336,8 +340,20 @@ impl Configs {
         self.lock().configs_mut().remove((namespace, group, data_id), removal).is_some()
     }
 
-    fn withhold(&self, namespace: &str, group: &str, data_id: &str, index: u64) {
-        self.lock().configs_mut().withhold((namespace, group, data_id), index);
+    fn withhold(&self, keys: Vec<SharedKey>, index: u64) {
+        let mut hub = self.lock();
+        for (namespace, group, data_id) in &keys {
+            hub.configs_mut().withhold((namespace, group, data_id), index);
+        }
+    }
+
+    fn select_listened(&self, keys: Vec<SharedKey>) -> Vec<SharedKey> {
+        let hub = self.lock();
+        let is_listened = |(namespace, group, data_id): &SharedKey| {
+            let (configs, key) = (hub.configs(), (&**namespace, &**group, &**data_id));
+            configs.listeners(key).next().is_some() || !configs.watchers(key).is_empty()
+        };
+        keys.into_iter().filter(is_listened).collect()
     }
 
     fn withhold_new_changes(&self) {

@@ -157,6 +157,11 @@ impl Distro {
         self.lock().registry_mut().distro_prepare_stop();
     }
 
+    #[getter]
+    fn has_changes(&self) -> bool {
+        self.lock().registry().distro_has_changes()
+    }
+
     fn take_changes<'py>(&self, py: Python<'py>, bytes_max: usize) -> PyResult<Option<Bound<'py, PyBytes>>> {
         let take = |registry: &mut Registry| registry.distro_take_changes(bytes_max);
         let batch = py.detach(|| self.lock().take_from_registry(Registry::distro_has_changes, take));

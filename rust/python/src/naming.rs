@@ -230,6 +230,13 @@ impl Naming {
 
 #[pymethods]
 impl Naming {
+    #[getter]
+    fn has_changes(&self) -> bool {
+        let hub = self.lock();
+        let registry = hub.registry();
+        registry.has_changed() || registry.has_presence_changes() || registry.has_subscribed()
+    }
+
     fn take_presence_changes(&self) -> Vec<Key> {
         let keys = self.lock().take_from_registry(Registry::has_presence_changes, Registry::take_presence_changes);
         keys.iter().map(|key| (key.namespace().to_owned(), key.group().to_owned(), key.name().to_owned())).collect()

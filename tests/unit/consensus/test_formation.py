@@ -182,7 +182,7 @@ class Asking:
             new_cluster_id=lambda: "another",
             supervisor=Supervisor(is_strict=True),
         )
-        self.driver.attach(raft)  # type: ignore[arg-type]
+        self.driver.attach(raft, lambda: None)  # type: ignore[arg-type]
 
     def _joined(self) -> None:
         self.joined_count += 1

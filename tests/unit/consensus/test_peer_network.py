@@ -11,6 +11,7 @@ import trio
 from nacos_core import limits
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.consensus.peers.network import TcpNetwork, _connection
+from nacos_core.consensus.peers.tcp_stream import TcpStream
 from nacos_core.errors import OutcomeUnknown, PeerUnreachable, StartError
 from support.patience import PATIENCE_S
 from support.peers import Event, Note, PeerNode, Question, Reply, until
@@ -95,6 +96,9 @@ async def test_sockets_of_both_ends_detect_dead_peers() -> None:
 )
 def test_connection_is_local_only_between_loopback_addresses(here: str, there: str, expected: bool) -> None:
     class Socket:
+        def fileno(self) -> int:
+            return -1
+
         def getsockname(self) -> tuple[str, int]:
             return here, 1
 
@@ -125,13 +129,13 @@ async def test_connection_reset_in_the_backlog_is_harmless() -> None:
 
 def read_options(connection: object) -> list[int]:
     stream = connection.stream  # type: ignore[attr-defined]
-    assert isinstance(stream, trio.SocketStream)
+    assert isinstance(stream, TcpStream)
     options = [
-        stream.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY),
-        stream.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE),
+        stream.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY),
+        stream.socket.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE),
     ]
     if hasattr(socket, "TCP_USER_TIMEOUT"):
-        options.append(stream.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT))
+        options.append(stream.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT))
     return [int(value) for value in options]
 
 

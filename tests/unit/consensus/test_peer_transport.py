@@ -147,7 +147,7 @@ async def test_full_queue_drops_messages_to_one_peer_only(
     network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     a, b, c = PeerNode(network, "a"), PeerNode(network, "b"), PeerNode(network, "c")
-    monkeypatch.setattr("nacos_core.consensus.peers.wire.PEER_QUEUE_COUNT_MAX", 10)
+    monkeypatch.setattr("nacos_core.consensus.peers.outbox.PEER_QUEUE_COUNT_MAX", 10)
     async with a.running(), b.running(), c.running():
         a.dials(b, c)
         await until(lambda: len(a.of("connected")) == 2)
@@ -159,7 +159,7 @@ async def test_full_queue_drops_messages_to_one_peer_only(
         with pytest.raises(Overloaded):
             await a.peers.ask("b", Question("?"))
         await until(lambda: len(b.messages()) == 10 and len(c.messages()) == 1)
-        monkeypatch.setattr("nacos_core.consensus.peers.wire.PEER_QUEUE_BYTES_MAX", 1000)
+        monkeypatch.setattr("nacos_core.consensus.peers.outbox.PEER_QUEUE_BYTES_MAX", 1000)
         assert a.peers.send("b", Note(1, bytes(900)))
         assert not a.peers.send("b", Note(2, bytes(900)))
         await a.peers.drain()
@@ -170,7 +170,7 @@ async def test_message_being_written_counts_for_the_queue_limit(
     network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
-    monkeypatch.setattr("nacos_core.consensus.peers.wire.PEER_QUEUE_BYTES_MAX", 1000)
+    monkeypatch.setattr("nacos_core.consensus.peers.outbox.PEER_QUEUE_BYTES_MAX", 1000)
     async with a.running(), b.running():
         await connected(a, b)
         blocked = trio.Event()

@@ -100,7 +100,7 @@ def test_follower_commits_only_matching_entries() -> None:
 
 def test_heartbeat_advances_the_commit_index() -> None:
     server = a_follower("a", of="b", members=ABC, terms=[1, 2])
-    assert server.receives("b", Heartbeat(2, 2, 7)) == [("b", HeartbeatResponse(2, 7))]
+    assert server.receives("b", Heartbeat(2, 2, 7)) == [("b", HeartbeatResponse(2, 7, takes_offers=True))]
     assert server.state.commit_index == 2
     assert server.receives("b", Heartbeat(2, 1, 0)) == [], "round 0 requests no response"
     assert server.state.commit_index == 2, "the commit index never goes back"
@@ -351,7 +351,7 @@ def test_log_is_unchanged_while_a_snapshot_is_restored() -> None:
     server = a_follower("a", of="b", members=ABC)
     server.receives("b", a_piece(0, b"123", is_last=True))
     assert server.receives("b", entries(2, (1, 1), (2, b"x"), commit=2)) == []
-    assert server.receives("b", Heartbeat(2, 1, 3)) == [("b", HeartbeatResponse(2, 3))]
+    assert server.receives("b", Heartbeat(2, 1, 3)) == [("b", HeartbeatResponse(2, 3, takes_offers=True))]
     assert (server.log.last_index, server.state.commit_index) == (1, 0)
     assert server.times_out() == [], "and it does not campaign"
 

@@ -38,6 +38,31 @@ def test_entry_is_visible_once_all_members_report_it() -> None:
     assert a.take_messages(1) == []
 
 
+def test_only_members_whose_clients_wait_get_an_extra_message() -> None:
+    a, b = leader("b", "c"), follower()
+    a.applied(5, 0.0)
+    b.applied(3, 0.0)
+    b.applied(5, 0.0, is_awaited=False)
+    assert b.take_messages(1) == [("a", HeartbeatResponse(1, 0, 5, awaited_index=3))]
+    a.received("b", HeartbeatResponse(1, 0, 5, awaited_index=3))
+    a.received("c", HeartbeatResponse(1, 0, 5, awaited_index=0))
+    assert a.take_messages(1) == [("b", Heartbeat(1, 0, 0, 5))]
+    a.applied(6, 0.0)
+    a.received("b", HeartbeatResponse(1, 0, 6, awaited_index=3))
+    a.received("c", HeartbeatResponse(1, 0, 6, awaited_index=0))
+    assert (a.index, a.take_messages(1)) == (6, [])
+    assert a.stamp(Heartbeat(1, 6, 1)).visible_index == 6, "the others hear of it with the next heartbeat"
+
+
+def test_member_that_reports_late_is_told_at_once() -> None:
+    a = leader("b", "c", connected=("b",))
+    a.applied(5, 0.0)
+    report(a, "b", 5)
+    assert [to for to, _ in a.take_messages(1)] == ["b"]
+    report(a, "c", 5)
+    assert a.take_messages(1) == [("c", Heartbeat(1, 0, 0, 5))]
+
+
 def test_single_node_does_not_wait() -> None:
     a = leader()
     a.applied(5, 0.0)
@@ -47,7 +72,7 @@ def test_single_node_does_not_wait() -> None:
 def test_follower_reports_and_waits_for_its_leader() -> None:
     b = follower()
     b.applied(5, 0.0)
-    assert b.take_messages(3) == [("a", HeartbeatResponse(3, 0, 5))]
+    assert b.take_messages(3) == [("a", HeartbeatResponse(3, 0, 5, awaited_index=5))]
     assert b.take_messages(3) == []
     assert b.index == 0
     b.received("c", Heartbeat(3, 0, 0, 9))
@@ -139,4 +164,4 @@ def test_heartbeats_carry_both_indexes() -> None:
     a = leader("b")
     a.applied(5, 0.0)
     assert a.stamp(Heartbeat(1, 5, 1)) == Heartbeat(1, 5, 1, 0)
-    assert a.stamp(HeartbeatResponse(1, 1)) == HeartbeatResponse(1, 1, 5)
+    assert a.stamp(HeartbeatResponse(1, 1)) == HeartbeatResponse(1, 1, 5, awaited_index=5)

@@ -48,6 +48,13 @@ class Hub:
         taken, self.changed_services = self.changed_services, []
         return [] if only_subscribed and not self.subscribers else taken
 
+    @property
+    def has_changes(self) -> bool:
+        return bool(self.changed_services)
+
+    def select_listened(self, keys: list[tuple[str, str, str]]) -> list[tuple[str, str, str]]:
+        return keys if self.subscribers else []
+
     def has_new_subscribers(self) -> bool:
         return False
 
@@ -96,6 +103,10 @@ class Configs:
         self.changed: list[tuple[str, str, str]] = []
         self.switches = Switches()
         self.changed_grays: list[tuple[str, str, str]] = []
+
+    @property
+    def has_changed_configs(self) -> bool:
+        return bool(self.changed or self.changed_grays)
 
     def take_changed_grays(self) -> list[tuple[str, str, str]]:
         taken, self.changed_grays = self.changed_grays, []

@@ -223,7 +223,8 @@ class DistroDriver:
 
     def flush(self) -> None:
         """Send changes that clients may have made."""
-        self._step(OwnChanges(), processes_events=False)
+        if self._hub.distro.has_changes:
+            self._step(OwnChanges(), processes_events=False)
 
     def handle_load_request(self, peer: "Identity", request: Load) -> Page:
         """Return records for a node that loads.

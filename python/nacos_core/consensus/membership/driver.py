@@ -40,7 +40,7 @@ from nacos_core.consensus.raft.configuration import (
     RemoveMember,
 )
 from nacos_core.consensus.raft.effects import RoleChanged
-from nacos_core.consensus.raft.replica import Listener
+from nacos_core.consensus.raft.interfaces import Listener
 from nacos_core.consensus.raft.state import Role, State
 from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
 from nacos_core.replication.versions import VERSION
@@ -133,6 +133,8 @@ class ClusterDriver(Listener):
         self._raft: RaftDriver | None = None
         self._distro: DistroPeer | None = None
         self._cluster_id = ""
+        self._has_other_messages = False
+        """Whether a message since the last ``_process_messages`` was not one of Raft."""
         self._connect_callbacks: list[Callable[[str], None]] = []
         callbacks = peers.callbacks
         callbacks.on_message = supervisor.guard("messages of members", self._handle_message)
@@ -154,11 +156,17 @@ class ClusterDriver(Listener):
         self._connect_callbacks.append(self._supervisor.guard("distro", distro.on_peer_connected))
         self.answer(Load, distro.handle_load_request)
 
-    def attach(self, raft: "RaftDriver", count_holdings: "Callable[[], Holdings] | None" = None) -> None:
-        """Set the driver of the replica whose listener this is, and the function that counts its data."""
+    def attach(
+        self,
+        raft: "RaftDriver",
+        process_events: Callable[[], None],
+        count_holdings: "Callable[[], Holdings] | None" = None,
+    ) -> None:
+        """Set the driver of the replica whose listener this is, and functions of its node."""
         self._raft = raft
         callbacks = self._peers.callbacks
-        callbacks.process_events = self._supervisor.guard("messages of members", raft.process_messages)
+        callbacks.process_events = partial(self._supervisor.attempt, "messages of members", process_events)
+        callbacks.process_messages = partial(self._supervisor.attempt, "messages of members", self._process_messages)
         callbacks.on_lost = self._supervisor.guard("members", self._handle_disconnect)
         callbacks.on_receiving = self._supervisor.guard("messages of members", self._handle_receiving)
         self._enrolment.attach(raft, count_holdings)
@@ -216,6 +224,11 @@ class ClusterDriver(Listener):
         if self._enrolment.is_waiting:
             return 0
         return self._envelopes.send(to, message) if isinstance(message, Notice) else self._peers.send(to, message)
+
+    def send_now(self, messages: "list[tuple[str, ReplicaMessage]]") -> None:
+        """Send messages, which may be lost, to their receivers; see ``Peers.send_now``."""
+        if not self._enrolment.is_waiting:
+            self._peers.send_now(messages)
 
     def is_connected(self, node_id: str) -> bool:
         """Return whether there is a connection to a member."""
@@ -406,13 +419,22 @@ class ClusterDriver(Listener):
             if self._distro is not None:
                 self._distro.on_receiving(sender_id)
 
+    def _process_messages(self) -> None:
+        if self._has_other_messages:
+            self._has_other_messages = False
+            self._peers.callbacks.process_events()
+        else:
+            self.raft.process_messages()
+
     def _handle_message(self, sender_id: str, message: "ReplicaMessage | DirectMessage | NoticeEnvelope") -> None:
         if self._enrolment.is_waiting:
             return
         if isinstance(message, NoticeEnvelope):
+            self._has_other_messages = True
             self._envelopes.handle_notice(sender_id, message)
             return
         if isinstance(message, Message):
+            self._has_other_messages = True
             if self._distro is not None:
                 self._distro.receive(sender_id, message)
             return

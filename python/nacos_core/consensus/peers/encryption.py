@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core._core import MemberTls, TlsSession
+from nacos_core.consensus.peers.tcp_stream import SendNowait, find_send_nowait
 from nacos_core.errors import HandshakeRefused
 from nacos_core.limits import PEER_RECEIVE_BYTES
 
@@ -123,6 +124,11 @@ class TlsStream(trio.abc.Stream):
         self._is_new = True
         self._received = b""
         self._writing = trio.Lock()
+        send_nowait = find_send_nowait(stream)
+        self.send_nowait = None if send_nowait is None else partial(self._send_nowait, send_nowait)
+        """See ``TcpStream.send_nowait``; None if the other stream has none."""
+        self._has_rest = False
+        """Whether the other stream keeps a rest of ``send_nowait``."""
 
     async def prove(self) -> None:
         """Run the handshake of the dialling side.
@@ -157,6 +163,10 @@ class TlsStream(trio.abc.Stream):
         """See ``trio.abc.AsyncResource``."""
         await self._stream.aclose()
 
+    def _send_nowait(self, send_nowait: SendNowait, data: bytes) -> bool:
+        self._has_rest = not send_nowait(data if self._session is None else self._session.send(data))
+        return not self._has_rest
+
     async def _read(self) -> bool:
         """Read once. Return False at the end of the input."""
         data = bytes(await self._stream.receive_some(PEER_RECEIVE_BYTES))
@@ -177,7 +187,8 @@ class TlsStream(trio.abc.Stream):
         except ValueError as error:
             await self._write(b"")  # tells the other side
             raise (HandshakeRefused if was_handshaking else trio.BrokenResourceError)(str(error)) from None
-        await self._write(b"")
+        if not self._has_rest:  # otherwise the writer is due, and this reader must not wait for the other side
+            await self._write(b"")
         return True
 
     async def _write(self, data: bytes) -> None:
@@ -190,7 +201,9 @@ class TlsStream(trio.abc.Stream):
             await self._writing.acquire()
         try:
             # Records must leave in the order in which they were encrypted.
-            if output := self._session.send(data):
+            output = self._session.send(data)
+            if output or self._has_rest:
+                self._has_rest = False
                 await self._stream.send_all(output)
         finally:
             self._writing.release()

@@ -67,14 +67,17 @@ class FrameReader:
                 raise FrameError(f"a frame of {length} bytes; 1 to {self._bytes_max} are allowed")
             position = start + length
             if position > end:
-                self._keep(view[start - _LENGTH.size :], _LENGTH.size + length)
+                self._pending += view[start - _LENGTH.size :]
+                self._wanted = _LENGTH.size + length
                 return
             try:
                 frame = self._decode(view[start:position])
             except DECODING_ERRORS as error:
                 raise FrameError(f"a frame of {length} bytes cannot be read: {error}") from None
             yield frame
-        self._keep(view[position:], _LENGTH.size)
+        self._wanted = _LENGTH.size
+        if position < end:
+            self._pending += view[position:]
 
     @property
     def pending_bytes(self) -> int:
@@ -85,7 +88,3 @@ class FrameReader:
     def missing_bytes(self) -> int:
         """Number of bytes that complete the length of the next frame, or else that frame."""
         return self._wanted - len(self._pending)
-
-    def _keep(self, rest: memoryview, wanted: int) -> None:
-        self._pending += rest
-        self._wanted = wanted

@@ -1,6 +1,6 @@
 """Network connections between nodes.
 
-This is the only module of the package that uses sockets; the simulation replaces it.
+Only this module opens sockets; the simulation replaces it.
 """
 
 import socket
@@ -10,6 +10,7 @@ from typing import NamedTuple, Protocol
 import trio
 
 from nacos_core.consensus.peers.addresses import PeerAddress, is_loopback_host, join
+from nacos_core.consensus.peers.tcp_stream import TcpStream
 from nacos_core.errors import StartError
 from nacos_core.limits import LISTEN_BACKLOG_COUNT, PEER_UNACKNOWLEDGED_MS
 from nacos_core.system.hosts import resolve
@@ -151,4 +152,4 @@ def _connection(stream: trio.SocketStream) -> Connection:
             stream.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
     here, there = stream.socket.getsockname(), stream.socket.getpeername()
     is_local = is_loopback_host(here[0]) and is_loopback_host(there[0])
-    return Connection(stream, join(there[0], there[1]), is_local)
+    return Connection(TcpStream(stream), join(there[0], there[1]), is_local)

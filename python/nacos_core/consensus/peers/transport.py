@@ -6,7 +6,7 @@ the connection that they opened.
 """
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import trio
@@ -145,6 +145,17 @@ class Peers:
         if link is not None:
             link.dropped_count += 1
         return 0
+
+    def send_now(self, messages: "Iterable[tuple[str, msgspec.Struct]]") -> None:
+        """Send messages like ``send``, but if possible in this call, with one write for each receiver."""
+        by_receiver: dict[str, list[msgspec.Struct]] = {}
+        for node_id, message in messages:
+            by_receiver.setdefault(node_id, []).append(message)
+        for node_id, batch in by_receiver.items():
+            link = self._links.get(node_id)
+            left = batch if link is None or link.wire is None else link.wire.notify_now(batch)
+            for message in left:
+                self.send(node_id, message)
 
     async def ask(self, node_id: str, request: "msgspec.Struct", *, seconds: float = limits.PEER_CALL_SECONDS) -> Any:
         """Send a request to a connected member and return its response. If this is cancelled, the outcome is unknown.

@@ -1,7 +1,6 @@
 """A connection between two authenticated nodes: messages, requests and responses in both directions."""
 
 import logging
-from collections import deque
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from inspect import isawaitable
@@ -13,14 +12,10 @@ import trio
 from nacos_core import limits
 from nacos_core.consensus.peers.frames import FrameReader, encode
 from nacos_core.consensus.peers.handshake import Identity
+from nacos_core.consensus.peers.outbox import Outbox
 from nacos_core.consensus.peers.protocol import AnyFrame, Error, Notify, Request, Response
 from nacos_core.errors import CallRefused, FrameError, NacosCoreError, OutcomeUnknown, Overloaded, PeerUnreachable
 
-PEER_QUEUE_BYTES_MAX: Final = 64 * 1024 * 1024
-"""Total size of queued messages for one peer. Further messages are dropped and counted."""
-PEER_QUEUE_COUNT_MAX: Final = 100_000
-PEER_SEND_BYTES: Final = 1024 * 1024
-"""Queued frames are written together, up to about this size."""
 PEER_CALLS_COUNT_MAX: Final = 1024
 """Requests of one connection that are processed in parallel. Further ones are refused."""
 
@@ -50,6 +45,8 @@ class Callbacks:
     """Argument: node id of a sender whose long frame is arriving. It is alive, but its messages wait behind it."""
     process_events: Callable[[], None] = _nothing
     """Called after all messages and requests of one read were handled."""
+    process_messages: Callable[[], None] | None = None
+    """Replaces ``process_events`` after a read that had only whole messages, and no request or response."""
     on_connected: Callable[[str], None] = _nothing
     """Argument: node id of a member. From now on messages to it are queued."""
     on_lost: Callable[[str], None] = _nothing
@@ -65,60 +62,6 @@ class Callbacks:
     """
 
 
-class Outbox:
-    """A queue of frames to write to one connection, limited in count and bytes."""
-
-    def __init__(self) -> None:
-        self._frames: deque[bytes] = deque()
-        self._bytes = 0
-        self._added = trio.Event()
-        self._emptied = trio.Event()
-        self._emptied.set()
-
-    def put(self, frame: bytes) -> bool:
-        """Queue a frame. Return False if the queue is full."""
-        if len(self._frames) >= PEER_QUEUE_COUNT_MAX or self._bytes + len(frame) > PEER_QUEUE_BYTES_MAX:
-            return False
-        if not self._bytes:
-            self._emptied = trio.Event()
-        self._frames.append(frame)
-        self._bytes += len(frame)
-        self._added.set()
-        return True
-
-    async def emptied(self) -> None:
-        """Wait until all frames were written or discarded. May be cancelled at any time."""
-        await self._emptied.wait()
-
-    def abandon(self) -> None:
-        """Discard all frames because the connection has ended."""
-        self._frames.clear()
-        self._emptied.set()
-
-    async def write(self, stream: trio.abc.Stream) -> None:
-        """Write queued frames, several at once if possible, until cancelled or the stream breaks."""
-        while True:
-            if not self._frames:
-                self._emptied.set()
-                self._added = trio.Event()
-                await self._added.wait()
-            data = self._take_batch()
-            await stream.send_all(data)
-            self._bytes -= len(data)
-
-    def _take_batch(self) -> bytes:
-        if self._bytes <= PEER_SEND_BYTES:
-            taken = b"".join(self._frames)
-            self._frames.clear()
-            return taken
-        frames: list[bytes] = []
-        size = 0
-        while self._frames and size < PEER_SEND_BYTES:
-            frames.append(self._frames.popleft())
-            size += len(frames[-1])
-        return b"".join(frames)
-
-
 class Wire:
     """An authenticated connection, open while ``run`` runs.
 
@@ -132,7 +75,7 @@ class Wire:
         self._stream = stream
         self._callbacks = callbacks
         self._reader = FrameReader(frame_type)
-        self._outbox = Outbox()
+        self._outbox = Outbox(stream)
         self._pending: dict[int, _PendingRequest] = {}
         self._last_number = 0
         self._handling_count = 0
@@ -144,6 +87,18 @@ class Wire:
     def notify(self, message: msgspec.Struct) -> int:
         """Queue a message and return its size in bytes; 0 if the queue is full or the connection has ended."""
         return 0 if self._is_over else self._put(Notify(message))
+
+    def notify_now(self, messages: list[msgspec.Struct]) -> list[msgspec.Struct]:
+        """Send messages in one write, if possible in this call. Return those that could not be queued."""
+        if self._is_over:
+            return messages
+        try:
+            for count, message in enumerate(messages):
+                if not self._outbox.put(encode(Notify(message))):
+                    return messages[count:]
+        finally:
+            self._outbox.flush()
+        return []
 
     async def ask(self, request: msgspec.Struct) -> Any:
         """Send a request and wait for the response. There is no time limit; the caller must set one.
@@ -194,9 +149,8 @@ class Wire:
         try:
             with self._scope:
                 async with trio.open_nursery() as nursery:
-                    nursery.start_soon(self._outbox.write, self._stream)
-                    await self._read(nursery)
-                    nursery.cancel_scope.cancel()
+                    nursery.start_soon(self._outbox.write)
+                    nursery.start_soon(self._read, nursery)  # a task of its own: each read resumes all frames of a task
             if self._scope.cancelled_caught:
                 reason = "ended by this node"
         except* (trio.BrokenResourceError, trio.ClosedResourceError) as group:
@@ -213,23 +167,26 @@ class Wire:
         return reason
 
     async def _read(self, nursery: trio.Nursery) -> None:
-        callbacks = self._callbacks
+        callbacks, sender = self._callbacks, self.peer.node_id
         while data := await self._stream.receive_some(limits.PEER_RECEIVE_BYTES):
+            process = callbacks.process_messages or callbacks.process_events
             try:
-                sender = self.peer.node_id
                 for frame in self._reader.feed(data):
                     if type(frame) is Notify:
                         callbacks.on_message(sender, frame.message)
                     else:
+                        process = callbacks.process_events
                         self._handle_frame(frame, nursery)
-                self._report_receiving()
+                if self._reader.pending_bytes:
+                    process = callbacks.process_events
+                    self._report_receiving()
+                else:
+                    self._report_at = None
             finally:
-                callbacks.process_events()
+                process()
+        nursery.cancel_scope.cancel()
 
     def _report_receiving(self) -> None:
-        if not self._reader.pending_bytes:
-            self._report_at = None
-            return
         now, report_at = trio.current_time(), self._report_at
         if report_at is None or now >= report_at:
             self._report_at = now + RECEIVING_SECONDS
@@ -273,7 +230,10 @@ class Wire:
 
     def _put(self, frame: "AnyFrame") -> int:
         data = encode(frame)
-        return len(data) if self._outbox.put(data) else 0
+        if not self._outbox.put(data):
+            return 0
+        self._outbox.flush_soon()
+        return len(data)
 
 
 @dataclass(slots=True)

@@ -6,22 +6,23 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
+from math import inf
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import trio
 
 from nacos_core import limits
-from nacos_core._core import LogError, LogFailed, LogFull
+from nacos_core._core import LogError
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
-from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.job_runner import JobRunner
+from nacos_core.consensus.raft.jobs import Job
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import (
     ApplyFailed,
     CommandRefused,
-    DiskFull,
     MembershipRefused,
     MemoryFull,
     NacosCoreError,
@@ -59,6 +60,7 @@ LEADER_WAIT_SECONDS: Final = 3.0
 """How long a starting member waits for a leader: enough to connect, and for an election with the default timeouts."""
 POLL_SECONDS: Final = 0.01
 """Interval at which rare operations check whether they can continue."""
+_WITH_VISIBILITY: Final = (Heartbeat, HeartbeatResponse)
 OLD_FOLDER: Final = Trouble(
     "old_folder",
     "this member was started from an older copy of its data folder and is catching up: if this lasts, transfer the "
@@ -74,14 +76,15 @@ class RaftDriver:
     """Driver of one replica.
 
     Args:
-        send: passes a message to the transport; it may be lost.
-        process_events: called after every change of which clients may have to be notified.
+        send: passes messages, each with its receiver, to the transport; they may be lost.
+        process_events: calls ``process_events`` of this driver, and then notifies clients of the changes.
         synced: called after each sync, before the messages that waited for it are sent.
         run_in_thread: runs slow functions.
         supervisor: handles unexpected errors.
         stalls: receives the times of timers, syncs and writes, to explain delays.
         is_connected: returns whether there is a connection to a member.
         admit_forwarded: at the leader, gets each forwarded write. It calls back with None or a refusal, in their order.
+        has_listeners: returns whether clients of this node wait to hear of the changes that it has just applied.
     """
 
     def __init__(
@@ -90,7 +93,7 @@ class RaftDriver:
         replica: Replica,
         log: "Log",
         sync: "LogSync",
-        send: "Callable[[str, ReplicaMessage], object]",
+        send: "Callable[[list[tuple[str, ReplicaMessage]]], None]",
         process_events: Callable[[], None],
         synced: Callable[[], None],
         run_in_thread: "ThreadRunner",
@@ -98,6 +101,7 @@ class RaftDriver:
         stalls: "Stalls | None" = None,
         is_connected: Callable[[str], bool] = lambda node_id: False,
         admit_forwarded: Admit,
+        has_listeners: Callable[[], bool],
     ) -> None:
         self._admit_forwarded = admit_forwarded
         self.replica = replica
@@ -107,15 +111,22 @@ class RaftDriver:
         self._process_events = process_events
         self._synced = synced
         self._stalls = stalls
-        self._run_in_thread = run_in_thread
+        self._has_listeners = has_listeners
+        self._now = trio.lowlevel.current_clock().current_time  # a third of the cost of trio.current_time
         self._supervisor = supervisor
         self._is_stopped = False
-        self._sleeps_until = float("inf")
+        self._sleeps_until = inf
         self._timer_changed = trio.Event()
         self._work = trio.Event()
-        self._applied = trio.Event()
-        self._snapshot_ended = trio.Event()
-        self._snapshot_failure: NotReady | None = None
+        self._applied: trio.Event | None = None
+        """None while no task waits in ``wait_applied``."""
+        self._jobs = JobRunner(
+            replica=replica,
+            log=log,
+            run_in_thread=run_in_thread,
+            on_disk_full=self._report_disk,
+            on_installed=self._note_installed,
+        )
         self._nursery: trio.Nursery | None = None
         self._is_applying = True
         """Also true before ``run``: entries that are already committed wait until then."""
@@ -123,14 +134,18 @@ class RaftDriver:
         self._invisible_outcomes: deque[tuple[int, Complete, Outcome, float]] = deque()
         """Outcomes of applied writes that are not visible at all members yet: log index, callback, outcome, and when
         they were applied."""
+        self._processed_visible_index = 0
+        """The visible index at the last ``process_events``."""
         self._applying_since = 0.0
         self._delay_recorded_at: float | None = None
         self._has_leader = True
+        self._leadership: tuple[str, object, tuple[str, ...]] | None = None
+        """The leader's id, this node's own leadership and its peers, as ``_visibility`` knows them."""
         self._replay: LoadWatch | None = LoadWatch()
         """Watches the memory until this node has caught up."""
         self._restored_bytes = replica.applied_bytes
         self._has_lost_entries = False
-        self._stores_commit_at = float("inf")
+        self._stores_commit_at = inf
         self.completed_write_applied_at = 0.0
         """When the write that is being completed was applied here."""
 
@@ -144,7 +159,7 @@ class RaftDriver:
         if len(encoded) > COMMAND_BYTES_MAX:
             _call(complete, CommandRefused(f"this change has {len(encoded)} bytes; the limit is {COMMAND_BYTES_MAX}"))
             return
-        proposed = trio.current_time()
+        proposed = self._now()
 
         def finish(result: object) -> None:
             since = self._applying_since
@@ -164,7 +179,7 @@ class RaftDriver:
         if self._is_stopped:
             confirmed(NotReady("the node is stopping"))
         else:
-            self.replica.read(self._supervisor.guard("reads", confirmed), trio.current_time())
+            self.replica.read(self._supervisor.guard("reads", confirmed), self._now())
 
     async def change(self, change: "Change") -> "Configuration":
         """Change the membership; only at the leader. If this is cancelled, the outcome is unknown.
@@ -175,7 +190,7 @@ class RaftDriver:
         """
         await self._call_roll()
         results: list[Configuration | NacosCoreError] = []
-        self.replica.change(change, results.append, trio.current_time())
+        self.replica.change(change, results.append, self._now())
         self._after_step()
         await trio.lowlevel.checkpoint()
         (result,) = results
@@ -196,7 +211,7 @@ class RaftDriver:
             raise NotReady("this node does not lead any more, try again")
         if target_id == self.replica.node_id:
             return
-        if refusal := leading.why_no_transfer(target_id, trio.current_time()):
+        if refusal := leading.why_no_transfer(target_id, self._now()):
             raise MembershipRefused(refusal)
         self.transfer(target_id)
         while self.replica.machine.leading is leading:
@@ -211,18 +226,18 @@ class RaftDriver:
             return
         round_number = leading.round + 1
         with trio.move_on_after(TIMEOUT_SECONDS_MAX + self.replica.machine.timing.election_timeout_max_seconds):
-            while self.replica.is_leader and leading.awaits_response(round_number, trio.current_time()):  # noqa: ASYNC110
+            while self.replica.is_leader and leading.awaits_response(round_number, self._now()):  # noqa: ASYNC110
                 await trio.sleep(POLL_SECONDS)
 
     def repair(self) -> bool:
         """Replace the applied state by a snapshot of the leader; see ``Replica.repair``."""
-        is_possible = self.replica.repair(trio.current_time())
+        is_possible = self.replica.repair(self._now())
         self._after_step()
         return is_possible
 
     def cancel_repair(self) -> None:
         """Continue with the present state."""
-        self.replica.cancel_repair(trio.current_time())
+        self.replica.cancel_repair(self._now())
         self._wake_waiters()
         self._after_step()
 
@@ -232,9 +247,23 @@ class RaftDriver:
 
     def flush(self) -> None:
         """Complete writes that are visible, append or forward new ones, and request the index for new reads."""
-        self._complete_writes(self._visibility.index)
-        self.replica.flush(trio.current_time())
-        self._after_step()
+        self._advance()
+        if not self._is_applying and self.replica.has_work:
+            self._process_events()
+
+    def process_events(self) -> None:
+        """Flush, and apply a part of the committed entries. The caller then notifies clients of the changes."""
+        replica = self.replica
+        replica.has_news = False
+        # A follower sends only after it has applied, so that one write has its acknowledgement and its applied index.
+        # A single node has nothing to send.
+        is_due = not self._is_applying and replica.has_work
+        if not is_due or (replica.machine.leading is not None and replica.machine.peers):
+            self._advance()
+            is_due = not self._is_applying and replica.has_work
+        if is_due:
+            self._apply()
+        self._processed_visible_index = self._visibility.index
 
     # --- events ----------------------------------------------------------------------------------------------------
 
@@ -244,31 +273,31 @@ class RaftDriver:
         Raises:
             ValueError, LogError: the message is invalid.
         """
-        if isinstance(message, Forward) and self.replica.is_leader:
+        if type(message) is Forward and self.replica.is_leader:
             self._admit_forwarded(message.command, partial(self._take_forwarded, sender_id, message))
             return
-        if isinstance(message, InstallSnapshot) and not message.offset and not message.is_last:
+        if type(message) is InstallSnapshot and not message.offset and not message.is_last:
             with suppress(ValueError):  # the whole snapshot is checked later
                 LoadWatch().require(snapshots.read_head(Stream.of(message.data))[1])
-        self.replica.receive(sender_id, message, trio.current_time())
-        if isinstance(message, Heartbeat | HeartbeatResponse) and message.term == self.replica.machine.current_term:
+        self.replica.receive(sender_id, message, self._now())
+        if isinstance(message, _WITH_VISIBILITY) and message.term == self._log.term:
             self._update_leader()
             self._visibility.received(sender_id, message)
-            if self._has_lost_entries != self.replica.has_lost_entries:
+            if message.round and self._has_lost_entries != self.replica.has_lost_entries:
                 self._report_old_folder()
 
     def _take_forwarded(self, sender_id: str, message: Forward, refusal: NacosCoreError | None) -> None:
         if self._is_stopped:
             return
         if refusal is None:
-            self.replica.receive(sender_id, message, trio.current_time())
+            self.replica.receive(sender_id, message, self._now())
         else:
             shortage = str(refusal) if isinstance(refusal, MemoryFull) else ""
-            self._send(sender_id, ForwardRefused(message.incarnation, message.sequence, True, shortage=shortage))
+            self._send([(sender_id, ForwardRefused(message.incarnation, message.sequence, True, shortage=shortage))])
 
     def receiving(self, sender_id: str) -> None:
-        """Handle a part of a long message of a peer. Call ``process_messages`` afterwards."""
-        self.replica.receiving(sender_id, trio.current_time())
+        """Handle a part of a long message of a peer. Call ``process_events`` of the node afterwards."""
+        self.replica.receiving(sender_id, self._now())
 
     @property
     def log(self) -> "Log":
@@ -295,13 +324,17 @@ class RaftDriver:
 
     def peer_lost(self, node_id: str) -> None:
         """Handle a lost connection to a peer."""
-        self.replica.peer_lost(node_id, trio.current_time())
+        self.replica.peer_lost(node_id, self._now())
         self._visibility.peer_lost(node_id)
         self._after_step()
 
     def process_messages(self) -> None:
-        """Process the effects of all messages received so far."""
-        self._process_events()
+        """Process the effects of all messages received so far. Most of them change nothing for clients."""
+        replica = self.replica
+        if replica.has_news or self._visibility.index != self._processed_visible_index or replica.has_to_flush:
+            self._process_events()
+        else:
+            self._after_step()
 
     @property
     def applied_term(self) -> int | None:
@@ -311,13 +344,13 @@ class RaftDriver:
 
     def bootstrap(self, configuration: "Configuration") -> None:
         """Set the first configuration of the cluster."""
-        self.replica.bootstrap(configuration, trio.current_time())
+        self.replica.bootstrap(configuration, self._now())
         self._wake_waiters()
         self._after_step()
 
     def transfer(self, target_id: str) -> None:
         """Begin to transfer the leadership, if this node leads and the member can take over."""
-        self.replica.transfer(target_id, trio.current_time())
+        self.replica.transfer(target_id, self._now())
         self._after_step()
 
     async def snapshot(self, dropped_index: int | None = None) -> None:
@@ -326,12 +359,9 @@ class RaftDriver:
         Raises:
             NotReady: a snapshot is already being taken or installed, or it could not be stored.
         """
-        ended = self._snapshot_ended
         if self.replica.take_snapshot(dropped_index):
             self._after_step()
-            await ended.wait()
-            if self._snapshot_failure is not None:
-                raise self._snapshot_failure
+            await self._jobs.wait_saved()
 
     async def run(self) -> None:
         """Run until cancelled.
@@ -343,7 +373,7 @@ class RaftDriver:
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             self._is_applying = False
-            self.replica.start(trio.current_time())
+            self.replica.start(self._now())
             self._wake_waiters()
             self._after_step()
             for task in (self._follow_log, self._keep_time, self._apply_backlog):
@@ -355,6 +385,8 @@ class RaftDriver:
         It is called whenever entries were applied or a cluster was created.
         """
         while not is_enough():
+            if self._applied is None:
+                self._applied = trio.Event()
             await self._applied.wait()
 
     async def catch_up(self) -> None:
@@ -381,10 +413,10 @@ class RaftDriver:
                 asked_count += 1
                 self.read(answers.append)
                 self.flush()
-            before = trio.current_time()
+            before = self._now()
             await trio.sleep(POLL_SECONDS)
             # A pause of this process says nothing about the leader.
-            waited_seconds += min(trio.current_time() - before, 10 * POLL_SECONDS)
+            waited_seconds += min(self._now() - before, 10 * POLL_SECONDS)
             state = machine.state
             is_receiving = state.leader_heard_at > state.leader_message_at
             if replica.leader_id and (replica.last_applied < replica.leader_commit_index or is_receiving):
@@ -397,7 +429,7 @@ class RaftDriver:
 
     def mute(self) -> None:
         """Stop sending messages to peers."""
-        self._send = lambda to, message: None
+        self._send = lambda messages: None
 
     def stop(self) -> None:
         """Stop applying entries, and complete all pending writes with their outcome or an error."""
@@ -408,7 +440,7 @@ class RaftDriver:
     async def _follow_log(self) -> None:
         while True:
             await self._sync.wait()
-            now = trio.current_time()
+            now = self._now()
             was_full = self.replica.disk_full
             self.replica.poll_log(now)
             if bool(was_full) != bool(self.replica.disk_full):
@@ -421,19 +453,19 @@ class RaftDriver:
     async def _keep_time(self) -> None:
         while True:
             self._timer_changed = trio.Event()
-            self._sleeps_until = self._deadline
+            self._sleeps_until = self._find_deadline()
             if self._stalls is not None:
-                self._stalls.record_sleep(trio.current_time())
+                self._stalls.record_sleep(self._now())
             with trio.move_on_at(self._sleeps_until):
                 await self._timer_changed.wait()
                 continue
-            now = trio.current_time()
+            now = self._now()
             if self._stalls is not None:
                 self._stalls.record_wakeup(self._sleeps_until, now)
             self.replica.tick(now)
             self._visibility.expire(now)
             if now >= self._stores_commit_at:
-                self._stores_commit_at = float("inf")
+                self._stores_commit_at = inf
                 self._log.mark_commit()
             self._process_events()
 
@@ -442,7 +474,7 @@ class RaftDriver:
         while True:
             await self._work.wait()
             self._work = trio.Event()
-            self._apply()
+            self._process_events()
             await trio.lowlevel.checkpoint()
 
     def _apply(self) -> None:
@@ -450,7 +482,7 @@ class RaftDriver:
         replica = self.replica
         before = replica.last_applied
         self._is_applying = True
-        self._applying_since = trio.current_time()
+        self._applying_since = self._now()
         try:
             replica.apply_some(self._applying_since)
         except (LogError, ApplyFailed):
@@ -463,16 +495,20 @@ class RaftDriver:
             assert self._nursery is not None, "entries are applied only while run is active"
             self._nursery.start_soon(self._supervisor.run, "snapshots", self._run_job, job)
         if replica.last_applied != before:
-            self._update_leader()
-            now = trio.current_time()
-            self._visibility.applied(replica.last_applied, now)
+            now = self._now()
+            self._note_applied(now)
             if not replica.machine.is_alone:  # a single voter commits its whole log when it starts
                 self._stores_commit_at = now + COMMIT_IDLE_SECONDS
-            self._wake_waiters()
-        self._process_events()
+        self._advance()
         self._is_applying = False
         if replica.has_work:
             self._work.set()
+
+    def _note_applied(self, now: float) -> None:
+        self._update_leader()
+        is_awaited = self.replica.machine.leading is not None or bool(self._invisible_outcomes) or self._has_listeners()
+        self._visibility.applied(self.replica.last_applied, now, is_awaited=is_awaited)
+        self._wake_waiters()
 
     def _watch_replay(self, watch: LoadWatch) -> None:
         """Raise DataTooLarge if the entries that remain would exhaust the memory."""
@@ -484,80 +520,16 @@ class RaftDriver:
             raise watch.explain(done_bytes, done_bytes + left_bytes)
 
     def _wake_waiters(self) -> None:
-        self._applied.set()
-        self._applied = trio.Event()
+        if self._applied is not None:
+            self._applied.set()
+            self._applied = None
 
     async def _run_job(self, job: Job) -> None:
-        match job:
-            case SaveSnapshot():
-                await self._save(job)
-            case LoadSnapshot():
-                await self._load()
-            case RestoreSnapshot():
-                await self._restore(job)
+        await self._jobs.run(job)
         self._after_step()
 
-    async def _load(self) -> None:
-        try:
-            self.replica.snapshot_loaded(await self._run_in_thread(self._log.open_snapshot))
-        except LogFailed:
-            raise
-        except LogError as error:
-            _logger.error("the stored snapshot is written again from memory; check the disk. The cause: %s", error)
-            self.replica.snapshot_unreadable()
-
-    async def _save(self, job: SaveSnapshot) -> None:
-        replica, log, run_in_thread = self.replica, self._log, self._run_in_thread
-        if job.damage:
-            _logger.error("a snapshot replaces damaged entries of the log; check the disk. The cause: %s", job.damage)
-        self._snapshot_failure = NotReady("the snapshot could not be stored, see the log of this server")
-        try:
-            data = await run_in_thread(job.encode)
-            await run_in_thread(log.save_snapshot, job.index, job.term, data)
-            await run_in_thread(log.compact, job.compact_index)
-        except LogFull as error:
-            self._snapshot_failure = DiskFull(f"the disk is too full for the snapshot: {error}")
-            _logger.warning("%s", self._snapshot_failure)
-        else:
-            self._snapshot_failure = None
-            replica.snapshot_saved(len(data))
-            _logger.debug("snapshot saved: bytes=%d index=%d", len(data), job.index)
-        finally:
-            if self._snapshot_failure is not None:
-                replica.snapshot_not_saved(trio.current_time())
-            self._snapshot_ended.set()
-            self._snapshot_ended = trio.Event()
-
-    async def _restore(self, job: RestoreSnapshot) -> None:
-        try:
-            # Check the snapshot before it replaces a readable log: the leader may run a newer version.
-            await self._run_in_thread(snapshots.read, Stream.of(job.data))
-        except ValueError as error:
-            _logger.error(
-                "cannot read the snapshot of the leader: %s. This node still serves its existing data, but no longer "
-                "follows the cluster: upgrade it",
-                error,
-            )
-            return
-        while True:
-            try:
-                await self._run_in_thread(self._log.save_snapshot, job.index, job.term, Stream.of(job.data))
-                break
-            except LogFull as error:
-                was_full = self.replica.disk_full
-                self.replica.snapshot_delayed(str(error))
-                if not was_full:
-                    self._report_disk()
-                await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
-        size_bytes = len(job.data)
-        try:
-            self.replica.snapshot_installed(job, trio.current_time())
-        except (ValueError, LogError) as error:
-            raise ApplyFailed(f"cannot apply the snapshot of the leader: {error}") from error
-        _logger.info("installed a snapshot of the leader: bytes=%d index=%d", size_bytes, job.index)
-        self._update_leader()
-        self._visibility.applied(self.replica.last_applied, trio.current_time())
-        self._wake_waiters()
+    def _note_installed(self) -> None:
+        self._note_applied(self._now())
         self._process_events()
 
     def _report_old_folder(self) -> None:
@@ -584,45 +556,64 @@ class RaftDriver:
 
         Call this after every step of the replica.
         """
+        if not self._is_applying and self.replica.has_work:
+            self._process_events()
+        else:
+            self._send_and_set_timer()
+
+    def _advance(self) -> None:
+        """Complete the visible writes, and pass on the new ones."""
+        if self._invisible_outcomes:
+            self._complete_writes(self._visibility.index)
+        if self.replica.has_to_flush:
+            self.replica.flush(self._now())
+        self._send_and_set_timer()
+
+    def _send_and_set_timer(self) -> None:
         replica, visibility = self.replica, self._visibility
         self._update_leader()
-        for to, message in replica.take_outbox():
-            self._send(to, visibility.stamp(message))
+        messages = replica.take_outbox()
+        if messages:
+            messages = [(to, visibility.stamp(message)) for to, message in messages]
         if replica.machine.state.hard_state_ticket <= replica.synced_ticket:  # otherwise a crash could lose the term
-            for to, message in visibility.take_messages(replica.machine.current_term):
-                self._send(to, message)
+            messages += visibility.take_messages(self._log.term)
+        if messages:
+            self._send(messages)
         if self._stalls is not None and self._log.ticket > replica.synced_ticket:
-            self._stalls.record_write(self._log.ticket, trio.current_time())
-        if self._deadline < self._sleeps_until:
+            self._stalls.record_write(self._log.ticket, self._now())
+        if self._find_deadline() < self._sleeps_until:
             self._timer_changed.set()
-        if replica.has_work and not self._is_applying:
-            self._apply()
 
-    @property
-    def _deadline(self) -> float:
+    def _find_deadline(self) -> float:
         return min(self.replica.deadline, self._visibility.deadline, self._stores_commit_at)
 
     def _update_leader(self) -> None:
-        state = self.replica.machine.state
-        if self.replica.is_leader:
-            self._visibility.lead(self.replica.machine.peers)
+        machine = self.replica.machine
+        leader_id = machine.state.leader_id
+        leadership = leader_id, machine.leading, machine.peers
+        if leadership == self._leadership:
+            return
+        self._leadership = leadership
+        if machine.leading is not None:
+            self._visibility.lead(machine.peers)
         else:
-            self._visibility.follow(state.leader_id)
-        if self._stalls is not None and self._has_leader != bool(state.leader_id):
+            self._visibility.follow(leader_id)
+        if self._stalls is not None and self._has_leader != bool(leader_id):
             self._has_leader = not self._has_leader
             change = self._stalls.end_delay if self._has_leader else self._stalls.begin_delay
-            change(NO_LEADER, trio.current_time())
+            change(NO_LEADER, self._now())
 
     def _complete_writes(self, visible_index: int) -> None:
-        if self._invisible_outcomes and self._invisible_outcomes[0][0] <= visible_index:
-            self._record_delay("not all members had applied the change", self._invisible_outcomes[0][3])
-        while self._invisible_outcomes and self._invisible_outcomes[0][0] <= visible_index:
-            _, complete, outcome, self.completed_write_applied_at = self._invisible_outcomes.popleft()
+        waiting = self._invisible_outcomes
+        if waiting and waiting[0][0] <= visible_index:
+            self._record_delay("not all members had applied the change", waiting[0][3])
+        while waiting and waiting[0][0] <= visible_index:
+            _, complete, outcome, self.completed_write_applied_at = waiting.popleft()
             _call(complete, outcome)
 
     def _record_delay(self, cause: str, started: float, *, vague: bool = False) -> None:
         if self._stalls is not None:
-            self._stalls.record_delay(cause, started, trio.current_time(), is_specific=not vague)
+            self._stalls.record_delay(cause, started, self._now(), is_specific=not vague)
 
 
 def _call(complete: "Complete", result: Outcome | NacosCoreError) -> None:

@@ -22,6 +22,9 @@ class ElectionTimeouts:
         self._window_ends_at = float("-inf")
         self._longest_pauses = (0.0, 0.0)
         """Longest pause in the previous and the current window; seconds."""
+        self._spread_seconds = timing.election_timeout_max_seconds - timing.election_timeout_min_seconds
+        self.timeout_min_seconds = timing.election_timeout_min_seconds
+        """The shortest election timeout. A vote is also refused for this time after a message from the leader."""
 
     def record_pause(self, pause_seconds: float, now: float) -> None:
         """Record that a live server was silent for ``pause_seconds``."""
@@ -30,13 +33,11 @@ class ElectionTimeouts:
             is_adjacent = now < self._window_ends_at + WINDOW_SECONDS
             before, longest = longest if is_adjacent else 0.0, 0.0
             self._window_ends_at = now + WINDOW_SECONDS
+        elif pause_seconds <= longest:
+            return
         self._longest_pauses = before, max(longest, pause_seconds)
-
-    @property
-    def timeout_min_seconds(self) -> float:
-        """The shortest election timeout. A vote is also refused for this time after a message from the leader."""
-        configured = self._timing.election_timeout_min_seconds
-        return max(configured, min(2 * max(self._longest_pauses), TIMEOUT_SECONDS_MAX))
+        adapted_seconds = min(2 * max(self._longest_pauses), TIMEOUT_SECONDS_MAX)
+        self.timeout_min_seconds = max(self._timing.election_timeout_min_seconds, adapted_seconds)
 
     @property
     def timeout_max_seconds(self) -> float:
@@ -46,7 +47,3 @@ class ElectionTimeouts:
     def election_timeout_seconds(self, rng: RandomFloat) -> float:
         """Return a new random timeout."""
         return self.timeout_min_seconds + self._spread_seconds * rng()
-
-    @property
-    def _spread_seconds(self) -> float:
-        return self._timing.election_timeout_max_seconds - self._timing.election_timeout_min_seconds

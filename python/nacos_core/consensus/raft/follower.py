@@ -31,6 +31,8 @@ class Follower:
         differ in their bytes even if they end with the same entry.
         """
         self._received_bytes = 0
+        self._offer = (0, 0)
+        """Term and index of the newest ``Heartbeat.offered_index``."""
 
     def entries_sent(self, leader_id: str, message: AppendEntries) -> None:
         """Append new entries, truncate conflicting ones, and respond once the log is durable (section 5.3)."""
@@ -83,6 +85,9 @@ class Follower:
             server.remember_loss(leader_id, max(message.lost_index, message.commit_index))
         if not state.is_installing and log.last_term == message.term:
             server.commit(message.commit_index)
+        if message.offered_index:
+            self._offer = max(self._offer, (message.term, message.offered_index))
+            self.commit_offered()
         if message.is_transferring:
             server.effects.append(Transferring())
         if message.round:
@@ -92,8 +97,22 @@ class Follower:
                 is_full=log.full is not None,
                 last_log_index=log.last_index if server.has_lost_entries else None,
                 wanted_snapshot_index=state.wanted_snapshot_index,
+                takes_offers=True,
             )
             server.send(leader_id, response)
+
+    def commit_offered(self) -> None:
+        """Commit the entries that the leader and this server have synced, if the leader has named the two a majority.
+
+        As for a leader, only an entry of the current term counts (section 5.4.2).
+        """
+        server = self._server
+        term, offered_index = self._offer
+        if offered_index <= server.state.commit_index or term != server.current_term or server.state.is_installing:
+            return
+        index = min(offered_index, server.log.synced_index)
+        if server.log.term_at(index) == term:
+            server.commit(index)
 
     def handle_receiving(self, sender_id: str, now: float) -> None:
         """Count bytes of the leader as a heartbeat, and respond: the real ones wait behind a long message."""

@@ -53,6 +53,8 @@ class Leader:
         self.reads = ReadIndex(server, self)
         self._round = 0
         self._synced_index = 0
+        self.offered_index = 0
+        """Followers may have committed the entries up to here, even if this server does not know it yet."""
         self._recent_commit_indexes = deque([state.commit_index], CAUGHT_UP_HEARTBEATS)
         self._transfer_to = ""
         self._transfer_ends_at = 0.0
@@ -91,6 +93,8 @@ class Leader:
         if index > self._synced_index:
             self._synced_index = index
             self._advance_commit_index(now)
+            if self.progress and self._may_offer(index):
+                self._offer(index)
 
     def handle_append_response(self, sender_id: str, response: AppendResponse, now: float) -> None:
         """Update the progress of a follower: either its log matches, or the leader goes back to an earlier entry."""
@@ -135,9 +139,10 @@ class Leader:
         if server.state.role is not Role.LEADER:
             return
         log = server.log
-        while progress.pace is not ProgressState.SNAPSHOT and progress.may_send():
-            next_index, last_index = progress.next_index, log.last_index
-            if next_index > last_index and progress.pace is ProgressState.REPLICATE:
+        last_index = log.last_index
+        while progress.pace is not ProgressState.SNAPSHOT:
+            next_index = progress.next_index
+            if (next_index > last_index and progress.pace is ProgressState.REPLICATE) or not progress.may_send():
                 return
             prev_log_term = log.term_at(next_index - 1)
             if prev_log_term is None or (next_index < log.first_index and next_index <= last_index):
@@ -174,6 +179,8 @@ class Leader:
         """Commit the highest index that a majority stores, if its entry is of the current term (section 5.4.2)."""
         server = self._server
         before = server.state.commit_index
+        if before == server.log.last_index:
+            return
         matched = self._majority_match_index()
         if matched <= before or not self._is_of_own_term(matched):
             return
@@ -181,13 +188,31 @@ class Leader:
         for node_id, progress in self.progress.items():
             self._send_commit_index(node_id, progress)
         self.reads.committed()
-        self._after_configuration_committed(before, now)
+        if before < server.state.configuration_index <= server.state.commit_index:
+            self._after_configuration_committed(now)
 
     def _send_commit_index(self, node_id: str, progress: Progress) -> None:
         # Clients that wait for this entry at a follower should not also have to wait for the next heartbeat.
         is_idle = progress.next_index > self._server.log.last_index
-        if is_idle and self._known_commit_index(progress) > progress.sent_commit_index:
+        if is_idle and self._known_commit_index(progress) > max(progress.sent_commit_index, progress.offered_index):
             self._server.send(node_id, self._heartbeat(progress, 0))
+
+    def _may_offer(self, index: int) -> bool:
+        """Return whether this server and any other voter are a majority, so that one more sync commits the entry."""
+        server, state = self._server, self._server.state
+        is_voting_leader = state.role is Role.LEADER and state.node_id in server.voters
+        is_settled = state.configuration_index <= state.commit_index
+        return is_voting_leader and is_settled and server.majority() == 2 and self._is_of_own_term(index)
+
+    def _offer(self, index: int) -> None:
+        """Let the voters commit when they have synced. That saves the round trip for the commit index."""
+        server = self._server
+        for node_id, progress in self.progress.items():
+            is_under_way = progress.match_index < index < progress.next_index
+            if is_under_way and progress.takes_offers and node_id in server.voters:
+                self.offered_index = progress.offered_index = index
+                commit_index = self._known_commit_index(progress)
+                server.send(node_id, Heartbeat(server.current_term, commit_index, 0, offered_index=index))
 
     def _is_of_own_term(self, index: int) -> bool:
         return index >= self.term_start_index
@@ -253,6 +278,8 @@ class Leader:
         self._record_contact(progress, now)
         if response.is_receiving:
             self.handle_receiving(sender_id, now)
+        elif not response.round:
+            return  # it only reports the applied index
         if response.round > progress.acknowledged_round:
             progress.acknowledged_round = response.round
             self._take_report(sender_id, progress, response, now)
@@ -276,6 +303,7 @@ class Leader:
         """Help a follower whose log is an older copy, or whose applied state is wrong."""
         wanted_index = response.wanted_snapshot_index
         progress.is_full, progress.is_repairing = response.is_full, bool(wanted_index)
+        progress.takes_offers = response.takes_offers
         if response.last_log_index is not None and response.last_log_index < progress.match_index:
             progress.forget_match()
             progress.probe(response.last_log_index + 1)
@@ -444,13 +472,10 @@ class Leader:
         }
         self._set_deadline(now)
 
-    def _after_configuration_committed(self, before: int, now: float) -> None:
+    def _after_configuration_committed(self, now: float) -> None:
         server = self._server
-        index, configuration = server.state.configuration_index, server.state.configuration
-        if not before < index <= server.state.commit_index or configuration is None:
-            return
         for node_id in self._removed:
-            server.send(node_id, NotMember(server.current_term, index))
+            server.send(node_id, NotMember(server.current_term, server.state.configuration_index))
         self._removed = ()
         if server.state.node_id not in server.voters:
             # A leader that is removed keeps leading until its removal is committed (the thesis, section 4.2.2).
@@ -463,6 +488,8 @@ class Leader:
         server = self._server
         if server.state.role is not Role.LEADER:
             return  # the removal of this server has just been committed
+        if node_id != self._transfer_to and node_id in server.voters:
+            return
         if node_id == self._transfer_to and progress.match_index == server.log.last_index:
             server.send(node_id, TimeoutNow(server.current_term))
         configuration = server.state.configuration

@@ -1,5 +1,6 @@
 """A Raft server as a state machine: checks the term of each event and dispatches it to the responsible part."""
 
+from math import inf
 from typing import TYPE_CHECKING, TypeAlias
 
 from nacos_core.consensus.raft.configuration import Configuration
@@ -81,27 +82,20 @@ class Machine:
         self._server.effects.clear()
         self._elections = Elections(self._server)
         self._follower = Follower(self._server)
-        self._leader: Leader | None = None
-
-    @property
-    def state(self) -> State:
+        self.state = state
         """The current state, read-only."""
-        return self._server.state
+        self.leading: Leader | None = None
+        """The leader's state, including the progress of all followers; None if this server does not lead."""
 
     @property
     def current_term(self) -> int:
         """The latest term this server has seen."""
-        return self._server.current_term
+        return self._server.log.term
 
     @property
     def deadline(self) -> float:
         """When the next ``Tick`` is due; seconds on the clock of ``now``."""
         return self._server.state.deadline
-
-    @property
-    def leading(self) -> Leader | None:
-        """The leader's state, including the progress of all followers; None if this server does not lead."""
-        return self._leader
 
     @property
     def peers(self) -> tuple[str, ...]:
@@ -136,8 +130,9 @@ class Machine:
         finally:
             # Also after an invalid message of a newer leader: its term has been recorded, so this server no longer
             # leads.
-            self._step_down()
-        if server.state.deadline == float("inf") and self._leader is None and server.needs_timer():
+            if self.leading is not None and server.state.role is not Role.LEADER:
+                self._step_down(self.leading)
+        if self.leading is None and server.state.deadline == inf and server.needs_timer():
             server.reset_election_timer(now)  # this server has just become a member, or can campaign again
         effects, server.effects = server.effects, []
         return effects
@@ -145,13 +140,13 @@ class Machine:
     def _handle_event(self, event: Event, now: float) -> None:
         server = self._server
         match event:
-            case Received(sender_id, message):
-                self._handle_message(sender_id, message, now)
-            case LogSynced(index, ticket):
-                self._log_synced(index, ticket, now)
+            case Received():
+                self._handle_message(event.sender_id, event.message, now)
+            case LogSynced():
+                self._log_synced(event.index, event.ticket, now)
             case Proposed(payloads):
-                if self._leader is not None:
-                    self._leader.propose(payloads, now)
+                if self.leading is not None:
+                    self.leading.propose(payloads, now)
                 else:
                     server.effects.append(ProposalRefused())
             case Tick():
@@ -159,13 +154,13 @@ class Machine:
             case ReadRequested(read_ids):
                 self._read_requested(read_ids)
             case PeerLost(node_id):
-                if self._leader is not None:
-                    self._leader.peer_lost(node_id)
+                if self.leading is not None:
+                    self.leading.peer_lost(node_id)
                 elif node_id == server.state.leader_id:
                     self._elections.handle_leader_lost(now)
             case Receiving(sender_id):
-                if self._leader is not None:
-                    self._leader.handle_receiving(sender_id, now)
+                if self.leading is not None:
+                    self.leading.handle_receiving(sender_id, now)
                 else:
                     self._follower.handle_receiving(sender_id, now)
             case RepairRequested(index):
@@ -173,13 +168,13 @@ class Machine:
             case SnapshotInstalled(index, _, payload):
                 self._follower.snapshot_installed(index, Configuration.decode(payload), now)
             case ChangeRequested(change_id, change):
-                if self._leader is not None:
-                    self._leader.change(change_id, change, now)
+                if self.leading is not None:
+                    self.leading.change(change_id, change, now)
                 else:
                     server.effects.append(ChangeResult(change_id, 0, "this node does not lead"))
             case TransferRequested(target_id):
-                if self._leader is not None:
-                    self._leader.transfer(target_id, now)
+                if self.leading is not None:
+                    self.leading.transfer(target_id, now)
             case Started():
                 self._start(now)
             case Bootstrapped(configuration):
@@ -199,38 +194,39 @@ class Machine:
     def _repair(self, index: int, now: float) -> None:
         server = self._server
         server.state.wanted_snapshot_index = index
-        if index and self._leader is not None:
-            self._leader.give_way(now)
+        if index and self.leading is not None:
+            self.leading.give_way(now)
         elif index and server.state.role is not Role.FOLLOWER:
             server.become_follower(server.current_term, "", now)
 
     def _tick(self, now: float) -> None:
         if now < self.deadline:
             return
-        if self._leader is not None:
-            self._leader.tick(now)
+        if self.leading is not None:
+            self.leading.tick(now)
         else:
             self._lead_if(self._elections.handle_election_timeout(now), now)
 
     def _log_synced(self, index: int, ticket: int, now: float) -> None:
-        if self._leader is not None:
-            self._leader.synced(index, now)
+        if self.leading is not None:
+            self.leading.synced(index, now)
+        elif self.state.role is Role.FOLLOWER:
+            self._follower.commit_offered()
         elif ticket >= self._server.state.hard_state_ticket:
             self._lead_if(self._elections.handle_own_vote_synced(now), now)
 
     def _lead_if(self, has_won: bool, now: float) -> None:
         if has_won:
-            self._leader = Leader(self._server, now)
+            self.leading = Leader(self._server, now)
 
-    def _step_down(self) -> None:
-        if self._leader is not None and self._server.state.role is not Role.LEADER:
-            leading, self._leader = self._leader, None
-            leading.reads.fail_all()
+    def _step_down(self, leading: Leader) -> None:
+        self.leading = None
+        leading.reads.fail_all()
 
     def _read_requested(self, read_ids: "Sequence[int]") -> None:
         server = self._server
-        if self._leader is not None:
-            self._leader.reads.request("", read_ids)
+        if self.leading is not None:
+            self.leading.reads.request("", read_ids)
             return
         if server.state.leader_id:
             server.send(server.state.leader_id, ReadIndexRequest(tuple(read_ids)))
@@ -242,6 +238,22 @@ class Machine:
     def _handle_message(self, sender_id: str, message: Message, now: float) -> None:
         server = self._server
         match message:
+            case Heartbeat() | AppendEntries() | InstallSnapshot():
+                if message.term < server.log.term:
+                    self._reject_stale_leader(sender_id, message)
+                else:
+                    self._handle_leader_message(sender_id, message, now)
+            case AppendResponse() | HeartbeatResponse() | SnapshotResponse() | TimeoutNow():
+                if message.term > server.log.term:
+                    server.become_follower(message.term, "", now)
+                else:
+                    self._handle_response(sender_id, message, now)
+            case VoteResponse():
+                is_promise = message.is_pre_vote and message.is_granted
+                if message.term > server.log.term and not is_promise:
+                    server.become_follower(message.term, "", now)
+                else:
+                    self._handle_response(sender_id, message, now)
             case RequestVote():
                 # Whether the term of a vote request counts depends on the kind of the vote and on whether a leader is
                 # alive.
@@ -250,26 +262,15 @@ class Machine:
                     server.send(sender_id, refusal)
                 else:
                     self._elections.handle_vote_request(sender_id, message, now)
-            case AppendEntries() | Heartbeat() | InstallSnapshot():
-                if message.term < server.current_term:
-                    self._reject_stale_leader(sender_id, message)
-                else:
-                    self._handle_leader_message(sender_id, message, now)
             case NotMember():
                 self._follower.handle_not_member(message, now)
-            case ReadIndexRequest(read_ids) if self._leader is not None:
-                self._leader.reads.request(sender_id, read_ids)
+            case ReadIndexRequest(read_ids) if self.leading is not None:
+                self.leading.reads.request(sender_id, read_ids)
             case ReadIndexRequest(read_ids):
                 server.send(sender_id, ReadIndexResponse(read_ids, None))
             case ReadIndexResponse(read_ids, index):
                 server.note_leader_commit(index or 0)
                 server.effects += [ReadIndexResult(read_id, index) for read_id in read_ids]
-            case _:
-                is_promise = isinstance(message, VoteResponse) and message.is_pre_vote and message.is_granted
-                if message.term > server.current_term and not is_promise:
-                    server.become_follower(message.term, "", now)
-                else:
-                    self._handle_response(sender_id, message, now)
 
     def _handle_leader_message(
         self, sender_id: str, message: AppendEntries | Heartbeat | InstallSnapshot, now: float
@@ -278,7 +279,7 @@ class Machine:
         state = server.state
         if state.role is Role.LEADER and message.term == server.current_term:
             raise ValueError(f"{sender_id} sends as the leader of term {message.term}, which this server leads")
-        if message.term > server.current_term or state.role is not Role.FOLLOWER or state.leader_id != sender_id:
+        if message.term > server.log.term or state.role is not Role.FOLLOWER or state.leader_id != sender_id:
             server.become_follower(message.term, sender_id, now)
         if state.last_leader == (message.term, sender_id):
             server.election_timeouts.record_pause(now - state.leader_heard_at, now)
@@ -308,19 +309,19 @@ class Machine:
     def _handle_response(self, sender_id: str, message: Response, now: float) -> None:
         server = self._server
         match message:
-            case _ if message.term < server.current_term:
+            case _ if message.term < server.log.term:
                 pass
+            case AppendResponse() if self.leading is not None:
+                self.leading.handle_append_response(sender_id, message, now)
+            case HeartbeatResponse() if self.leading is not None:
+                self.leading.handle_heartbeat_response(sender_id, message, now)
             case VoteResponse():
                 self._lead_if(self._elections.handle_vote_response(sender_id, message, now), now)
             case TimeoutNow():
                 if server.can_campaign() and server.state.role is Role.FOLLOWER:
                     self._lead_if(self._elections.campaign(now, is_transfer=True), now)
-            case AppendResponse() if self._leader is not None:
-                self._leader.handle_append_response(sender_id, message, now)
-            case HeartbeatResponse() if self._leader is not None:
-                self._leader.handle_heartbeat_response(sender_id, message, now)
-            case SnapshotResponse() if self._leader is not None:
-                self._leader.handle_snapshot_response(sender_id, message, now)
+            case SnapshotResponse() if self.leading is not None:
+                self.leading.handle_snapshot_response(sender_id, message, now)
             case _:
                 pass
 

@@ -83,12 +83,14 @@ class Heartbeat(_Message, frozen=True, tag="beat"):
     """A long message is under way between the leader and a voter, so writes take longer."""
     lost_index: Number = 0
     """The receiver has acknowledged the entries up to here, but no longer has them."""
+    offered_index: Number = 0
+    """The leader has synced the entries up to here, and the receiver completes a majority once it has synced them."""
 
 
 class HeartbeatResponse(_Message, frozen=True, tag="beaten"):
     """The response to a heartbeat. It proves that the follower still accepted this leader in that round.
 
-    ``round`` 0: no heartbeat asked for it, and only ``applied_index`` and ``is_receiving`` are set.
+    ``round`` 0: no heartbeat asked for it, and only the applied and awaited index and ``is_receiving`` are set.
     """
 
     term: Number
@@ -103,6 +105,10 @@ class HeartbeatResponse(_Message, frozen=True, tag="beaten"):
     """The end of the sender's log, if it has lost entries that it had acknowledged."""
     wanted_snapshot_index: Number = 0
     """The sender's applied state is wrong. It needs a snapshot that ends at this index or later."""
+    takes_offers: bool = False
+    """The sender knows ``Heartbeat.offered_index``."""
+    awaited_index: Number | None = None
+    """Clients of the sender wait for the entries up to here to become visible; None: for all that it has applied."""
 
 
 class InstallSnapshot(_Message, frozen=True, tag="snapshot"):

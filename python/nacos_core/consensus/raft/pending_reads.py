@@ -1,6 +1,7 @@
 """Linearizable reads that wait at this node: requested from the leader in batches, and retried until they expire."""
 
 from collections.abc import Callable
+from math import inf
 from typing import Final, TypeAlias
 
 import msgspec
@@ -40,6 +41,11 @@ class PendingReads:
         self._open[self._next_id] = _Read(complete, now + READ_WAIT_SECONDS)
         self._unsent[self._next_id] = None
 
+    @property
+    def has_unsent(self) -> bool:
+        """Whether there are reads whose index must be requested."""
+        return bool(self._unsent)
+
     def take_unsent(self, now: float) -> list[int]:
         """Return the ids of the reads whose index must be requested now."""
         unsent, self._unsent = self._unsent, {}
@@ -56,6 +62,8 @@ class PendingReads:
 
     def has_ready_reads(self, index: int) -> bool:
         """Return whether ``applied`` would complete a read."""
+        if not self._open:
+            return False
         return any(read.index is not None and read.index <= index for read in self._open.values())
 
     def applied(self, index: int) -> None:
@@ -84,7 +92,7 @@ class PendingReads:
     def deadline(self) -> float:
         """When ``expire`` is due; seconds."""
         if not self._open:
-            return float("inf")
+            return inf
         read_id, oldest = next(iter(self._open.items()))
         if read_id in self._unsent or oldest.index is not None:
             return oldest.expires_at

@@ -46,6 +46,9 @@ class Progress(msgspec.Struct):
     """Whether a message was received since the connection was last lost."""
     sent_commit_index: int = 0
     """The commit index in the last message sent, which may have been lost."""
+    takes_offers: bool = False
+    offered_index: int = 0
+    """It commits the entries up to here when it has synced them, unless that message was lost."""
     acknowledged_round: int = 0
     """The newest heartbeat round that it has responded to."""
     snapshot_offset: int = 0
@@ -78,6 +81,7 @@ class Progress(msgspec.Struct):
         """Switch to probing for the last matching entry."""
         self.pace = ProgressState.PROBE
         self.next_index = max(next_index, self.match_index + 1)
+        self.offered_index = 0
         self.is_paused = False
         self.in_flight.clear()
         self.in_flight_bytes = 0

@@ -15,6 +15,7 @@ class HeartbeatRounds(Protocol):
     """The leader's heartbeat rounds, which confirm that it still leads."""
 
     term_start_index: int
+    offered_index: int
 
     def begin_round(self) -> int:
         """Start a round and return its number."""
@@ -43,7 +44,8 @@ class ReadIndex:
         """Start one heartbeat round for all deferred reads, once an entry of this term is committed."""
         if self._deferred and self._may_begin():
             deferred, self._deferred = self._deferred, []
-            index = self._server.state.commit_index
+            # A follower may have committed an offered entry, and shown it to an earlier read.
+            index = max(self._server.state.commit_index, self._leader.offered_index)
             round_number = self._leader.begin_round()
             self._waiting += [(round_number, index, origin_id, read_ids) for origin_id, read_ids in deferred]
             self.complete_confirmed()

@@ -4,9 +4,9 @@ Like the machine it does no input or output. Its driver passes in time and messa
 messages in its outbox. The trio driver and the simulation run the same rules this way.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -46,12 +46,13 @@ from nacos_core.consensus.raft.events import (
     Tick,
     TransferRequested,
 )
+from nacos_core.consensus.raft.interfaces import Listener, StateMachine
 from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, NotMember, ReplicaMessage
 from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
 from nacos_core.consensus.raft.progress import ProgressState
-from nacos_core.consensus.raft.sessions import Disposition, Outcome, Sessions
+from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import RandomFloat, Timing
 from nacos_core.consensus.raft.writes import Complete, Writes
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
@@ -73,38 +74,6 @@ UNCOMMITTED_ENTRIES_MAX: Final = 100_000
 
 
 ChangeComplete = Callable[[Configuration | NacosCoreError], None]
-
-
-class StateMachine(Protocol):
-    """The replicated state machine.
-
-    It must be deterministic: no clock, no randomness, and no exception for an invalid command.
-    """
-
-    def apply(self, batch: Sequence[tuple[int, int, bytes | msgspec.Raw]]) -> list[Outcome]:
-        """Apply commands and return their outcomes, which msgpack must be able to encode.
-
-        Each command comes with its log index and its timestamp in wall-clock milliseconds, which never decreases.
-        """
-
-    def freeze(self) -> snapshots.Frozen:
-        """Return the current state, unaffected by later changes."""
-
-    def restore(self, data: Stream) -> None:
-        """Replace the state by the result of ``Frozen.stream``. Raise ValueError if it is invalid."""
-
-
-class Listener:
-    """Callbacks of a replica. This base class ignores them."""
-
-    def role_changed(self, effect: RoleChanged) -> None:
-        """Handle a new role of this node, or another leader."""
-
-    def configuration_changed(self, index: int, configuration: Configuration) -> None:
-        """Handle a new configuration, committed or not."""
-
-    def removed(self) -> None:
-        """Handle the removal of this node from the cluster."""
 
 
 class Replica:
@@ -157,6 +126,8 @@ class Replica:
         self._no_room_for_snapshot = ""
         self.is_asking_leader = False
         """Set by the driver while this node starts and waits for a leader's commit index."""
+        self.has_news = False
+        """Set by every effect other than a message or a commit, and by a refused write. The driver resets it."""
         self._restore()
         self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
         self._committed_before = log.committed_index
@@ -253,9 +224,14 @@ class Replica:
         return self._reads.has_ready_reads(self.last_applied) and not self.is_repairing
 
     @property
+    def has_to_flush(self) -> bool:
+        """Whether ``flush`` has something to do."""
+        return self._writes.has_unsent or self._reads.has_unsent or bool(self._forwarded)
+
+    @property
     def deadline(self) -> float:
         """When ``tick`` is due; seconds."""
-        return min(self.machine.deadline, self._writes.deadline, self._reads.deadline)
+        return min(self.machine.state.deadline, self._writes.deadline, self._reads.deadline)
 
     # --- requests of clients ---------------------------------------------------------------------------------------
 
@@ -318,8 +294,7 @@ class Replica:
                     self._append(now)
             elif self.leader_id:
                 self._forward(now)
-        read_ids = self._reads.take_unsent(now)
-        if read_ids:
+        if self._reads.has_unsent and (read_ids := self._reads.take_unsent(now)):
             self._step(ReadRequested(read_ids), now)
 
     # --- events ----------------------------------------------------------------------------------------------------
@@ -351,6 +326,7 @@ class Replica:
             case Forward():
                 self._take_forwarded(sender_id, message)
             case ForwardRefused(incarnation, sequence, is_overloaded, is_full, shortage):
+                self.has_news = True
                 if incarnation == self._incarnation and shortage:
                     self._writes.handle_shortage(sequence, shortage)
                 elif incarnation == self._incarnation:
@@ -374,9 +350,10 @@ class Replica:
             self._full_since = now
         self.synced_ticket = synced.ticket
         self._step(LogSynced(synced.index, synced.ticket), now)
-        held, self._held = self._held, []
-        for send in held:
-            self._send(send)
+        if self._held:
+            held, self._held = self._held, []
+            for send in held:
+                self._send(send)
 
     def apply_some(self, now: float) -> None:
         """Apply a limited number of committed entries, and complete the writes and reads that waited for them."""
@@ -481,13 +458,14 @@ class Replica:
     def _append(self, now: float) -> None:
         stamped_ms = max(self._wall_clock(), self.last_stamp_ms)
         oldest_open = self._writes.oldest_open
-        own = [
-            Entry(self.node_id, self._incarnation, sequence, oldest_open, stamped_ms, command)
+        payloads = [
+            entries.encode(Entry(self.node_id, self._incarnation, sequence, oldest_open, stamped_ms, command))
             for sequence, command in self._writes.take_unsent(now, may_be_lost=False)
         ]
-        forwarded, self._forwarded = self._forwarded, []
-        stamped = [msgspec.structs.replace(entry, stamped_ms=stamped_ms) for entry in forwarded]
-        self._step(Proposed([entries.encode(entry) for entry in (*own, *stamped)]), now)
+        for entry in self._forwarded:
+            payloads.append(entries.encode(msgspec.structs.replace(entry, stamped_ms=stamped_ms)))
+        self._forwarded = []
+        self._step(Proposed(payloads), now)
 
     def _forward(self, now: float) -> None:
         for entry in self._forwarded:
@@ -525,14 +503,14 @@ class Replica:
 
     def _step(self, event: Event, now: float) -> None:
         for effect in self.machine.step(event, now):
-            self._carry_out(effect, now)
+            if type(effect) is Send:
+                self._send(effect)
+            elif type(effect) is not Committed:  # see ``has_to_apply``
+                self.has_news = True
+                self._carry_out(effect, now)
 
     def _carry_out(self, effect: Effect, now: float) -> None:
         match effect:
-            case Send():
-                self._send(effect)
-            case Committed():
-                pass  # see ``has_to_apply``
             case ReadIndexResult(read_id, index):
                 self._reads.set_index(read_id, index)
             case RoleChanged():

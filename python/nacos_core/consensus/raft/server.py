@@ -181,9 +181,12 @@ class Server:
     def take_configurations(self, first_index: int) -> None:
         """Update the configurations after the log has changed from ``first_index`` on."""
         state, log = self.state, self.log
+        new_indexes = log.indexes_starting_with(CONFIGURATION_BYTE, first_index, log.last_index)
+        if not new_indexes and len(state.configurations) == 1 and state.configurations[0][0] < first_index:
+            return
         before = state.configuration_index, state.configuration
         kept = [(index, configuration) for index, configuration in state.configurations if index < first_index]
-        for index in log.indexes_starting_with(CONFIGURATION_BYTE, first_index, log.last_index):
+        for index in new_indexes:
             ((_, _, payload),) = log.slice(index, index, 1)
             kept.append((index, Configuration.decode(payload)))
         state.configurations = kept

@@ -1,13 +1,14 @@
 """Visibility of changes: clients are notified only of changes that all live members have applied.
 
 Otherwise a client notified by one member could read the old content from another one. Followers report their applied
-index in their heartbeat responses, and the leader announces the index that all of them have applied. Members of older
-versions send neither field: a leader does not wait for such a follower, and followers of such a leader do not wait at
-all.
+index in their heartbeat responses, and the leader announces the index that all of them have applied: at once to those
+whose clients wait for it, and to the others with the next heartbeat. Members of older versions send neither field: a
+leader does not wait for such a follower, and followers of such a leader do not wait at all.
 """
 
 from collections import deque
 from collections.abc import Callable
+from math import inf
 from typing import Final, TypeAlias
 
 import msgspec
@@ -26,7 +27,9 @@ class _Member(msgspec.Struct):
     is_awaited: bool
     """Whether entries wait for this member. False: it is down, slow or of an older version, until it has caught up."""
     applied_index: int = 0
-    reports: bool = True
+    awaited_index: int = 0
+    """Its clients wait for the entries up to here to become visible."""
+    announced_index: int = 0
 
 
 class Visibility:
@@ -55,7 +58,8 @@ class Visibility:
         self._members: dict[str, _Member] = {}
         """All other members; only set at the leader."""
         self._others: tuple[str, ...] = ()
-        self._announced_index = 0
+        self._awaited_index = 0
+        """Clients of this node wait for the entries up to here."""
         self._recent_index = 0
         """The visible index one or two heartbeat rounds ago."""
         self._round, self._round_index = 0, 0
@@ -64,7 +68,7 @@ class Visibility:
     @property
     def deadline(self) -> float:
         """When ``expire`` is due; seconds."""
-        return self._waiting[0][1] if self._waiting else float("inf")
+        return self._waiting[0][1] if self._waiting else inf
 
     # --- events ----------------------------------------------------------------------------------------------------
 
@@ -79,7 +83,7 @@ class Visibility:
         """Act as the leader of these other members."""
         if not self._is_leading:
             self._leader_id, self._is_leading = "", True
-            self._members, self._announced_index, self._round = {}, 0, 0
+            self._members, self._round = {}, 0
         elif others == self._others:
             return
         self._others = others
@@ -87,8 +91,10 @@ class Visibility:
         self._members = {node_id: known.get(node_id) or _Member(self._is_connected(node_id)) for node_id in others}
         self._advance()
 
-    def applied(self, index: int, now: float) -> None:
-        """Record that this node has applied the log up to ``index``."""
+    def applied(self, index: int, now: float, *, is_awaited: bool = True) -> None:
+        """Record that this node has applied the log up to ``index``, and whether its clients wait for these entries."""
+        if is_awaited:
+            self._awaited_index = index
         if index > self._applied_index:
             self._applied_index = index
             self._waiting.append((index, now + self._wait_seconds))
@@ -100,7 +106,7 @@ class Visibility:
             case Heartbeat() if sender_id == self._leader_id:
                 self._leader_index = message.visible_index
             case HeartbeatResponse() if sender_id in self._members:
-                self._take_report(self._members[sender_id], message.applied_index)
+                self._take_report(self._members[sender_id], message)
             case _:
                 return
         self._advance()
@@ -135,37 +141,44 @@ class Visibility:
                     self._round, self._recent_index, self._round_index = message.round, self._round_index, self.index
                 return msgspec.structs.replace(message, visible_index=self.index)
             case HeartbeatResponse():
-                return msgspec.structs.replace(message, applied_index=self._applied_index)
+                return msgspec.structs.replace(
+                    message, applied_index=self._applied_index, awaited_index=self._awaited_index
+                )
             case _:
                 return message
 
     def take_messages(self, term: int) -> list[tuple[str, ReplicaMessage]]:
         """Return extra messages, with receivers, for an index that no heartbeat has carried yet."""
         if self._is_leading:
-            if self.index == self._announced_index:
-                return []
-            self._announced_index = self.index
-            news = Heartbeat(term, 0, 0, self.index)
-            return [(node_id, news) for node_id, member in self._members.items() if member.reports]
+            messages: list[tuple[str, ReplicaMessage]] = []
+            for node_id, member in self._members.items():
+                if member.announced_index < member.awaited_index and member.announced_index < self.index:
+                    member.announced_index = self.index
+                    messages.append((node_id, Heartbeat(term, 0, 0, self.index)))
+            return messages
         if not self._leader_id or self._leader_index is None or self._reported_index == self._applied_index:
             return []
         self._reported_index = self._applied_index
-        return [(self._leader_id, HeartbeatResponse(term, 0, self._applied_index))]
+        return [(self._leader_id, HeartbeatResponse(term, 0, self._applied_index, awaited_index=self._awaited_index))]
 
     # --- calculation -----------------------------------------------------------------------------------------------
 
-    def _take_report(self, member: _Member, applied_index: int | None) -> None:
+    def _take_report(self, member: _Member, report: HeartbeatResponse) -> None:
+        applied_index = report.applied_index
         if applied_index is None:
-            member.reports = member.is_awaited = False
+            member.is_awaited = False
             return
-        member.reports, member.applied_index = True, applied_index
+        member.applied_index = applied_index
+        member.awaited_index = applied_index if report.awaited_index is None else report.awaited_index
         if applied_index >= self._recent_index:
             member.is_awaited = True
 
     def _advance(self, at_least: int = 0) -> None:
         index = self._applied_index
         if self._is_leading:
-            index = min([index, *(each.applied_index for each in self._members.values() if each.is_awaited)])
+            for member in self._members.values():
+                if member.is_awaited and member.applied_index < index:
+                    index = member.applied_index
         elif self._leader_index is not None:
             index = min(index, self._leader_index)
         self.index = max(self.index, index, at_least)

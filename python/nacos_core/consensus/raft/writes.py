@@ -3,7 +3,8 @@
 A write is reported as failed only if it certainly was not and will not be applied.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from math import inf
 from typing import Final, TypeAlias
 
 import msgspec
@@ -42,7 +43,7 @@ class Writes:
         self._unsent: dict[int, None] = {}
         self._next_sequence = 1
         self._waiting_bytes = 0
-        self._extended_until = float("-inf")
+        self._extended_until = -inf
         self._extension_seconds = 0.0
 
     def add(self, command: bytes, complete: Complete, now: float) -> None:
@@ -66,18 +67,20 @@ class Writes:
         """Whether there are writes to send."""
         return bool(self._unsent)
 
-    def take_unsent(self, now: float, *, may_be_lost: bool = True) -> Iterator[tuple[int, msgspec.Raw]]:
+    def take_unsent(self, now: float, *, may_be_lost: bool = True) -> list[tuple[int, msgspec.Raw]]:
         """Return the writes to send and mark them as sent. ``expire`` retries them if they ``may_be_lost``."""
         # The leader needs a moment to report that a large write is arriving (see ``extend``).
         pause_seconds = WRITE_RETRY_SECONDS * (3 if self._waiting_bytes > LARGE_BYTES else 1)
-        retry_at = now + pause_seconds if may_be_lost else float("inf")
+        retry_at = now + pause_seconds if may_be_lost else inf
         unsent, self._unsent = self._unsent, {}
+        taken = []
         for sequence in unsent:
             write = self._open.get(sequence)
             if write is not None:
                 write.sent_count += 1
                 write.retry_at = retry_at
-                yield sequence, write.command
+                taken.append((sequence, write.command))
+        return taken
 
     def send_all_again(self) -> None:
         """Queue all pending writes again, because it is unknown which have arrived.
@@ -150,10 +153,10 @@ class Writes:
     def deadline(self) -> float:
         """When ``expire`` is due; seconds."""
         if not self._open:
-            return float("inf")
+            return inf
         sequence, oldest = next(iter(self._open.items()))
         due_at = oldest.expires_at if sequence in self._unsent else min(oldest.expires_at, oldest.retry_at)
-        return self._extended(due_at)
+        return self._extended(due_at) if self._extension_seconds else due_at
 
     def _extended(self, due_at: float) -> float:
         return max(due_at, min(due_at + self._extension_seconds, self._extended_until))

@@ -103,11 +103,11 @@ class Pushes:
         self._is_threaded_member = is_threaded_member
         if is_threaded_member:
             hub.configs.withhold_new_changes()
-        self._may_have_listeners = False
-        """False until the node is ready for the first time. Until then it may apply a long log."""
         self._observer: PushObserver | None = None
         self._watchers: dict[tuple[str, Key], dict[object, Watcher]] = {}
         self._sleeps_until = inf
+        self._has_new_deadlines = False
+        """Whether the timer may have to wake earlier. Finding that out is too slow for every event."""
         self._wake = trio.Event()
 
     # --- requests of clients and of the embedding program
@@ -124,6 +124,7 @@ class Pushes:
             tag=event.tag,
             user=event.user,
         )
+        self._has_new_deadlines = True
         if not kept:
             self._hub.connections.reply_long_poll(event.connection, event.call, [])
 
@@ -186,6 +187,7 @@ class Pushes:
         """Start to send a client the keys that match its pattern."""
         watches = self._service_watches if event.module == fuzzy.SERVICES.module else self._config_watches
         watches.start_list(event, trio.current_time())
+        self._has_new_deadlines = True
 
     def drop_connection(self, connection: int) -> None:
         """Stop all notifications to a closed connection."""
@@ -202,6 +204,7 @@ class Pushes:
             _ = self._service_watches.record_response(*answer, now) or self._config_watches.record_response(
                 *answer, now
             )
+        self._has_new_deadlines = True
         if not event.succeeded:
             self._retry_at = min(self._retry_at, now + _RETRY_SCAN_SECONDS)
 
@@ -220,44 +223,66 @@ class Pushes:
 
     def process_events(self) -> None:
         """Process the changes since the last call, send the notifications that are due, and set the timer."""
-        now = trio.current_time()
-        self._configs_changed(now)
+        state = self._state_machine
+        if state.has_changed_configs:
+            self._hold_back(state.take_changed_grays(), state.take_changed_configs())
+        if self._changed_configs:
+            self._release(self._visible_index())
         # Do not push incomplete lists while instances are being loaded.
-        if self._is_ready():
-            self._services_changed(now)
-        if self._next_deadline() < self._sleeps_until:
-            self._wake.set()
+        if self._hub.naming.has_changes and self._is_ready():
+            self._services_changed(trio.current_time())
+            self._has_new_deadlines = True
+        if self._has_new_deadlines:
+            self._has_new_deadlines = False
+            if self._next_deadline() < self._sleeps_until:
+                self._wake.set()
 
-    def _configs_changed(self, now: float) -> None:
-        """Notify listeners after all members have applied the change, because they may read from any member."""
-        self._may_have_listeners = self._may_have_listeners or self._is_ready()
-        grays, contents = self._state_machine.take_changed_grays(), self._state_machine.take_changed_configs()
-        visible_index = self._visible_index()
-        if grays or contents:
-            index = self._applied_index()
-            self._changed_configs.append((index, grays, contents))
-            if index > visible_index:
-                self._is_withholding = True
-                for key in (*grays, *contents):
-                    self._hub.configs.withhold(*key, index)
-            if self._is_threaded_member:
-                self._hub.configs.withhold_new_changes()
-        if not self._changed_configs or self._changed_configs[0][0] > visible_index:
+    def has_listeners(self) -> bool:
+        """Return whether a client may wait to hear of the changes that were applied since ``process_events``."""
+        state = self._state_machine
+        if not state.has_changed_configs:
+            return False
+        grays, contents = state.take_changed_grays(), state.take_changed_configs()
+        self._hold_back(grays, contents)
+        return bool(self._watchers or self._long_polls or self._hub.configs.select_listened(grays + contents))
+
+    def _hold_back(self, grays: list[Key], contents: list[Key]) -> None:
+        """Hide changes from listeners until all members have applied them, because they may read from any member."""
+        index = self._applied_index()
+        self._changed_configs.append((index, grays, contents))
+        if index > self._visible_index():
+            self._is_withholding = True
+            self._hub.configs.withhold(grays + contents, index)
+        if self._is_threaded_member:
+            self._hub.configs.withhold_new_changes()
+
+    def _release(self, visible_index: int) -> None:
+        """Notify the listeners of the changes up to this index."""
+        changed = self._changed_configs
+        if changed[0][0] > visible_index:
             return
         if self._is_withholding:
             self._hub.configs.release(visible_index)
-            self._is_withholding = self._changed_configs[-1][0] > visible_index
-        now_ms = self._wall_clock()
-        while self._changed_configs and self._changed_configs[0][0] <= visible_index:
-            _, grays, contents = self._changed_configs.popleft()
-            if not self._may_have_listeners:
-                continue
-            for key in grays:
-                self._notify_listeners(key, now, now_ms)
+            self._is_withholding = changed[-1][0] > visible_index
+        while changed and changed[0][0] <= visible_index:
+            _, grays, contents = changed.popleft()
+            self._notify(grays, contents)
+
+    def _notify(self, grays: list[Key], contents: list[Key]) -> None:
+        keys = grays + contents
+        if self._watchers:
             for key in contents:
                 self._notify_watchers("config", key)
+        if self._long_polls:
+            for key in keys:
+                self._answer_long_polls(key)
+        if listened := self._hub.configs.select_listened(keys):
+            now, now_ms, gray_keys = trio.current_time(), self._wall_clock(), set(grays)
+            for key in listened:
                 self._notify_listeners(key, now, now_ms)
-                self._config_watches.notify_watchers(key, now)
+                if key not in gray_keys:
+                    self._config_watches.notify_watchers(key, now)
+            self._has_new_deadlines = True
 
     def remind_listeners(self, key: Key) -> None:
         """Notify the listeners again that have not reported their current version.
@@ -265,7 +290,9 @@ class Pushes:
         The official Python client loads a change at once, but reports it only after minutes or the next notification.
         """
         if not any(key in grays or key in contents for _, grays, contents in self._changed_configs):
+            self._answer_long_polls(key)
             self._notify_listeners(key, trio.current_time(), self._wall_clock())
+            self._has_new_deadlines = True
 
     def _services_changed(self, now: float) -> None:
         if not self._is_enabled():
@@ -288,9 +315,7 @@ class Pushes:
             self._new_subscribers_at = now + self._schedule.merge_seconds
 
     def _notify_listeners(self, key: Key, now: float, now_ms: int) -> None:
-        """Notify the clients for which the content has changed."""
-        if self._long_polls:
-            self._answer_long_polls(key)
+        """Notify the gRPC clients for which the content has changed."""
         listed_count = 1 if self._observer is None else limits.TRACED_COUNT_MAX
         pushes = self._hub.connections.push_config_change(*key, now_ms, listed_count=listed_count)
         if pushes:

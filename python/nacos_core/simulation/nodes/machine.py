@@ -26,7 +26,8 @@ from nacos_core.system.identity import IDENTITY_FILE, Identity
 from nacos_core.system.services import Arguments, Result
 
 if TYPE_CHECKING:
-    from nacos_core.consensus.raft.replica import Replica, StateMachine
+    from nacos_core.consensus.raft.interfaces import StateMachine
+    from nacos_core.consensus.raft.replica import Replica
 
 CLIENT_PORT: Final = 8848
 GRPC_PORT: Final = 9848

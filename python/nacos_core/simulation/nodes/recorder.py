@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
     import msgspec
 
-    from nacos_core.consensus.raft.replica import StateMachine
+    from nacos_core.consensus.raft.interfaces import StateMachine
     from nacos_core.consensus.raft.snapshots import Frozen
     from nacos_core.replication.stream import Stream
 

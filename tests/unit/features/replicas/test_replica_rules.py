@@ -138,7 +138,7 @@ def test_one_byte_of_a_long_content_alters_the_digest() -> None:
 def test_digests_ignore_snapshots_keys_versions_and_local_state() -> None:
     plain, restarted = a_machine(1), a_machine(2)
     apply(plain, encode_record({"a": 2}))
-    plain.hub.configs.withhold(*KEY, 5)
+    plain.hub.configs.withhold([KEY], 5)
     for _, command in CHANGES:
         apply(plain, encode(command))
         apply(restarted, encode(command))

@@ -1,0 +1,123 @@
+"""Runs the slow jobs of a replica in threads: reading, saving and installing snapshots."""
+
+import logging
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import trio
+
+from nacos_core import limits
+from nacos_core._core import LogError, LogFailed, LogFull
+from nacos_core.consensus.raft import snapshots
+from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.errors import ApplyFailed, DiskFull, NotReady
+from nacos_core.replication.stream import Stream
+
+if TYPE_CHECKING:
+    from nacos_core._core import Log
+    from nacos_core.consensus.raft.replica import Replica
+    from nacos_core.system.services import ThreadRunner
+
+_logger = logging.getLogger("nacos_core.consensus.raft.driver")  # operators set levels by this name
+
+
+class JobRunner:
+    """Runs jobs, and reports their ends to the replica.
+
+    Args:
+        on_disk_full: called when a snapshot of the leader begins to wait for disk space.
+        on_installed: called when a snapshot of the leader has replaced the state.
+    """
+
+    def __init__(
+        self,
+        *,
+        replica: "Replica",
+        log: "Log",
+        run_in_thread: "ThreadRunner",
+        on_disk_full: Callable[[], None],
+        on_installed: Callable[[], None],
+    ) -> None:
+        self._replica = replica
+        self._log = log
+        self._run_in_thread = run_in_thread
+        self._on_disk_full = on_disk_full
+        self._on_installed = on_installed
+        self._save_ended = trio.Event()
+        self._save_failure: NotReady | None = None
+
+    async def run(self, job: Job) -> None:
+        """Run one job."""
+        match job:
+            case SaveSnapshot():
+                await self._save(job)
+            case LoadSnapshot():
+                await self._load()
+            case RestoreSnapshot():
+                await self._restore(job)
+
+    async def wait_saved(self) -> None:
+        """Wait for the end of the next ``SaveSnapshot``. Raise NotReady if it has failed."""
+        await self._save_ended.wait()
+        if self._save_failure is not None:
+            raise self._save_failure
+
+    async def _load(self) -> None:
+        try:
+            self._replica.snapshot_loaded(await self._run_in_thread(self._log.open_snapshot))
+        except LogFailed:
+            raise
+        except LogError as error:
+            _logger.error("the stored snapshot is written again from memory; check the disk. The cause: %s", error)
+            self._replica.snapshot_unreadable()
+
+    async def _save(self, job: SaveSnapshot) -> None:
+        replica, log, run_in_thread = self._replica, self._log, self._run_in_thread
+        if job.damage:
+            _logger.error("a snapshot replaces damaged entries of the log; check the disk. The cause: %s", job.damage)
+        self._save_failure = NotReady("the snapshot could not be stored, see the log of this server")
+        try:
+            data = await run_in_thread(job.encode)
+            await run_in_thread(log.save_snapshot, job.index, job.term, data)
+            await run_in_thread(log.compact, job.compact_index)
+        except LogFull as error:
+            self._save_failure = DiskFull(f"the disk is too full for the snapshot: {error}")
+            _logger.warning("%s", self._save_failure)
+        else:
+            self._save_failure = None
+            replica.snapshot_saved(len(data))
+            _logger.debug("snapshot saved: bytes=%d index=%d", len(data), job.index)
+        finally:
+            if self._save_failure is not None:
+                replica.snapshot_not_saved(trio.current_time())
+            self._save_ended.set()
+            self._save_ended = trio.Event()
+
+    async def _restore(self, job: RestoreSnapshot) -> None:
+        try:
+            # Check the snapshot before it replaces a readable log: the leader may run a newer version.
+            await self._run_in_thread(snapshots.read, Stream.of(job.data))
+        except ValueError as error:
+            _logger.error(
+                "cannot read the snapshot of the leader: %s. This node still serves its existing data, but no longer "
+                "follows the cluster: upgrade it",
+                error,
+            )
+            return
+        while True:
+            try:
+                await self._run_in_thread(self._log.save_snapshot, job.index, job.term, Stream.of(job.data))
+                break
+            except LogFull as error:
+                was_full = self._replica.disk_full
+                self._replica.snapshot_delayed(str(error))
+                if not was_full:
+                    self._on_disk_full()
+                await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
+        size_bytes = len(job.data)
+        try:
+            self._replica.snapshot_installed(job, trio.current_time())
+        except (ValueError, LogError) as error:
+            raise ApplyFailed(f"cannot apply the snapshot of the leader: {error}") from error
+        _logger.info("installed a snapshot of the leader: bytes=%d index=%d", size_bytes, job.index)
+        self._on_installed()
