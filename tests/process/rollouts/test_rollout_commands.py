@@ -14,7 +14,7 @@ import nacos_core.testing
 from nacos_core.tools import backup, cluster, restore, rollout
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import wait_until
-from support.node_process import NodeProcess
+from support.node_process import COMMAND, NodeProcess
 from support.patience import PATIENCE_S
 from wire.client import call_http
 
@@ -83,8 +83,12 @@ def test_restored_node_continues_a_rollout(tmp_path: Path) -> None:
             node.data.rename(tmp_path / "lost")
             assert restore.main([str(tmp_path / "backup"), "--data", str(node.data)]) == 0
             node.start()
-            assert cluster.main(["resume", "--server", node.address, "--timeout", "60"]) == 0
-            assert run("continue", "app.properties", "--wait") == 0
+            follow = [*COMMAND, "rollout", "continue", "app.properties", "--wait", "--server", node.address]
+            with subprocess.Popen([*follow, "--timeout", "60"], stdout=subprocess.PIPE, text=True) as following:
+                first_line = following.stdout.readline()
+                assert cluster.main(["resume", "--server", node.address, "--timeout", "60"]) == 0
+                following.communicate()
+            assert ("nacos-core cluster resume" in first_line, following.returncode) == (True, 0)
             assert find()["reason"] == "all steps have passed"
 
 

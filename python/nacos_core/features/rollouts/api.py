@@ -21,6 +21,10 @@ from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, document, text
 from nacos_core.server.writers import MissingParameter
 
+_PAUSED_COPY: Final = (
+    "this cluster is a restored copy, so it watches no client and takes no step until `nacos-core cluster resume`"
+)
+
 
 class WatchedAddresses(msgspec.Struct, rename="camel"):
     """The watched addresses of clients in one group, and their troubles at the last survey."""
@@ -42,7 +46,7 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     data_id: str
     state: Phase
     reason: str
-    """Why it has this state, or why its step is repeated."""
+    """Why it has this state, why its step is repeated, or why it makes no progress."""
     steps: list[int]
     step: int
     """Number of the current step, from 1; 0 before the first."""
@@ -60,15 +64,17 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     others: WatchedAddresses
 
 
-def _describe(rollout: Rollout) -> RolloutStatus:
+def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
     def count(tally: Tally) -> WatchedAddresses:
         return WatchedAddresses(*msgspec.structs.astuple(tally))
 
+    is_halted = not rollout.ended_ms and call.context.cluster.is_paused_copy
+    has_due_time = rollout.step and not rollout.ended_ms and not is_halted
     return RolloutStatus(
         rollout.id,
         *rollout.key,
         rollout.phase,
-        rollout.reason,
+        "; ".join(filter(None, (rollout.reason, _PAUSED_COPY))) if is_halted else rollout.reason,
         rollout.steps,
         rollout.step,
         rollout.pause_seconds,
@@ -76,7 +82,7 @@ def _describe(rollout: Rollout) -> RolloutStatus:
         rollout.release.source_user,
         rollout.release.message,
         rollout.started_ms,
-        rollout.round_ms + rollout.pause_seconds * 1000 if rollout.step and not rollout.ended_ms else 0,
+        rollout.round_ms + rollout.pause_seconds * 1000 if has_due_time else 0,
         rollout.ended_ms,
         count(rollout.selected),
         count(rollout.others),
@@ -84,7 +90,7 @@ def _describe(rollout: Rollout) -> RolloutStatus:
 
 
 def _show(call: Call, id: object) -> RolloutStatus:
-    return _describe(next(each for each in call.context.state[Rollouts] if each.id == id))
+    return _describe(call, next(each for each in call.context.state[Rollouts] if each.id == id))
 
 
 def _read_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> Key:
@@ -195,7 +201,7 @@ def list_rollouts(call: Call, params: FindRollouts) -> list[RolloutStatus]:
     """Return the rollouts that the user may view: the active ones, then the latest ended ones. `*`: all namespaces."""
     wanted = "" if params.namespace == ANY else params.namespace, params.group, params.data_id
     return [
-        _describe(each)
+        _describe(call, each)
         for each in call.context.state[Rollouts]
         if all(name in ("", own) for name, own in zip(wanted, each.key, strict=True))
         and may_view(call.context, call.request, each.key)

@@ -37,6 +37,11 @@ async def post(node: Node, path: str, **fields: str) -> None:
     assert answer.status == 200, answer.json
 
 
+async def read_reason_of_rollout(node: Node) -> str:
+    answer = await trio.to_thread.run_sync(call_http, node.http_port, "GET", "/nacos/v3/admin/cs/rollout/list")
+    return answer.json["data"][0]["reason"]
+
+
 @pytest.mark.parametrize("founding_version", [0, 3])
 @on_machine
 async def test_copy_waits_across_restarts_until_it_is_resumed(
@@ -60,9 +65,11 @@ async def test_copy_waits_across_restarts_until_it_is_resumed(
                     await node.locks.acquire("lets threads and the disk work")
                 assert (kinds(node), receiver.received, node.config.get("sale")) == (["copy_paused"], [], None)
                 assert list(node.state_machine[Rollouts]) == [rollout]
+                assert "nacos-core cluster resume" in await read_reason_of_rollout(node)
         async with machine.run(tmp_path / "copy", **OPTIONS) as node:
             await post(node, RESUME)
             await post(node, RESUME)
+            assert "nacos-core cluster resume" not in await read_reason_of_rollout(node)
             await machine.skip_until(lambda: len(receiver.accepted("config.changed")) == 3)
             await machine.skip_until(lambda: [each.phase for each in node.state_machine[Rollouts]] != ["running"])
             assert {each.json["clusterId"] for each in receiver.received} == {node.identity.cluster_id}
