@@ -73,7 +73,8 @@ def build_parser() -> Parser:
         "--wait",
         type=remote.number(0, 86_400),
         metavar="SECONDS",
-        help="wait until they are gone on all members, and exit with 1 if they are not after this time",
+        help="wait until they are gone on all members, and exit with 1 if they are not after this time. Without "
+        "--expect, this covers only the key files that the members have now",
     )
     retire = add("retire", "move the old keys of a file to a new file, if no member needs them any more", server)
     retire.add_argument("file", metavar="FILE", type=streams.parse_file, help=_FILE_HELP)
@@ -115,7 +116,7 @@ async def _status(admin: "Admin", args: argparse.Namespace) -> int:
     while not (found := await _load(admin, expected))["isComplete"] and anyio.current_time() < deadline:  # noqa: ASYNC110
         await anyio.sleep(_POLL_SECONDS)
     if args.json:
-        remote.print_json(found)
+        remote.print_json(found | {"expectedKey": expected})
     else:
         members = msgspec.convert(found["members"], list[_Member])
         remote.print_table(("MEMBER", "STATE", "KEY", "PLAIN FILES", "OLD KEYS"), [_row(each) for each in members])
@@ -126,10 +127,19 @@ async def _status(admin: "Admin", args: argparse.Namespace) -> int:
                 remote.print_line(f"{each.address}: scheduled backups whose key is not in the key file: {count}")
         if found["isComplete"]:
             remote.print_line("No member stores plain text or needs an old key.")
-    if found["isComplete"] and args.wait is not None and expected is None:
+            remote.print_line(_describe_evidence(members, expected))
+    if found["isComplete"] and expected is None:
         text = "a new key that has reached no member yet is not noticed: after a rotation, name it with --expect"
         remote.print_message("key status", text)
     return DONE if found["isComplete"] or (args.wait is None and expected is None) else REFUSED
+
+
+def _describe_evidence(members: list[_Member], expected: str | None) -> str:
+    """Return what a complete state proves. A member does not know of a key file that has not reached it."""
+    if expected is not None:
+        return f"All members use the expected key {expected}."
+    ids = " or ".join(sorted({each.status.keys[0].id for each in members}))
+    return f"Checked only the key files that the members have now: all data has the key {ids}."
 
 
 def _read_id(text: str) -> str:
