@@ -65,6 +65,8 @@ def reason_of(error: BaseException) -> str:
     """Return the text of an error, or of its first cause with a text: errors of failed TLS handshakes have none."""
     cause: BaseException | None = error
     while cause is not None:
+        if cause is not error and not isinstance(cause, Exception):  # a cancellation, whose text names only internals
+            return "timed out"
         if text := str(cause):
             return text
         cause = cause.__cause__ or cause.__context__

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import io
+import socket
 import threading
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -12,7 +13,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from nacos_core.client import NotFound, OutcomeUnknown, ServerRefused, open_client
+from nacos_core.client import NotFound, OutcomeUnknown, ServerRefused, Unreachable, open_client
 from nacos_core.client.admin import Admin
 from nacos_core.client.servers import parse_servers
 from support.client_runs import run
@@ -122,6 +123,17 @@ def test_admin_tries_next_server_unless_write_may_be_done(backend: str, node: No
 
     with disconnecting_server() as breaking:
         run(backend, work, breaking)
+
+
+@pytest.mark.parametrize("backend", ["asyncio", "trio"])
+def test_timeout_is_named_without_internals(backend: str) -> None:
+    async def work(url: str) -> None:
+        async with Admin(parse_servers(url), "", timeout_seconds=0.01) as admin:
+            with pytest.raises(Unreachable, match=r": timed out$"):
+                await admin.request("GET", "/nacos/v3/admin/core/encryption", {})
+
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        run(backend, work, f"http://127.0.0.1:{silent.getsockname()[1]}/nacos")
 
 
 def md5_of(content: str | None) -> str:
