@@ -67,6 +67,21 @@ def test_header_shows_a_missing_member_in_both_languages(cluster: ClusterProcess
     expect(page.get_by_role("region", name="故障")).to_contain_text(f"成员 {lost.address} 没有响应")
 
 
+def test_header_shows_commands_as_code_and_names_the_member(open_view: OpenView) -> None:
+    short = {"kind": "memory_short", "text": "the memory of member b:8848 is short", "members": ["b:8848"]}
+    paused = {"kind": "copy_paused", "text": "run `nacos-core cluster resume`", "members": []}
+    answer = {"code": 0, "message": "success", "data": [each | {"origin": ""} for each in (short, paused)]}
+    page = open_view("locks")
+    with page.route("**/nacos/v3/console/health/troubles", lambda route: route.fulfill(json=answer)):
+        page.reload()
+        commands = page.get_by_role("banner").get_by_role("code")
+        expect(commands).to_have_text("nacos-core cluster resume")
+        page.get_by_role("button", name="切换到中文").click()
+        expect(page.get_by_title(short["text"])).to_contain_text("成员 b:8848 的内存上限")
+        expect(commands).to_have_text("nacos-core cluster resume")
+        expect(page.get_by_role("banner")).not_to_contain_text("`")
+
+
 def test_leadership_is_handed_over_and_a_member_is_removed(cluster: ClusterProcess, open_view: OpenView) -> None:
     leader, follower = cluster.leader(), cluster.followers()[0]
     page = open_view("cluster", follower)

@@ -3,7 +3,8 @@
 import { api, type Data } from "../api/client";
 import { useData } from "../components/data";
 import { Icon } from "../components/icons";
-import { translate } from "../texts";
+import { WithCode } from "../components/with_code";
+import { language, translate } from "../texts";
 import { t } from "./texts";
 
 type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
@@ -16,7 +17,7 @@ const CHINESE: Record<string, string> = {
   clock_needs_upgrade: "该机器的时钟与集群时间不一致：请同步所有成员的时钟；若时钟无误，请运行 `nacos-core cluster finish-upgrade`，以便校正集群时间",
   command_failed: "一项变更在该成员上意外失败，且尚无其他成员确认其数据：请查看其日志",
   copied_folder: "{first} 使用了 {second} 的数据目录的副本：请将其停止，把该目录移到别处后重新启动",
-  copy_paused: "该集群从备份恢复，Webhook、定时变更、逐步发布以及写入其他集群目录的备份均已暂停：若它取代原集群，请运行 `nacos-core cluster resume`",
+  copy_paused: "该集群从备份恢复，Webhook、定时变更、分批发布以及写入其他集群目录的备份均已暂停：若它取代原集群，请运行 `nacos-core cluster resume`",
   data_key: "该成员的密钥文件无法使用，下次启动可能失败：运行 `nacos-core key status` 查看原因",
   disk_full: "磁盘已满，无法更改存储的数据：请释放空间",
   encryption_stalled: "该成员无法加密仍为明文或使用旧密钥的数据：运行 `nacos-core key status` 查看原因",
@@ -25,7 +26,7 @@ const CHINESE: Record<string, string> = {
   lost_data: "{all} 恢复运行时没有数据，集群已失去多数：请放回数据目录，或用 `nacos-core cluster recover` 从一个成员重建集群",
   member_missing: "成员 {first} 没有响应：请启动它、修复到它的网络，或将其移除",
   member_without_vote: "成员 {first} 没有投票权：同步完成后即可获得；若持续如此，请查看其日志",
-  memory_short: "存储的数据已超过其内存份额的 80%，达到 100% 后将拒绝增加数据的写入：请删除数据，或提高内存最小的成员的内存上限",
+  memory_short: "存储的数据已超过其内存份额的 80%，达到 100% 后将拒绝增加数据的写入：请删除数据，或提高{owner}的内存上限",
   no_leader: "当前没有领导者，无法更改配置：请启动超过半数的成员",
   no_majority: "超过半数的成员无法连接，实例列表可能已过期",
   no_spare: "再发生一次故障就可能无法更改配置：请保持至少三个有投票权的成员运行且互通",
@@ -43,7 +44,8 @@ function describe({ kind, text, members, origin }: Trouble): string {
   const chinese = CHINESE[kind];
   if (chinese === undefined) return text;
   const [first = "", second = ""] = members;
-  return translate([text, origin ? `{origin}：${chinese}` : chinese], { first, second, all: members.join("、"), origin });
+  const values = { first, second, all: members.join("、"), origin, owner: first ? `成员 ${first} ` : "本节点" };
+  return translate([text, origin ? `在 {origin} 上，${chinese}` : chinese], values);
 }
 
 export function Troubles() {
@@ -56,7 +58,10 @@ export function Troubles() {
       {data.map((each) => (
         <p key={each.text}>
           <Icon name="warning" />
-          <span>{describe(each)}</span>
+          {/* Only the text of the node has figures, such as how far a clock is ahead. */}
+          <span title={language.value === "zh" ? each.text : undefined}>
+            <WithCode text={describe(each)} />
+          </span>
         </p>
       ))}
     </section>

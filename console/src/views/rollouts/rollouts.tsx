@@ -9,6 +9,7 @@ import { confirm } from "../../components/dialog";
 import { Icon } from "../../components/icons";
 import { NamespaceTag } from "../../components/namespace";
 import { Time } from "../../components/time";
+import { WithCode } from "../../components/with_code";
 import { may } from "../../session";
 import { NewRollout } from "./start";
 import { t } from "./texts";
@@ -106,7 +107,13 @@ function Card({ rollout, reload }: { rollout: Rollout; reload: () => void }) {
           );
         })}
       </ol>
-      {reason && <p class={state === "finished" ? "muted" : `notice ${tone}`}>{reason}</p>}
+      {reason && (
+        <p class={state === "finished" ? "muted" : `notice ${tone}`}>
+          <span>
+            <WithCode text={reason} />
+          </span>
+        </p>
+      )}
       {isActive && (
         <dl class="details">
           <Addresses label={t("selected")} group={rollout.selected} />
