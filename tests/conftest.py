@@ -6,11 +6,13 @@ from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, settings
+from xdist.remote import Producer
 
 import support.offline.sitecustomize  # blocks connections of this process to other machines
 import support.skips
 import support.tools
 from support.fork_server import use_quick_hashes
+from support.scheduling import Scheduling
 
 _EXTERNAL_FOLDERS = {Path(__file__).parent / name for name in ("sdk", "console")}
 _GUARD = str(Path(__file__).parent / "support" / "offline")
@@ -30,6 +32,11 @@ settings.load_profile("project")
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(support.skips, "support.skips")
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> Scheduling | None:
+    return Scheduling(config, log) if config.getoption("dist") == "loadfile" else None
 
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` selects tests

@@ -1,4 +1,4 @@
-"""Real members with 256 MiB each, and as much stored data as they accept. With ``-s`` the peaks are printed."""
+"""Real members with limited memory, and as much stored data as they accept. With ``-s`` the peaks are printed."""
 
 from __future__ import annotations
 
@@ -13,9 +13,12 @@ import sys
 import urllib.error
 import urllib.request
 import zipfile
-from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from functools import partial
+from http.client import HTTPConnection
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
+from urllib.parse import urlencode
 
 import pytest
 
@@ -24,7 +27,6 @@ from support.cluster_process import (
     ask,
     is_published,
     is_running,
-    publish,
     wait_for_log,
     wait_ready,
     wait_until,
@@ -39,6 +41,7 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs Linux, for ulimit -d")]
 
 MIB = 1024 * 1024
+FULL = b"memory for stored data is full"
 NODE = """
 import sys
 from nacos_core import cli
@@ -63,56 +66,70 @@ def send(node: NodeProcess, path: str, body: bytes | None = None, type: str = "a
             return error.code, error.read()
 
 
-def add_config(size: int, names_count: int = 10**9) -> Callable[[NodeProcess, int], str]:
-    def add(node: NodeProcess, number: int) -> str:
-        answer = publish(node, f"c{number % names_count}", os.urandom(size // 2).hex())
-        assert answer is not None, node.errors
-        return answer.text
+class Write(NamedTuple):
+    """A POST request that adds one item."""
 
-    return add
+    path: str
+    body: bytes
+    type: str = "application/x-www-form-urlencoded"
 
 
-def add_instance(node: NodeProcess, number: int) -> str:
+def write_config(size: int, number: int) -> Write:
+    named = {"dataId": f"c{number}", "group": phrases.GROUP}
+    return Write(phrases.V1_CONFIG, f"{urlencode(named)}&content={os.urandom(size // 2).hex()}".encode())
+
+
+def write_instance(number: int) -> Write:
     named = {"serviceName": f"s{number}", "ip": f"10.0.{number >> 8 & 255}.{number & 255}", "port": "80"}
-    answer = ask(node, "POST", "/nacos/v1/ns/instance", ephemeral="false", **named)
-    assert answer is not None, node.errors
-    return answer.text
+    return Write("/nacos/v1/ns/instance", urlencode(named | {"ephemeral": "false"}).encode())
 
 
-def add_skill(files_count: int, size: int) -> Callable[[NodeProcess, int], str]:
-    def add(node: NodeProcess, number: int) -> str:
-        with zipfile.ZipFile(packed := io.BytesIO(), "w") as archive:
-            archive.writestr("SKILL.md", f"---\nname: s{number}\ndescription: d\n---\ntext")
-            for each in range(files_count):
-                archive.writestr(f"{each}.txt", os.urandom(size // 2).hex())
-        head = b'--b\r\nContent-Disposition: form-data; name="file"; filename="s.zip"\r\n\r\n'
-        body = head + packed.getvalue() + b"\r\n--b--\r\n"
-        return send(node, "/nacos/v3/admin/ai/skills/upload", body, "multipart/form-data; boundary=b")[1].decode()
+def write_skill(files_count: int, size: int, number: int) -> Write:
+    with zipfile.ZipFile(packed := io.BytesIO(), "w") as archive:
+        archive.writestr("SKILL.md", f"---\nname: s{number}\ndescription: d\n---\ntext")
+        for each in range(files_count):
+            archive.writestr(f"{each}.txt", os.urandom(size // 2).hex())
+    head = b'--b\r\nContent-Disposition: form-data; name="file"; filename="s.zip"\r\n\r\n'
+    body = head + packed.getvalue() + b"\r\n--b--\r\n"
+    return Write("/nacos/v3/admin/ai/skills/upload", body, "multipart/form-data; boundary=b")
 
-    return add
+
+class Kind(NamedTuple):
+    """A kind of data that fills the members."""
+
+    build: Callable[[int], Write]
+    """Returns the request for the item with a number."""
+    clients_count: int = 1
+    """Clients that write at once, and so share the syncs of the log."""
+    memory_mib: int = 256
+    """Less memory is full sooner, and has less to spare, because the program itself needs the same."""
 
 
 KINDS = {
-    "2-MB-configurations": (add_config(2_000_000), 3),
-    "encrypted-2-MB": (add_config(2_000_000), 3),
-    "10-MB-versions": (add_config(10_000_000, 1), 1),
-    "small-configurations": (add_config(100), 12),
-    "persistent-instances": (add_instance, 12),
-    "large-skills": (add_skill(4, 1_000_000), 1),
-    "small-files": (add_skill(900, 20), 1),
+    "2-MB-configurations": Kind(partial(write_config, 2_000_000), 3),
+    "encrypted-2-MB": Kind(partial(write_config, 2_000_000), 3),
+    "10-MB-versions": Kind(lambda _: write_config(10_000_000, 0)),
+    "small-configurations": Kind(partial(write_config, 100), 300, 128),
+    "persistent-instances": Kind(write_instance, 300, 128),
+    "large-skills": Kind(partial(write_skill, 4, 1_000_000)),
+    "small-files": Kind(partial(write_skill, 900, 20)),
 }
-"""How to add the item with a number, and how many clients do so at once."""
 
 
-def fill(nodes: list[NodeProcess], add: Callable[[NodeProcess, int], str], clients_count: int) -> None:
+def fill(nodes: list[NodeProcess], build: Callable[[int], Write], clients_count: int) -> None:
+    """Write through all members in rounds, until each client has been refused."""
     numbers = itertools.count()
-
-    def add_until_refused(client: int) -> None:
-        while "memory for stored data is full" not in add(nodes[client % len(nodes)], number := next(numbers)):
-            assert number < 200_000, "nothing is refused"
-
-    with ThreadPoolExecutor(clients_count) as pool:
-        list(pool.map(add_until_refused, range(clients_count)))
+    with ExitStack() as stack:
+        clients = [
+            stack.enter_context(closing(HTTPConnection(node.address, timeout=PATIENCE_S)))
+            for node in itertools.islice(itertools.cycle(nodes), clients_count)
+        ]
+        while clients:
+            for client in clients:
+                write = build(number := next(numbers))
+                assert number < 200_000, "nothing is refused"
+                client.request("POST", write.path, write.body, {"Content-Type": write.type})
+            clients = [client for client in clients if FULL not in client.getresponse().read()]
 
 
 def read_mib(node: NodeProcess, field: str) -> int:
@@ -131,6 +148,7 @@ def take_snapshot(node: NodeProcess) -> None:
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("kind", KINDS)
 def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_path: Path) -> None:
+    build, clients_count, memory_mib = KINDS[kind]
     keys = ["--data-key-file", str(tmp_path / "keys")] if kind.startswith("encrypted") else []
     if keys:
         subprocess.run([*COMMAND, "key", "new", keys[1]], check=True, capture_output=True)
@@ -144,14 +162,14 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
                 Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")  # resets the peak
 
         for node in cluster.nodes:
-            node._command = with_limit(256)
+            node._command = with_limit(memory_mib)
         cluster.start()
         note_peak("empty")
         leader, (follower, _) = cluster.leader(), cluster.followers()
-        fill(cluster.nodes, *KINDS[kind])
+        fill(cluster.nodes, build, clients_count)
         note_peak("writes")
         stored = read_metric(leader, "stored_bytes")
-        assert 40 * MIB < stored <= 64 * MIB
+        assert 5 / 32 < stored / (memory_mib * MIB) <= 1 / 4
         print(f"{kind}: stored: {stored / MIB:.0f} MiB, in use: {read_mib(leader, 'VmRSS')} MiB")
         for node in cluster.nodes:
             take_snapshot(node)
@@ -161,7 +179,7 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
         note_peak("backup")
 
         follower.kill()  # it will get a snapshot, beside its own data
-        assert remove(leader, "none")
+        wait_until(lambda: remove(leader, "none"), 5 * PATIENCE_S, lambda: leader.errors)  # outlasts an election
         for node in filter(is_running, cluster.nodes):
             take_snapshot(node)
         follower.launch()
@@ -181,7 +199,7 @@ def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_p
 
     (tmp_path / "backup").write_bytes(backup)
     restore = ["restore", tmp_path / "backup", "--data", tmp_path / "restored", *keys]
-    subprocess.run([*with_limit(256), *restore], check=True, capture_output=True)
+    subprocess.run([*with_limit(memory_mib), *restore], check=True, capture_output=True)
 
 
 def remove(node: NodeProcess, data_id: str) -> bool:
@@ -190,9 +208,11 @@ def remove(node: NodeProcess, data_id: str) -> bool:
 
 @pytest.mark.parametrize("has_snapshot", [False, True])
 def test_too_large_folder_names_the_memory_that_it_needs(has_snapshot: bool, tmp_path: Path) -> None:
-    add = add_config(2_000_000)
+    def add(node: NodeProcess, number: int) -> bytes:
+        return send(node, *write_config(2_000_000, number))[1]
+
     with NodeProcess(tmp_path, "--threads", "1", command=COMMAND) as node:
-        assert all(add(node, number) == "true" for number in range(130 if has_snapshot else 32))
+        assert all(add(node, number) == b"true" for number in range(130 if has_snapshot else 32))
         if has_snapshot:
             take_snapshot(node)
         (tmp_path / "backup").write_bytes(send(node, "/nacos/v3/admin/core/backup")[1])
@@ -208,6 +228,6 @@ def test_too_large_folder_names_the_memory_that_it_needs(has_snapshot: bool, tmp
 
         node._command = with_limit(int(needed))
         node.start()
-        assert "memory for stored data is full" in add(node, 1000)
+        assert FULL in add(node, 1000)
         assert all(remove(node, f"c{number}") for number in range(130))
-        assert add(node, 1000) == "true"
+        assert add(node, 1000) == b"true"

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
 import httpx
@@ -14,19 +14,21 @@ import pytest
 
 from support import api
 from support.fuzz_words import with_parameter_values
+from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from pathlib import Path
+    from collections.abc import Iterator
 
     from support.node_process import StartNode
 
 CHECKS = "status_code_conformance,content_type_conformance,response_schema_conformance"
 EXAMPLES_COUNT = 5
 """Random requests for each operation, in addition to those for the limits of its parameters."""
-PARTS_COUNT = 3
-"""Processes that send requests at the same time, each for its part of the operations: one alone needs minutes."""
-FUZZ_TIMEOUT_S = 1000
+PARTS_COUNT = 6
+"""Each part of the operations is a test of its own, because all together need minutes."""
+FUZZER = "import gc; gc.set_threshold(100_000); from schemathesis.cli import schemathesis; schemathesis()"
+"""The usual program, with fewer garbage collections."""
 REQUEST_TIMEOUT_S = 10
 LONG_POLL = "long-pulling-timeout"
 
@@ -45,17 +47,18 @@ def test_api_document_needs_no_login(start_node: StartNode) -> None:
     )
 
 
-def fuzz(document: dict[str, Any], url: str, folder: Path) -> int:
+def fuzz(document: dict[str, Any], node: NodeProcess) -> int:
     """Send requests for the operations of a document, and return their number."""
-    folder.mkdir()
-    (folder / "document.json").write_text(json.dumps(document))
+    (node.folder / "document.json").write_text(json.dumps(document))
     command = [
-        *(sys.executable, "-m", "schemathesis.cli", "--no-color", "run", "document.json"),
-        *("--url", url, "--checks", CHECKS, "--phases", "coverage,fuzzing"),
+        *(sys.executable, "-c", FUZZER, "--no-color", "run", "document.json"),
+        *("--url", f"http://{node.address}", "--checks", CHECKS, "--phases", "coverage,fuzzing"),
         *("--max-examples", str(EXAMPLES_COUNT), "--request-timeout", str(REQUEST_TIMEOUT_S)),
         *("--max-failures", "5", "--continue-on-failure", "--warnings", "off", "--suppress-health-check", "all"),
     ]
-    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=FUZZ_TIMEOUT_S, check=False)
+    # The HTTP client would search the whole environment for proxies at each request.
+    environment = {"PYTHONPATH": os.environ["PYTHONPATH"], "no_proxy": node.host}
+    done = subprocess.run(command, cwd=node.folder, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-6000:] + done.stderr[-2000:]
     operations = sum(len(item) for item in document["paths"].values())
     passed = [int(count) for count in re.findall(r"(\d+) passed", done.stdout.partition("SUMMARY")[0])]
@@ -63,26 +66,24 @@ def fuzz(document: dict[str, Any], url: str, folder: Path) -> int:
     return operations
 
 
+@pytest.fixture(scope="module")
+def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+    """Start one node for all parts, so that requests meet the data of earlier ones."""
+    with NodeProcess(tmp_path_factory.mktemp("fuzzed")) as node:
+        yield node
+    assert "Traceback" not in node.errors
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
-def test_documented_requests_never_break_a_node(start_node: StartNode, tmp_path: Path) -> None:
-    node = start_node()
-    document = httpx.get(f"http://{node.address}/nacos/v3/api-docs", timeout=PATIENCE_S).json()
+@pytest.mark.parametrize("part", range(PARTS_COUNT))
+def test_documented_requests_never_break_a_node(fuzzed: NodeProcess, part: int) -> None:
+    url = f"http://{fuzzed.address}/nacos/v3"
+    document = httpx.get(f"{url}/api-docs", timeout=PATIENCE_S).json()
     listen = document["paths"]["/nacos/v1/cs/configs/listener"]["post"]
     listen["parameters"] = [each for each in listen["parameters"] if each["name"].lower() != LONG_POLL]
-    document = with_parameter_values(document)
-    paths = sorted(document["paths"])
-    with ThreadPoolExecutor(PARTS_COUNT) as parts:
-        tested = parts.map(
-            lambda number: fuzz(
-                document | {"paths": {path: document["paths"][path] for path in paths[number::PARTS_COUNT]}},
-                f"http://{node.address}",
-                tmp_path / str(number),
-            ),
-            range(PARTS_COUNT),
-        )
-        assert sum(tested) == len(api.ROUTES)
-    assert "Traceback" not in node.errors
-    assert (
-        httpx.get(f"http://{node.address}/nacos/v3/admin/core/state/readiness", timeout=PATIENCE_S).status_code == 200
-    )
+    paths = sorted({path for _, path in api.ROUTES})[part::PARTS_COUNT]
+    document["paths"] = {path: document["paths"][path] for path in paths}
+    assert fuzz(with_parameter_values(document), fuzzed) == sum(path in paths for _, path in api.ROUTES)
+    assert "Traceback" not in fuzzed.errors
+    assert httpx.get(f"{url}/admin/core/state/readiness", timeout=PATIENCE_S).status_code == 200
