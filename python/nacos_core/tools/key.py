@@ -135,7 +135,7 @@ async def _status(admin: "Admin", args: argparse.Namespace) -> int:
 
 
 def _describe_evidence(members: list[_Member], expected: str | None) -> str:
-    """Return what a complete state proves. A member does not know of a key file that has not reached it."""
+    """Return the conclusion from a complete state. A member does not know of a key file that has not reached it."""
     if expected is not None:
         return f"All members use the expected key {expected}."
     ids = " or ".join(sorted({each.status.keys[0].id for each in members}))

@@ -66,26 +66,35 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
 
 def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
     def count(tally: Tally) -> WatchedAddresses:
-        return WatchedAddresses(*msgspec.structs.astuple(tally))
+        return WatchedAddresses(
+            count=tally.count,
+            gone_count=tally.gone,
+            interrupted_count=tally.interrupted,
+            unhealthy_count=tally.unhealthy,
+            behind_count=tally.behind,
+        )
 
     is_halted = not rollout.ended_ms and call.context.cluster.is_paused_copy
     has_due_time = rollout.step and not rollout.ended_ms and not is_halted
+    namespace, group, data_id = rollout.key
     return RolloutStatus(
-        rollout.id,
-        *rollout.key,
-        rollout.phase,
-        "; ".join(filter(None, (rollout.reason, _PAUSED_COPY))) if is_halted else rollout.reason,
-        rollout.steps,
-        rollout.step,
-        rollout.pause_seconds,
-        rollout.tolerance_percent,
-        rollout.release.source_user,
-        rollout.release.message,
-        rollout.started_ms,
-        rollout.round_ms + rollout.pause_seconds * 1000 if has_due_time else 0,
-        rollout.ended_ms,
-        count(rollout.selected),
-        count(rollout.others),
+        id=rollout.id,
+        namespace_id=namespace,
+        group_name=group,
+        data_id=data_id,
+        state=rollout.phase,
+        reason="; ".join(filter(None, (rollout.reason, _PAUSED_COPY))) if is_halted else rollout.reason,
+        steps=rollout.steps,
+        step=rollout.step,
+        pause_seconds=rollout.pause_seconds,
+        tolerance_percent=rollout.tolerance_percent,
+        user=rollout.release.source_user,
+        message=rollout.release.message,
+        start_time=rollout.started_ms,
+        due_time=rollout.round_ms + rollout.pause_seconds * 1000 if has_due_time else 0,
+        end_time=rollout.ended_ms,
+        selected=count(rollout.selected),
+        others=count(rollout.others),
     )
 
 
@@ -145,7 +154,9 @@ class NewRollout(Parameters):
 def start_rollout(call: Call, params: NewRollout) -> Deferred:
     """Give a new content to the clients of a configuration in steps, and take it back if they fail."""
     context = call.context
-    steps = plan.parse_plan(params.steps, params.pause_seconds, params.tolerance_percent)
+    steps, pause_seconds, tolerance_percent = plan.parse_plan(
+        params.steps, params.pause_seconds, params.tolerance_percent
+    )
     publication = context.own(ConfigCommands).build_publish(
         *params.key,
         params.content,
@@ -159,7 +170,8 @@ def start_rollout(call: Call, params: NewRollout) -> Deferred:
     )
     release = gray.build_publish_gray(publication, gray.Terms(RELEASE, 0, "percent", "0"))
     explain = partial(hide_usage, config_reader(context, call.request), release.namespace)
-    return call.propose(StartRollout(release, *steps), partial(_show, call), explain)
+    command = StartRollout(release, steps=steps, pause_seconds=pause_seconds, tolerance_percent=tolerance_percent)
+    return call.propose(command, partial(_show, call), explain)
 
 
 class ActiveRollout(Parameters):
