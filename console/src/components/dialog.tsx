@@ -94,6 +94,9 @@ export function confirm(asked: Question): Promise<boolean> {
   });
 }
 
+/** A dialog that belongs to no view. A root of its own would repeat the ids of the page, and so lose its labels. */
+export const globalDialog = signal<ComponentChildren>(undefined);
+
 interface Message {
   id: number;
   text: string;
@@ -137,6 +140,7 @@ export function Overlays() {
   return (
     <>
       {question.value && <Confirmation key={question.value.title} {...question.value} />}
+      {globalDialog.value}
       <div class="toasts" aria-live="polite">
         {messages.value.filter((each) => !each.dialog || !opened.value.includes(each.dialog)).map(showMessage)}
       </div>

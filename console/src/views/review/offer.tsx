@@ -1,10 +1,9 @@
 /** Turns a write that a protected namespace has refused into a request for review. No view needs to know of it. */
 
-import { render } from "preact";
 import { useState } from "preact/hooks";
 import { guardLeaving, open } from "../../address";
 import { ApiError } from "../../api/client";
-import { Dialog } from "../../components/dialog";
+import { Dialog, globalDialog } from "../../components/dialog";
 import { TextField } from "../../components/fields";
 import { isAdministrator } from "../../session";
 import { t } from "./texts";
@@ -47,14 +46,12 @@ function finish(id: number | undefined): void {
 }
 
 function ask(message: string): Promise<Terms | undefined> {
-  const place = document.body.appendChild(document.createElement("div"));
   return new Promise((resolve) => {
     const answer = (terms?: Terms) => {
-      render(null, place);
-      place.remove();
+      globalDialog.value = undefined;
       resolve(terms);
     };
-    render(<Offer suggested={message} answer={answer} />, place);
+    globalDialog.value = <Offer suggested={message} answer={answer} />;
   });
 }
 
