@@ -91,3 +91,32 @@ def test_editor_saves_a_draft_that_is_renewed_and_submitted(
     expect(page.locator("pre .removed")).to_have_text("-port: 2")
     page.get_by_role("button", name="Request review").click()
     expect(page.get_by_text("Open", exact=True)).to_be_visible()
+
+
+def test_protected_registry_turns_a_change_of_a_prompt_into_a_request(
+    guarded: NodeProcess, accounts: Accounts, open_view: OpenView
+) -> None:
+    namespace = phrases.unique("prod")
+    admin = User(guarded.port, accounts.token)
+    admin.do("POST", "/nacos/v3/admin/core/namespace", namespaceId=namespace, namespaceName=namespace)
+    admin.do(
+        "POST", "/nacos/v3/admin/ai/prompt", namespaceId=namespace, promptKey="问候", version="1.0.0", template="a"
+    )
+    page = open_view(f"namespaces?name={namespace}", guarded)
+    log_in(page, "nacos", ADMINISTRATOR_PASSWORD)
+    page.get_by_role("link", name="Protect", exact=True).click()
+    page.get_by_label("Protect the whole AI registry").check()
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name="Protect", exact=True).click()
+    page.get_by_role("link", name="Protected + AI").click()
+    expect(page.get_by_label("Protect the whole AI registry")).to_be_checked()
+
+    page.goto(f"http://{guarded.address}/nacos/ui/ai-resource?namespace={namespace}&kind=prompt&name=问候")
+    page.get_by_role("button", name="Change").click()
+    page.locator("dialog").get_by_label("Content").fill("b")
+    page.get_by_role("button", name="Publish", exact=True).click()
+    page.get_by_label("Why is this change needed?").fill("new text")
+    page.get_by_role("button", name="Request review").click()
+    expect(page.get_by_role("heading", name="Prompt / 问候")).to_be_visible()
+    expect(page.locator("pre")).to_contain_text("+++ 1.0.1/template.txt")
+    expect(page.locator("pre .added").last).to_have_text("+b")

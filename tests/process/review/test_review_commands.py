@@ -123,3 +123,23 @@ def test_server_without_reviews_gets_no_write(shell: Shell, monkeypatch: pytest.
     monkeypatch.setattr(review_options, "PROTECTIONS_PATH", "/nacos/v3/admin/unknown")
     code, _, errors = shell.run("ann", "config set a.yaml", "threads: 2", "--review", "why")
     assert (code, "has no reviews" in errors, shell.do("ann", "config get a.yaml")) == (1, True, "threads: 1")
+
+
+def test_skill_is_reviewed_once_the_registry_is_protected(shell: Shell, tmp_path: Path) -> None:
+    namespace, file = shell.namespace, tmp_path / "SKILL.md"
+    file.write_text("---\nname: pdf\ndescription: reads\n---\nRead it.\n")
+    publish = ("ai publish skill", str(file), "--namespace", namespace)
+    shell.do("ann", *publish)
+    shell.do("ann", f"ai set skill pdf --scope public --namespace {namespace}")
+    protected = f"{namespace} is protected with the AI registry"
+    assert shell.do("nacos", f"namespace protect {namespace} --ai on") == f"{protected}\n"
+    assert shell.do("nacos", f"namespace protect {namespace} --exempt-role ci") == f"{protected}; exempt roles: ci\n"
+    assert "protected with the AI registry" in shell.do("bob", "namespace list")
+    file.write_text("---\nname: pdf\ndescription: reads\n---\nRead all of it.\n")
+    id = shell.request(*publish)
+    shown = shell.do("bob", f"review show {id}")
+    assert f"\nskill {namespace}/pdf\nlabel latest: 0.0.1 -> 0.0.2\n" in shown
+    assert "-Read it.\n+Read all of it.\n" in shown
+    shell.approve(id)
+    assert "Read all of it." in shell.do("bob", f"ai get skill pdf --namespace {namespace}")
+    assert shell.do("nacos", f"namespace protect {namespace} --ai off").startswith(f"{namespace} is protected;")

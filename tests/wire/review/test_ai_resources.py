@@ -164,6 +164,16 @@ def test_request_holds_one_resource_and_no_mere_draft(team: Team) -> None:
     assert team.bob.show(id)["request"]["revision"] == 1
 
 
+def test_grants_and_other_settings_form_one_request(team: Team) -> None:
+    prompt = make_public_prompt(team, "客服问候")
+    assert team.bob.approve(id_of(prompt.put(grants='{"cat":"r"}', **OPEN))).status == 200
+    assert prompt.put(grants='{"cat":"all"}', **OPEN).status == 400
+    assert Subject(team.bob, "prompt", prompt.name).put(grants='{"bob":"rw"}', **OPEN).status == 403
+    id = id_of(prompt.put(grants='{"shop":"w"}', owner="bob", **OPEN))
+    expected = {"grant cat": ("r", ""), "grant shop": ("", "rw"), "owner": ("ann", "bob")}
+    assert fields_of(team.bob.show(id)["changes"][0]) == expected
+
+
 @pytest.mark.parametrize("name", NAMES[:2])
 def test_exemptions_hold_for_prompts_of_any_name(team: Team, name: str) -> None:
     prompt = make_public_prompt(team, name)
@@ -204,7 +214,8 @@ def test_new_resource_is_reviewed_by_a_user_with_a_grant(team: Team, kind: str) 
     assert subject.add("1.0.0", "first", "draft").status == 200
     team.ann.do("POST", "/nacos/v3/auth/visibility", **subject.key, resourceName="thing", username="bob", action="r")
     id = id_of(subject.put("/version", version="1.0.0", status="online", **OPEN))
-    assert "first" in "".join(each["difference"] for each in team.bob.show(id)["changes"])
+    lines = "".join(each["difference"] for each in team.bob.show(id)["changes"]).splitlines()
+    assert {"+first", '+  "description": "first",'} & set(lines)
     assert (team.bob.approve(id).status, subject.read()["latest"]) == (200, "1.0.0")
 
 

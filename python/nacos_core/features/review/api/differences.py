@@ -2,14 +2,18 @@
 
 import hashlib
 from contextlib import suppress
+from typing import Final
 
 import msgspec
 
 from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.ai import rules
 from nacos_core.features.config import hiding
 from nacos_core.features.config.difference import unified
 from nacos_core.features.review.edits import DATA_KEY, Action, Edit, Version
 from nacos_core.features.review.resources import read_files
+
+_MCP_GROUPS: Final = (rules.VERSIONS_GROUP, rules.SPECIFICATIONS_GROUP, rules.TOOLS_GROUP, rules.RESOURCES_GROUP)
 
 
 class ChangedField(msgspec.Struct):
@@ -50,7 +54,7 @@ def show(edit: Edit, reveals: bool) -> ReviewedChange:
     if edit.resource_kind:
         difference = _compare_resources(edit, reveals)
     else:
-        difference = _compare_contents(edit.key[2], old, new, reveals)
+        difference = _compare_contents(*edit.key[1:], old, new, reveals)
     return ReviewedChange(
         *edit.key,
         action=edit.action,
@@ -77,8 +81,9 @@ def _compare_fields(old: Version, new: Version, reveals: bool) -> list[ChangedFi
     return fields
 
 
-def _compare_contents(data_id: str, old: Version, new: Version, reveals: bool) -> str:
-    before, after = (each.content.decode(errors="replace") for each in (old, new))
+def _compare_contents(group: str, data_id: str, old: Version, new: Version, reveals: bool) -> str:
+    contents = _indent(old.content, new.content) if group in _MCP_GROUPS else (old.content, new.content)
+    before, after = (each.decode(errors="replace") for each in contents)
     if not reveals:
         old_type = old.fields.get("type", "")
         before, after = hiding.hide_pair(before, after, new.fields.get("type", old_type), data_id, old_type)
@@ -90,7 +95,8 @@ def _compare_resources(edit: Edit, reveals: bool) -> str:
     old_files = read_files(edit.before) or [(name, None) for name, _ in new_files]
     parts = []
     for (old_name, old), (new_name, new) in zip(old_files, new_files, strict=True):
-        before, after = (_read_text(edit.resource_kind, each or b"") for each in (old, new))
+        contents = (old or b"", new or b"")
+        before, after = map(_read_text, _indent(*contents) if edit.resource_kind in ("mcp", "agent") else contents)
         if not reveals:
             before, after = hiding.hide_pair(before, after, "", "")
         names = ("/dev/null" if old is None else old_name, "/dev/null" if new is None else new_name)
@@ -98,11 +104,16 @@ def _compare_resources(edit: Edit, reveals: bool) -> str:
     return "".join(parts)
 
 
-def _read_text(kind: str, content: bytes) -> str:
-    """Return the text to compare. The documents of MCP servers and agents are stored in one line."""
-    if kind in ("mcp", "agent"):
-        with suppress(*DECODING_ERRORS):
-            content = msgspec.json.format(content) + b"\n"
+def _indent(old: bytes, new: bytes) -> tuple[bytes, bytes]:
+    """Indent two documents of an MCP server or an agent, which are stored in one line, unless they become equal."""
+    with suppress(*DECODING_ERRORS):
+        before, after = (each and msgspec.json.format(each) + b"\n" for each in (old, new))
+        if before != after:
+            return before, after
+    return old, new
+
+
+def _read_text(content: bytes) -> str:
     try:
         return content.decode()
     except UnicodeDecodeError:

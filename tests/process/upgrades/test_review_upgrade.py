@@ -1,0 +1,53 @@
+"""Protected prompts in a cluster with a member of 0.2.0, and after the upgrade."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+from process.upgrades.test_finish_upgrade import ALARMS, UPGRADE, start
+from process.upgrades.test_rolling_upgrade import RELEASED_0_2, WITHIN_S, pytestmark, restart
+from support.accounts import ADMINISTRATOR_PASSWORD, wait_for_administrator
+from support.cluster_process import wait_until
+from support.reviews import PROTECTION, Team, User, id_of
+from wire.review.test_ai_resources import Subject, is_refused, make_public_prompt
+from wire.review.test_review import OPEN
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from support.cluster_process import ClusterProcess
+
+__all__ = ["pytestmark"]
+
+
+def test_prompts_are_protected_before_and_after_the_upgrade(cluster_of: Callable[..., ClusterProcess]) -> None:
+    cluster = cluster_of("--auth", "on")
+    for node in cluster.nodes:
+        node.environment = node.environment | {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
+    new, _, old = start(cluster, sys.executable, sys.executable, RELEASED_0_2)
+    wait_for_administrator(cluster.nodes)
+    team = Team(new.port)
+    plain, chinese = make_public_prompt(team, "greeting"), make_public_prompt(team, "客服问候")
+    through_old = Subject(User(old.port, team.ann.token), "prompt", chinese.name)
+
+    for prompt in (plain, chinese):
+        assert is_refused(prompt.add("3.0.0", "direct"))
+        assert prompt.put(labels='{"stable":"1.0.1"}').status == 200, "this worked in 0.2.0"
+    assert "finish-upgrade" in chinese.add("3.0.0", "new", **OPEN).text
+    assert "finish-upgrade" in team.admin.ask("PUT", PROTECTION, namespaceId="prod", aiRegistry="true").text
+    team.protect(aiRegistry="false")
+    assert User(old.port, team.bob.token).approve(id_of(plain.add("3.0.0", "new", **OPEN))).status == 200
+    assert through_old.add("3.0.0", "0.2.0 has the hole").status == 200
+    assert through_old.read() == chinese.read()
+    pending = id_of(plain.add("4.0.0", "later", **OPEN))
+    assert User(old.port, team.bob.token).show(pending)["request"] == team.bob.show(pending)["request"]
+
+    restart(old, sys.executable)
+    wait_until(lambda: team.admin.ask("POST", f"{UPGRADE}/finish").status == 200, WITHIN_S, lambda: "not finished")
+    assert team.bob.approve(pending).status == 200
+    assert is_refused(through_old.put(labels="{}"))
+    assert team.bob.approve(id_of(through_old.add("4.0.0", "reviewed", **OPEN))).status == 200
+    team.protect(aiRegistry="true")
+    assert is_refused(Subject(through_old.user, "skill", "s").add("1.0.0", "direct"))
+    assert [alarm for node in cluster.nodes for alarm in ALARMS if alarm in node.errors] == []
