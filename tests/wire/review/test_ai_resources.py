@@ -9,10 +9,12 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import nacos_core.testing
+from nacos_core.features.review.state import RESOURCES_VERSION
+from nacos_core.replication.versions import VersionState
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import PROTECTION, REQUEST, Team, User, id_of
 from wire.client import GrpcConnection
-from wire.review.test_review import OPEN, port_of
+from wire.review.test_review import OPEN, in_node, port_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -274,6 +276,12 @@ def test_agent_repeats_its_card_and_registers_endpoints_without_a_review(team: T
         assert "'resultCode': 200" in repr(connection.call("AgentEndpointRequest", agent | endpoint, login))
         team.protect(exemptGroups="ai-agent")
         assert "'resultCode': 200" in release("2.0.0")
+
+
+def test_first_protection_of_a_new_cluster_turns_on_the_check_in_the_log() -> None:
+    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+        Team(port_of(server))
+        assert in_node(server, lambda node: node.state_machine[VersionState].used) == RESOURCES_VERSION
 
 
 def test_option_stays_until_it_is_named_or_the_protection_ends(team: Team) -> None:
