@@ -7,7 +7,7 @@ the end and have a default, so that all existing logs remain readable.
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any, ClassVar, Final, Literal, NamedTuple, TypeAlias
+from typing import Any, ClassVar, Final, Literal, TypeAlias
 
 import msgspec
 
@@ -57,7 +57,7 @@ ITEM_BYTES: Final = 1024
 """Memory that a new item may need beyond its own values."""
 
 
-class Growth(NamedTuple):
+class Growth(msgspec.Struct, frozen=True, gc=False):
     """An estimate of the memory that a command adds to the state. A command that adds none is never refused."""
 
     bytes_count: int = 0

@@ -12,7 +12,7 @@ from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.context import Context, Tracer
 from nacos_core.server.http_dispatcher import HttpDispatcher
 from nacos_core.server.routes import Routes
-from nacos_core.system.clock import elapsed_seconds
+from nacos_core.system.clock import monotonic_seconds
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -67,13 +67,13 @@ class Dispatcher:
 
     def dispatch(self, events: "Sequence[Event]") -> None:
         """Handle a batch of events."""
-        before = elapsed_seconds()
+        before = monotonic_seconds()
         for event in events:
             try:
                 self.handlers[type(event)](event)
             except Exception:
                 _logger.exception("handling %s failed", type(event).__name__)
-            now = elapsed_seconds()
+            now = monotonic_seconds()
             if now - before >= limits.DELAY_SECONDS:
                 ended = trio.current_time()
                 self._stalls.record_delay(f"{_describe(event)} kept the node busy", ended - (now - before), ended)

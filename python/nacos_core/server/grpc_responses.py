@@ -51,11 +51,15 @@ def fail(
 
 
 def succeed(
-    context: "Context", request: "GrpcRequest", response_type: str, request_id: str | None, fields: dict[str, object]
+    context: "Context",
+    request: "GrpcRequest",
+    response_type: str,
+    request_id: str | None,
+    fields: dict[str, object] | None,
 ) -> None:
     """Send a success with the fields of the response type."""
     body = _DONE
     if request_id is not None or fields:
         ids = {} if request_id is None else {"requestId": request_id}
-        body = _to_json({"resultCode": OK, "errorCode": 0} | ids | fields | {"success": True})
+        body = _to_json({"resultCode": OK, "errorCode": 0} | ids | (fields or {}) | {"success": True})
     context.hub.connections.reply_grpc(request.connection, request.call, response_type, body)

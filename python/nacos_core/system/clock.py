@@ -11,6 +11,7 @@ overdue by the change.
 import os
 import time
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Final, TypeAlias
 
@@ -25,6 +26,9 @@ WallClock: TypeAlias = Callable[[], int]
 
 
 _IMPORTED: Final = time.perf_counter()
+
+monotonic_seconds: Final[Callable[[], float]] = partial(time.clock_gettime, time.CLOCK_MONOTONIC)
+"""Returns the time of a monotonic clock. Libraries such as freezegun replace ``time.monotonic``, but not this."""
 
 
 def system_wall_clock() -> int:
@@ -72,11 +76,6 @@ class SteppingClock:
 
     def _measure(self, wall_ms: int) -> int:
         return wall_ms - int(self._steady_seconds() * 1000)
-
-
-def monotonic_seconds() -> float:
-    """Return the time of a monotonic clock. Libraries such as freezegun replace ``time.monotonic``, but not this."""
-    return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
 def unfrozen_wall_clock() -> WallClock:

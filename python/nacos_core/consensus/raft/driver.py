@@ -15,7 +15,7 @@ from nacos_core import limits
 from nacos_core._core import LogError
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
-from nacos_core.consensus.raft.job_runner import JobRunner
+from nacos_core.consensus.raft.job_driver import JobDriver
 from nacos_core.consensus.raft.jobs import Job
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
 from nacos_core.consensus.raft.replica import Replica
@@ -28,7 +28,7 @@ from nacos_core.errors import (
     NacosCoreError,
     NotReady,
 )
-from nacos_core.replication.commands import Outcome, read_outcome
+from nacos_core.replication.commands import Outcome, StoredOutcome, read_outcome
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
 from nacos_core.system.stalls import NO_LEADER
@@ -120,7 +120,7 @@ class RaftDriver:
         self._work = trio.Event()
         self._applied: trio.Event | None = None
         """None while no task waits in ``wait_applied``."""
-        self._jobs = JobRunner(
+        self._jobs = JobDriver(
             replica=replica,
             log=log,
             run_in_thread=run_in_thread,
@@ -160,19 +160,18 @@ class RaftDriver:
             _call(complete, CommandRefused(f"this change has {len(encoded)} bytes; the limit is {COMMAND_BYTES_MAX}"))
             return
         proposed = self._now()
+        self.replica.propose(encoded, partial(self._note_result, complete, proposed), proposed)
 
-        def finish(result: object) -> None:
-            since = self._applying_since
-            if since - proposed >= limits.DELAY_SECONDS and since != self._delay_recorded_at:
-                self._delay_recorded_at = since  # the first command of a batch has waited longest
-                self._record_delay("a majority of the members had not confirmed the change", proposed, vague=True)
-            if isinstance(result, NacosCoreError):
-                _call(complete, result)
-            else:
-                outcome = read_outcome(result)  # type: ignore[arg-type]
-                self._invisible_outcomes.append((self.replica.last_applied, complete, outcome, self._applying_since))
-
-        self.replica.propose(encoded, finish, proposed)
+    def _note_result(self, complete: "Complete", proposed: float, result: StoredOutcome | NacosCoreError) -> None:
+        """Complete a write that has failed. One that was applied waits until it is visible."""
+        since = self._applying_since
+        if since - proposed >= limits.DELAY_SECONDS and since != self._delay_recorded_at:
+            self._delay_recorded_at = since  # the first command of a batch has waited longest
+            self._record_delay("a majority of the members had not confirmed the change", proposed, vague=True)
+        if isinstance(result, NacosCoreError):
+            _call(complete, result)
+        else:
+            self._invisible_outcomes.append((self.replica.last_applied, complete, read_outcome(result), since))
 
     def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Queue a linearizable read until ``flush``. Read the stores when ``confirmed`` is called with None."""

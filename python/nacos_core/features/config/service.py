@@ -1,6 +1,8 @@
 """Builds the commands that publish, describe and remove configurations."""
 
-from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypedDict, Unpack
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+import msgspec
 
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
@@ -14,21 +16,10 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigView
 
 _FLAGS: Final = tuple((name, int(each.omitted)) for name, each in ATTRIBUTES.items() if each.omitted)
+_TYPE_FLAG: Final = int(Omitted.TYPE)
 
 FindConfig: TypeAlias = "Callable[[str, str, str], ConfigView | None]"
 """Returns the current configuration of a namespace, group and data id."""
-
-
-class Options(TypedDict, total=False):
-    """Options of a publication besides the attributes."""
-
-    cas_md5: str
-    create_only: bool
-    encrypted_data_key: str
-    source_user: str | None
-    source_ip: str | None
-    message: str
-    """The reason for the history, from ``rules.read_message``."""
 
 
 class ConfigCommands:
@@ -45,7 +36,13 @@ class ConfigCommands:
         content: str,
         type: str | None,
         attributes: "Mapping[str, str | None]",
-        **options: Unpack[Options],
+        *,
+        cas_md5: str = "",
+        create_only: bool = False,
+        encrypted_data_key: str = "",
+        source_user: str | None = None,
+        source_ip: str | None = None,
+        message: str = "",
     ) -> PublishConfig:
         """Build the command that publishes a configuration.
 
@@ -55,6 +52,7 @@ class ConfigCommands:
 
         Args:
             attributes: by their names in ``ATTRIBUTES``.
+            message: the reason for the history, from ``rules.read_message``.
 
         Raises:
             ParameterRefused: a name is invalid.
@@ -70,19 +68,34 @@ class ConfigCommands:
         if type:
             type = rules.known_type(type)
         else:
-            omitted |= Omitted.TYPE
+            omitted = _TYPE_FLAG
             type = rules.type_of_name(data_id) if current is None else current.type
-        fields: dict[str, Any] = {**options, **attributes}
+        fields = {**attributes}
         for name, flag in _FLAGS:
-            given = fields.get(name)
+            given = fields.pop(name, None)
             if given is None:
                 omitted |= flag
-                fields[name] = None if current is None else getattr(current, name)
-            elif not given:
-                fields[name] = None
-        if any(attributes.values()) or options.get("encrypted_data_key"):  # stored values were checked before
-            rules.check_attributes(fields)
-        return PublishConfig(namespace, group, data_id, content.encode(), type, omitted=omitted, **fields)
+                if current is not None and (kept := getattr(current, name)) is not None:
+                    fields[name] = kept
+            elif given:
+                fields[name] = given
+        if encrypted_data_key or (attributes and any(attributes.values())):  # stored values were checked before
+            rules.check_attributes({**fields, "encrypted_data_key": encrypted_data_key})
+        command = PublishConfig(
+            namespace,
+            group,
+            data_id,
+            content.encode(),
+            type,
+            cas_md5=cas_md5,
+            create_only=create_only,
+            encrypted_data_key=encrypted_data_key,
+            source_user=source_user,
+            source_ip=source_ip,
+            omitted=omitted,
+            message=message,
+        )
+        return msgspec.structs.replace(command, **fields) if fields else command
 
     def build_describe(
         self,

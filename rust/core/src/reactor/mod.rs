@@ -313,7 +313,7 @@ impl Reactor {
                 assert!(self.scratch[..bytes] != *threads_tests::PANIC, "a test wants it");
                 hub.feed(id, &self.scratch[..bytes], now_ms);
                 let output_bytes = hub.output(id).map_or(0, |output| output.len());
-                if is_drained && output_bytes == 0 {
+                if is_drained && output_bytes == 0 && !hub.has_just_delegated(id) {
                     socket.acknowledge();
                 }
                 if !is_drained {

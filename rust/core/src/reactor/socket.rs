@@ -84,7 +84,7 @@ impl Socket {
         (Instant::now() < until).then_some(read_bytes > 0)
     }
 
-    /// Send the TCP acknowledgement at once if there is no response that could carry it. Some clients, such as
+    /// Send the TCP acknowledgement at once if no response is due that could carry it. Some clients, such as
     /// nacos-sdk for Rust and many HTTP libraries, write a request in two parts under Nagle's algorithm (RFC 896). They
     /// send the second part only after the acknowledgement, so this saves 40 ms per request. Linux resets the option by
     /// itself (tcp(7), TCP_QUICKACK); other systems do not have it.

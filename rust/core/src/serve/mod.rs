@@ -284,6 +284,15 @@ impl Hub {
         !self.state.events.is_empty()
     }
 
+    /// Return whether the newest event is a request of this connection, which the caller will answer.
+    pub fn has_just_delegated(&self, id: ConnectionId) -> bool {
+        match self.state.events.last() {
+            Some(Event::Grpc(request)) => request.connection == id,
+            Some(Event::Http(request)) => request.connection == id,
+            _ => false,
+        }
+    }
+
     pub fn take_events(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.state.events)
     }

@@ -17,7 +17,7 @@ from nacos_core.features.config.api.parameters import (
     read_scope,
 )
 from nacos_core.features.config.api.permitted import find_by_ids
-from nacos_core.features.config.api.requests import build_publish_command, build_remove_command
+from nacos_core.features.config.api.requests import admit_publication, build_remove_command
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.discretion import hide_usage
@@ -155,13 +155,11 @@ def publish_gray_release(call: Call, asked: PublishedTagv2) -> Deferred:
 
 
 def _publish(call: Call, asked: PublishedConfig) -> Deferred:
-    command = build_publish_command(
-        call.context,
-        call.request,
-        asked.key,
+    terms = asked.gray_terms
+    publication = call.context.own(ConfigCommands).build_publish(
+        *asked.key,
         asked.content,
         asked.type,
-        asked.gray_terms,
         asked.attributes,
         cas_md5=asked.cas_md5,
         create_only=asked.create_only,
@@ -170,6 +168,7 @@ def _publish(call: Call, asked: PublishedConfig) -> Deferred:
         source_ip=call.request.client_ip,
         message=asked.message,
     )
+    command = admit_publication(call.context, call.request, publication, terms)
     return call.propose(
         command, explain=partial(hide_usage, config_reader(call.context, call.request), command.namespace)
     )

@@ -1,17 +1,19 @@
 """gRPC requests of configurations that the core does not answer itself (docs/protocol/grpc.md section 4)."""
 
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config.api.requests import build_publish_command, build_remove_command
+from nacos_core.features.config.api.requests import admit_publication, build_remove_command
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.gray import parse_terms, refuse_own_rules, refuse_unused
 from nacos_core.features.config.rules import DEFAULT_TYPE, check_key, read_message
+from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import author_of, check, config_reader
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
-from nacos_core.server.grpc_responses import CONFIG_ABSENT
+from nacos_core.server.grpc_responses import CONFIG_ABSENT, succeed
 from nacos_core.server.parameters import read_flag
 
 if TYPE_CHECKING:
@@ -52,37 +54,39 @@ def get_config(call: GrpcCall, asked: NamedConfig) -> None:
 @grpc_endpoint("ConfigPublishRequest", "ConfigPublishResponse", access="permission")
 def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
     """Publish a configuration."""
-    named = _named_attributes(asked.addition_map or {})
+    context, request = call.context, call.request
+    named = _named_attributes(asked.addition_map) if asked.addition_map else {}
     get = named.get
-    create_only, beta_ips, tag = get("createOnly"), get("betaIps"), get("tag") or asked.tag
+    create_only, message, tag = get("createOnly"), get("changeMessage"), get("tag") or asked.tag
     terms = None
     if tag or not _USUAL_NAMES.issuperset(named):
         refuse_own_rules(get)
+        beta_ips = get("betaIps")
         terms = parse_terms(beta_ips, tag, lambda _: None) if beta_ips or tag else None
         refuse_unused(terms, get)
-    command = build_publish_command(
-        call.context,
-        call.request,
-        (asked.tenant, asked.group or "", asked.data_id or ""),
+    publication = context.own(ConfigCommands).build_publish(
+        asked.tenant,
+        asked.group or "",
+        asked.data_id or "",
         asked.content or "",
         get("type"),
-        terms,
-        {_FIELDS[name]: value for name, value in named.items() if name in _FIELDS},
+        {_FIELDS[name]: value for name, value in named.items() if name in _FIELDS} if named else named,
         cas_md5=asked.cas_md5 or "",
         create_only=read_flag("createOnly", create_only) if create_only else False,
         encrypted_data_key=get("encryptedDataKey") or "",
-        source_user=author_of(call.context, call.request, get("src_user")),
-        source_ip=call.request.client_ip,
-        message=read_message(get("changeMessage")),
+        source_user=author_of(context, request, get("src_user")),
+        source_ip=request.client_ip,
+        message=read_message(message) if message else "",
     )
+    command = admit_publication(context, request, publication, terms)
+    context.writes.propose(command, partial(_answer_publication, call, command.namespace), request)
 
-    def finish(result: "Result") -> None:
-        if isinstance(result, NacosCoreError):
-            call.fail(hide_usage(config_reader(call.context, call.request), command.namespace, result))
-        else:
-            call.answer()
 
-    call.context.writes.propose(command, finish, call.request)
+def _answer_publication(call: GrpcCall, namespace: str, result: "Result") -> None:
+    if isinstance(result, NacosCoreError):
+        call.fail(hide_usage(config_reader(call.context, call.request), namespace, result))
+    else:
+        succeed(call.context, call.request, call.response_type, call.request_id, None)
 
 
 def _named_attributes(sent: dict[str, str | None]) -> dict[str, str | None]:

@@ -4,7 +4,7 @@ The parameters of beta and tag releases, and those of our own gray releases, tur
 (docs/gray.md).
 """
 
-from typing import TYPE_CHECKING, Unpack
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -16,35 +16,23 @@ from nacos_core.server.authorization import check
 from nacos_core.server.context import Context
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from nacos_core._core import GrpcRequest, HttpRequest
-    from nacos_core.features.config.service import Options
 
 
-def build_publish_command(
-    context: Context,
-    request: "HttpRequest | GrpcRequest",
-    key: tuple[str | None, str, str],
-    content: str,
-    type: str | None,
-    terms: gray.Terms | None,
-    attributes: "Mapping[str, str | None]",
-    **options: "Unpack[Options]",
+def admit_publication(
+    context: Context, request: "HttpRequest | GrpcRequest", command: PublishConfig, terms: gray.Terms | None
 ) -> PublishConfig | PublishGray:
-    """Return the command that publishes a configuration to all clients, or a gray release to some.
+    """Check the user's right to a publication. Return it, or the gray release that gives its content to some clients.
 
-    A gray release has the type of the formal version unless ``type`` is given, and is checked against that.
+    A gray release has the type of the formal version unless the request names one, and is checked against that.
 
     Args:
-        key: namespace, group and data id.
         terms: name and rule of the gray release; None publishes to all clients.
 
     Raises:
-        ParameterRefused, ConfigRefused, GrayRefused: the publication is not valid.
+        GrayRefused: the gray release is not valid.
         Denied: the user lacks the permission.
     """
-    command = context.own(ConfigCommands).build_publish(*key, content, type, attributes, **options)
     own_key = command.namespace, command.group, command.data_id
     check(context, request, "w", "config", own_key)
     if command.cas_md5 and command.cas_md5 != NO_CONTENT_MD5:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 _logger = logging.getLogger("nacos_core.consensus.raft.driver")  # operators set levels by this name
 
 
-class JobRunner:
+class JobDriver:
     """Runs jobs, and reports their ends to the replica.
 
     Args:
