@@ -25,7 +25,8 @@ from typing import TYPE_CHECKING
 import cluster_report
 from cluster_catch_up import catch_up_rows
 from cluster_distro import Tools, distro_rows
-from cluster_nodes import Cluster, Node, connect, publish_over, read, rnacos_cluster, this_cluster, wait_for
+from cluster_etcd import etcd_rows, find_etcd
+from cluster_nodes import Cluster, Load, Node, connect, publish_over, read, rnacos_cluster, this_cluster, wait_for
 from cluster_report import Row
 from compare_servers import find_load, find_rnacos, machine_facts, raise_open_files_limit
 
@@ -48,6 +49,7 @@ class Options:
 
     generator: Path
     rnacos: Path
+    etcd: str | None
     folder: Path
     trials: int
     rnacos_trials: int
@@ -67,6 +69,7 @@ def main() -> int:
         options = Options(
             generator=find_load(arguments.load, CHECKOUT),
             rnacos=find_rnacos(arguments.rnacos, CHECKOUT),
+            etcd=arguments.etcd,
             folder=Path(folder),
             trials=arguments.trials,
             rnacos_trials=arguments.rnacos_trials,
@@ -89,6 +92,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--load", help="the nacos-load program (target/release/nacos-load)")
     parser.add_argument("--rnacos", help="the rnacos program (RNACOS, PATH, or installed with cargo)")
+    parser.add_argument("--etcd", help="the etcd program (ETCD, or built with Go)")
     parser.add_argument("--only", default="", help=f"comma-separated list of parts to run: {','.join(PARTS)}")
     parser.add_argument("--trials", type=int, default=100, help="number of leader failures (100)")
     parser.add_argument("--rnacos-trials", type=int, default=5, help="number of leader failures of r-nacos (5)")
@@ -198,16 +202,6 @@ def gap_rows(options: Options) -> list[Row]:
 
 
 # --- writes --------------------------------------------------------------------------------------------------------
-
-
-@dataclasses.dataclass(frozen=True)
-class Load:
-    """The results of a load."""
-
-    per_second: float
-    p50_ms: float
-    p99_ms: float
-    errors_count: int
 
 
 def load(options: Options, node: Node, operation: str, connections: int, seconds: float) -> Load:
@@ -331,6 +325,11 @@ def seconds_of(stamp: str) -> float:
     return datetime.strptime(stamp, "%Y-%m-%d %H:%M:%S,%f").timestamp()
 
 
+def beside_etcd(options: Options) -> list[Row]:
+    program = find_etcd(options.etcd, CHECKOUT)
+    return etcd_rows(program, options.folder, options.rounds, partial(load, options, seconds=options.seconds))
+
+
 def catch_up(options: Options) -> list[Row]:
     return catch_up_rows(options.folder, options.entries, progress)
 
@@ -355,6 +354,7 @@ def progress(text: str) -> None:
 PARTS: dict[str, Callable[[Options], list[Row]]] = {
     "gap": gap_rows,
     "write": write_rows,
+    "etcd": beside_etcd,
     "elections": election_rows,
     "catch-up": catch_up,
     "distro": distro,

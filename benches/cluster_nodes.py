@@ -75,6 +75,16 @@ class Node:
             connection.close()
 
 
+@dataclass(frozen=True)
+class Load:
+    """The results of a load."""
+
+    per_second: float
+    p50_ms: float
+    p99_ms: float
+    errors_count: int
+
+
 @dataclass
 class Cluster:
     """Several nodes, and a function that returns the leader and the term that a node reports."""
@@ -175,22 +185,24 @@ def connect(node: Node, timeout_seconds: float) -> http.client.HTTPConnection:
     return http.client.HTTPConnection(node.address.host, node.address.http_port, timeout=timeout_seconds)
 
 
-def this_cluster(folder: Path, program: Sequence[str] = ("-m", "nacos_core"), name: str = "nacos-core") -> Cluster:
-    """Return a cluster of three nodes that use the current Python interpreter."""
-    addresses = _addresses()
-    listed = ",".join(address.http for address in addresses)
+def this_cluster(
+    folder: Path, program: Sequence[str] = ("-m", "nacos_core"), name: str = "nacos-core", members_count: int = 3
+) -> Cluster:
+    """Return a cluster, or a single node, that uses the current Python interpreter."""
+    addresses = free_addresses(members_count)
+    cluster_options = ["--cluster", ",".join(address.http for address in addresses)] if members_count > 1 else []
     nodes = []
     for address in addresses:
         place = folder / f"{name}-{address.http_port}"
         command = [sys.executable, *program, "--port", str(address.http_port), "--data", str(place / "data")]
-        nodes.append(Node(address, place, [*command, "--cluster", listed]))
+        nodes.append(Node(address, place, [*command, *cluster_options]))
     return Cluster(name, nodes, _our_leader)
 
 
 def rnacos_cluster(program: Path, folder: Path) -> Cluster:
     """Return a cluster of three r-nacos nodes, set up as in its manual: the first one creates it, the others join."""
     nodes = []
-    addresses = _addresses()
+    addresses = free_addresses()
     for number, address in enumerate(addresses, 1):
         place = folder / f"rnacos-{address.http_port}"
         environment = {
@@ -229,9 +241,10 @@ def _their_leader(node: Node, nodes: Sequence[Node]) -> tuple[Node | None, int]:
     return nodes[number - 1] if number else None, int(metrics.get("current_term", 0))
 
 
-def _addresses() -> list[Address]:
+def free_addresses(count: int = 3) -> list[Address]:
+    """Return addresses whose ports, and those next to them, are free."""
     ports: list[int] = []
-    while len(ports) < 3:
+    while len(ports) < count:
         port = free_port()
         if all(abs(port - other) > 2 and abs(abs(port - other) - 1000) > 2 for other in ports):
             ports.append(port)

@@ -18,6 +18,8 @@ pub enum Expect {
     Hosts(usize),
     /// Any successful gRPC response.
     Success,
+    /// Any gRPC message, of a server that reports errors by a status without a message.
+    AnyMessage,
     /// A configuration with this content, over gRPC.
     Content(String),
     /// The response of a configuration listener that reports no change.
@@ -32,7 +34,7 @@ impl Expect {
             Expect::Mention(text) => memmem::find(body, text.as_bytes()).is_some(),
             Expect::KnownBeat => json(body)?["code"] == 10200,
             Expect::Hosts(count) => hosts(&json(body)?) == Some(*count),
-            Expect::Success => true,
+            Expect::Success | Expect::AnyMessage => true,
             Expect::Content(content) => json(body)?["content"] == content.as_str(),
             Expect::NoChange => json(body)?["changedConfigs"].as_array().is_none_or(Vec::is_empty),
         };

@@ -85,6 +85,13 @@ pub fn open_all(address: SocketAddr, is_encrypted: bool, count: usize) -> Result
     Ok(connections)
 }
 
+/// Open a connection to etcd, whose calls store values.
+pub fn open_etcd(address: SocketAddr, is_encrypted: bool) -> Result<GrpcConnection, ConnectionError> {
+    let mut connection = GrpcConnection::open(address, is_encrypted)?;
+    connection.http2.unary_path = "/etcdserverpb.KV/Put";
+    Ok(connection)
+}
+
 /// Return the first message on the stream for pushes.
 pub fn setup_message() -> Template {
     let setup = Template::new(concat!(
@@ -293,6 +300,9 @@ impl Calls {
 
     /// Return the error in a response, if any.
     fn check_response(&mut self, index: usize, message: &[u8]) -> Option<String> {
+        if matches!(self.expect, Expect::AnyMessage) {
+            return None;
+        }
         let captured = self.streams[index] == self.captured_stream;
         let check = self.check_all || !self.checked_first;
         if !captured && !check && succeeded_quickly(message) {

@@ -78,6 +78,8 @@ pub struct Http2 {
     pub has_server_settings: bool,
     /// Whether calls announce that the client accepts compressed messages. Set it before the first call.
     pub accepts_gzip: bool,
+    /// The method of all calls with a single message. Set it before the first call.
+    pub unary_path: &'static str,
     unary_head: Vec<u8>,
     next_stream: u32,
     long_stream: u32,
@@ -109,6 +111,7 @@ impl Http2 {
             },
             has_server_settings: false,
             accepts_gzip: false,
+            unary_path: "/Request/request",
             unary_head: Vec::new(),
             next_stream: 1,
             long_stream: 0,
@@ -134,11 +137,11 @@ impl Http2 {
         self.check_length(message.len())?;
         let stream = self.take_stream();
         if self.unary_head.is_empty() {
-            let head = first_head(&self.authority, self.peer.header_table_bytes, self.accepts_gzip);
+            let head = first_head(self.unary_path, &self.authority, self.peer.header_table_bytes, self.accepts_gzip);
             frame_head(head.len(), HEADERS, END_HEADERS, stream, &mut self.out);
             self.out.extend_from_slice(&head);
             self.unary_head =
-                later_head("/Request/request", &self.authority, self.peer.header_table_bytes, self.accepts_gzip);
+                later_head(self.unary_path, &self.authority, self.peer.header_table_bytes, self.accepts_gzip);
         } else {
             frame_head(self.unary_head.len(), HEADERS, END_HEADERS, stream, &mut self.out);
             self.out.extend_from_slice(&self.unary_head);
@@ -152,12 +155,7 @@ impl Http2 {
     /// Open the stream for pushes and acknowledgements. A unary call must be sent before it, to fill the header table.
     pub fn open_long_stream(&mut self) -> u32 {
         let stream = self.take_stream();
-        let head = later_head(
-            "/BiRequestStream/requestBiStream",
-            &self.authority,
-            self.peer.header_table_bytes,
-            self.accepts_gzip,
-        );
+        let head = later_head(LONG_STREAM_PATH, &self.authority, self.peer.header_table_bytes, self.accepts_gzip);
         frame_head(head.len(), HEADERS, END_HEADERS, stream, &mut self.out);
         self.out.extend_from_slice(&head);
         self.long_stream = stream;
@@ -307,6 +305,7 @@ fn unpadded(content: &[u8]) -> Result<&[u8], Http2Error> {
     Ok(&rest[..length])
 }
 
+const LONG_STREAM_PATH: &str = "/BiRequestStream/requestBiStream";
 const USER_AGENT: &str = "nacos-load";
 const ACCEPT_ENCODING: &str = "grpc-accept-encoding";
 const CONTENT_TYPE: &str = "application/grpc";
@@ -321,16 +320,14 @@ const USER_AGENT_NAME: u8 = 58;
 /// Return the first request headers of a connection. Like other gRPC clients, it puts the fields into the header table,
 /// so that later headers need only a few bytes. If the server's table is smaller than the default, the client disables
 /// the table and sends plain literals.
-fn first_head(authority: &str, table_bytes: u32, accepts_gzip: bool) -> Vec<u8> {
+fn first_head(path: &str, authority: &str, table_bytes: u32, accepts_gzip: bool) -> Vec<u8> {
     if table_bytes < DEFAULT_HEADER_TABLE_BYTES {
         let mut head = vec![0x20]; // dynamic table size update to 0 (RFC 7541 section 4.2)
-        head.extend_from_slice(&later_head("/Request/request", authority, table_bytes, accepts_gzip));
+        head.extend_from_slice(&later_head(path, authority, table_bytes, accepts_gzip));
         return head;
     }
     let mut head = METHOD_AND_SCHEME.to_vec();
-    for (name, value) in
-        [(PATH_NAME, "/Request/request"), (AUTHORITY_NAME, authority), (CONTENT_TYPE_NAME, CONTENT_TYPE)]
-    {
+    for (name, value) in [(PATH_NAME, path), (AUTHORITY_NAME, authority), (CONTENT_TYPE_NAME, CONTENT_TYPE)] {
         head.push(0x40 | name);
         string(value, &mut head);
     }
@@ -353,11 +350,11 @@ fn later_head(path: &str, authority: &str, table_bytes: u32, accepts_gzip: bool)
     if table_bytes >= DEFAULT_HEADER_TABLE_BYTES {
         // The newest entry is 62: grpc-accept-encoding if it is sent, user-agent, te, content-type, authority, path.
         let path_index = 66 + u8::from(accepts_gzip);
-        if path == "/Request/request" {
-            head.push(0x80 | path_index);
-        } else {
+        if path == LONG_STREAM_PATH {
             head.push(PATH_NAME);
             string(path, &mut head);
+        } else {
+            head.push(0x80 | path_index);
         }
         head.extend((62..path_index).rev().map(|index| 0x80 | index));
         return head;

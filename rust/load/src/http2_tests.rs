@@ -186,8 +186,8 @@ proptest! {
 fn gzip_is_announced_in_all_calls_only_on_request() {
     let literal = b"\x14grpc-accept-encoding\x04gzip";
     for table_bytes in [0, DEFAULT_HEADER_TABLE_BYTES] {
-        assert!(first_head("a:1", table_bytes, true).ends_with(literal));
-        assert!(!first_head("a:1", table_bytes, false).ends_with(literal));
+        assert!(first_head("/Request/request", "a:1", table_bytes, true).ends_with(literal));
+        assert!(!first_head("/Request/request", "a:1", table_bytes, false).ends_with(literal));
     }
     assert!(later_head("/other", "a:1", 0, true).ends_with(literal));
     let indexed = later_head("/Request/request", "a:1", DEFAULT_HEADER_TABLE_BYTES, true);

@@ -3,7 +3,7 @@
 use crate::connection::ConnectionError;
 use crate::driver::{self, Outcome, Plan};
 use crate::expect::{Expect, shown};
-use crate::grpc_connection::open_all;
+use crate::grpc_connection::{open_all, open_etcd};
 use crate::http_connection::{HttpConnection, Requests};
 use crate::options::Options;
 use crate::requests::{self as make, KEYS_COUNT, Place};
@@ -18,6 +18,7 @@ pub fn run(options: &Options) -> Result<Option<Outcome>, ConnectionError> {
     let outcome = match options.operation.as_str() {
         name if HTTP.contains(&name) => run_http(options)?,
         name if GRPC.contains(&name) => run_grpc(options)?,
+        "etcd-put" => run_etcd(options)?,
         _ => return Ok(None),
     };
     Ok(Some(outcome))
@@ -89,6 +90,19 @@ fn run_grpc(options: &Options) -> Result<Outcome, ConnectionError> {
         let template = crate::payload::grpc_message(kind, &json);
         let requests = Requests { template, expect, serial: serial + place.connection, serial_step: place.connections };
         connection.prepare(requests, options.in_flight)?;
+    }
+    driver::run(&mut connections, &plan(options))
+}
+
+fn run_etcd(options: &Options) -> Result<Outcome, ConnectionError> {
+    let serial = first_serial();
+    let mut connections = Vec::with_capacity(options.connections);
+    for place in places(options) {
+        let (template, expect) = (make::etcd_put(place), Expect::AnyMessage);
+        let requests = Requests { template, expect, serial: serial + place.connection, serial_step: place.connections };
+        let mut connection = open_etcd(options.http, options.is_encrypted)?;
+        connection.prepare(requests, options.in_flight)?;
+        connections.push(connection);
     }
     driver::run(&mut connections, &plan(options))
 }

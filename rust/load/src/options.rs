@@ -12,6 +12,7 @@ usage: nacos-load OPERATION --http HOST:PORT [options]
 HTTP:  http-list http-register http-beat http-config-get http-config-publish http-config-listen
        http-connect: a new connection for each request
 gRPC:  grpc-query grpc-register grpc-beat grpc-subscribe grpc-config-get grpc-config-publish grpc-config-listen
+etcd:  etcd-put: the writes of grpc-config-publish, to the client port of etcd, which --http names
 push:  grpc-push grpc-config-push http-config-push
        time from a change until each subscriber is notified; over HTTP by a long poll
        grpc-push-arrival: like grpc-push, but until the push is in the subscriber's socket. The generator reads

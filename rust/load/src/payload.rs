@@ -121,6 +121,17 @@ pub fn grpc_message(kind: &str, json: &Template) -> Template {
     json.after(&prefix)
 }
 
+/// Encode etcd's `PutRequest { key = 1, value = 2 }`, including the five-byte gRPC prefix.
+pub fn etcd_put_message(key: &Template, value: &Template) -> Template {
+    let (mut key_head, mut value_head) = (Vec::new(), Vec::new());
+    tag(1, key.len(), &mut key_head);
+    tag(2, value.len(), &mut value_head);
+    let message = key.after(&key_head).then(&value.after(&value_head));
+    let mut prefix = vec![0];
+    prefix.extend_from_slice(&(message.len() as u32).to_be_bytes());
+    message.after(&prefix)
+}
+
 fn field(number: u64, value: &[u8], out: &mut Vec<u8>) {
     tag(number, value.len(), out);
     out.extend_from_slice(value);

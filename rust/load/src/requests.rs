@@ -252,6 +252,11 @@ pub fn grpc_config_publish(place: Place) -> Template {
     grpc_publish(&written_config(place, "grpc-publish"))
 }
 
+/// Return the message that stores in etcd what [`grpc_config_publish`] publishes.
+pub fn etcd_put(place: Place) -> Template {
+    crate::payload::etcd_put_message(&written_config(place, "grpc-publish"), &content_template("\n", "="))
+}
+
 fn grpc_publish(key: &Template) -> Template {
     Template::new(r#"{"headers":{},"dataId":""#)
         .then(key)
