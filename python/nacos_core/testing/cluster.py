@@ -14,6 +14,7 @@ import trio
 from nacos_core import limits
 from nacos_core.consensus.peers.addresses import PeerAddress
 from nacos_core.consensus.peers.network import Connection, TcpNetwork
+from nacos_core.consensus.peers.tcp_stream import TcpStream
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.errors import StartError
 from nacos_core.features.accounts.state import Accounts
@@ -51,13 +52,13 @@ class Links:
     def __init__(self, numbers: Mapping[int, int]) -> None:
         self._numbers = numbers
         self._groups: list[frozenset[int]] = []
-        self._open: WeakKeyDictionary[trio.abc.Stream, tuple[int, int]] = WeakKeyDictionary()
+        self._open: WeakKeyDictionary[TcpStream, tuple[int, int]] = WeakKeyDictionary()
 
     def separate(self, groups: list[frozenset[int]]) -> None:
         """Close all connections between members of different groups, and refuse new ones. Without groups, allow all."""
         self._groups = groups
         for stream, ends in list(self._open.items()):
-            if not self.are_connected(*ends) and isinstance(stream, trio.SocketStream):
+            if not self.are_connected(*ends):
                 with suppress(OSError):  # already closed
                     stream.socket.shutdown(socket.SHUT_RDWR)
 
@@ -71,6 +72,7 @@ class Links:
         if self.are_connected(*ends):
             connection = await TcpNetwork().dial(address)
             if self.are_connected(*ends):
+                assert isinstance(connection.stream, TcpStream), "a separation must be able to close the socket"
                 self._open[connection.stream] = ends
                 return connection
             await trio.aclose_forcefully(connection.stream)
