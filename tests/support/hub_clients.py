@@ -85,7 +85,12 @@ class World:
         )
         self.clients: list[Client] = []
         self._began, self._changed = trio.current_time(), []
-        state = SimpleNamespace(switches=Switches(), take_changed_grays=list, take_changed_configs=self._take_changed)
+        state = SimpleNamespace(
+            switches=Switches(),
+            has_changed_configs=True,
+            take_changed_grays=list,
+            take_changed_configs=self._take_changed,
+        )
         self.pushes = Pushes(
             hub=self.hub,
             state_machine=state,

@@ -11,6 +11,8 @@ import pytest
 import trio
 
 import nacos_core
+from nacos_core.consensus.raft.messages import Heartbeat
+from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import ConfigRefused, OverQuota
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.node.embedded_cluster import EmbeddedCluster, _free_ports
@@ -50,18 +52,18 @@ async def test_change_is_at_all_members_when_a_client_learns_of_it(event: str) -
     """Members that are late, or follow a new leader, are not awaited. So require an unbroken series of changes.
 
     Without the wait, each series ends at the leader: it applies a change before the followers know of the commit.
+    Each change has its own name, because a listener that hears of an earlier change reads the newest content.
     """
 
-    async def change(node: nacos_core.Node, content: str) -> bool:
-        async with node.config.listen("a") as changes, trio.open_nursery() as nursery:
+    async def change(node: nacos_core.Node, name: str) -> bool:
+        async with node.config.listen(name) as changes, trio.open_nursery() as nursery:
+            assert await anext(changes) is None
             if event == "acknowledged":
-                await node.config.publish("a", content)
+                await node.config.publish(name, "x")
             else:
-                nursery.start_soon(node.config.publish, "a", content)
-                async for view in changes:
-                    if view is not None and view.text == content:
-                        break
-            return all((view := each.config.get("a")) and view.text == content for each in cluster.nodes)
+                nursery.start_soon(node.config.publish, name, "x")
+                await anext(changes)
+            return all(each.config.get(name) for each in cluster.nodes)
 
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
@@ -71,6 +73,32 @@ async def test_change_is_at_all_members_when_a_client_learns_of_it(event: str) -
                 if series_count == 30:
                     break
     assert series_count == 30
+
+
+async def test_leader_announces_a_change_at_once_only_to_members_with_listeners(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    announced: list[tuple[str, int]] = []
+    take_messages = Visibility.take_messages
+
+    def record(self: Visibility, term: int) -> list:
+        messages = take_messages(self, term)
+        announced.extend((to, each.visible_index) for to, each in messages if isinstance(each, Heartbeat))
+        return messages
+
+    monkeypatch.setattr(Visibility, "take_messages", record)
+    with trio.fail_after(PATIENCE_S):
+        async with nacos_core.open_cluster(3, election_timeout_ms=3000) as cluster:
+            leader = await cluster.leader()
+            listening, silent = (node for node in cluster.nodes if node is not leader)
+            async with listening.config.listen("a") as changes:
+                await anext(changes)
+                for content in "xy":
+                    await leader.config.publish("a", content)
+                    await anext(changes)
+            index = listening.raft.last_applied
+            assert (listening.identity.node_id, index) in announced
+            assert (silent.identity.node_id, index) not in announced
 
 
 async def test_log_names_the_address_of_the_leader(caplog: pytest.LogCaptureFixture) -> None:

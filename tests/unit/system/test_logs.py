@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from nacos_core.node import run_node
+from nacos_core.server.push.driver import Pushes
 from nacos_core.settings import Settings, changed_options, load
 from nacos_core.system.logs import JsonLine
 from nacos_core.system.stalls import NO_LEADER, Stalls
@@ -79,7 +80,9 @@ def test_lasting_delay_is_a_cause_before_it_ends() -> None:
     assert (stalls.find_cause(5.5, 7.0), stalls.find_cause(7.0, 9.0)) == (NO_LEADER, None)
 
 
-def test_slow_request_is_logged_with_its_cause(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_slow_request_is_logged_with_its_cause(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Each step of the node takes long here."""
     found = trio.Event()
 
@@ -93,8 +96,8 @@ def test_slow_request_is_logged_with_its_cause(tmp_path: Path, caplog: pytest.Lo
             async with run_node(settings) as node:
                 port = node.http_port
                 assert port is not None
-                take = node.state_machine.take_changed_configs
-                node.state_machine.take_changed_configs = lambda: time.sleep(0.15) or take()  # type: ignore[method-assign, func-returns-value]
+                process_events = Pushes.process_events
+                monkeypatch.setattr(Pushes, "process_events", lambda self: time.sleep(0.15) or process_events(self))
                 form = {"dataId": "a", "group": "g", "content": "x"}
                 await trio.to_thread.run_sync(lambda: call_http(port, "POST", "/nacos/v1/cs/configs", form=form))
                 await found.wait()
