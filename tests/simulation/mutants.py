@@ -299,7 +299,8 @@ def offer_where_two_are_no_majority(patch: pytest.MonkeyPatch) -> None:
 
 
 def apply_beyond_the_commit(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Replica, "commit_index", property(lambda self: self._log.last_index))
+    patch.setattr(Replica, "has_to_apply", property(lambda self: self.last_applied < self._log.last_index))
+    rewrite(patch, Replica.apply_some, "state.commit_index", "self._log.last_index")
 
 
 def count_learners(patch: pytest.MonkeyPatch) -> None:

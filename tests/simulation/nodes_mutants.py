@@ -125,9 +125,9 @@ def renumber_resent_writes(patch: pytest.MonkeyPatch) -> None:
     original = Writes.send_all_again
 
     def renumber(self: Writes) -> None:
-        writes, self._open = list(self._open.values()), {}
+        writes, self.open = list(self.open.values()), {}
         for write in writes:
-            self._open[self._next_sequence] = write
+            self.open[self._next_sequence] = write
             self._next_sequence += 1
         original(self)
 
@@ -217,11 +217,11 @@ def acknowledge_locks_before_they_are_committed(patch: pytest.MonkeyPatch) -> No
     original = Replica._append
 
     def hasty(self: Replica, now: float) -> None:
-        unsent, index = list(self._writes._unsent), self._log.last_index
+        unsent, index = list(self._writes.unsent), self._log.last_index
         original(self, now)
         locks = self._state_machine._state_machine[Locks]  # type: ignore[attr-defined]
         for position, sequence in enumerate(unsent, start=1):
-            write = self._writes._open.get(sequence)
+            write = self._writes.open.get(sequence)
             try:
                 command = None if write is None else decode_command(write.command)
             except msgspec.ValidationError:

@@ -493,23 +493,18 @@ class Node:
 
     def _process_events(self) -> None:
         """Process events and send queued data. Call this after anything that may change state."""
-        attempt = self._supervisor.attempt
-        self._dispatch_events()
+        attempt, take_events = self._supervisor.attempt, self._hub.connections.take_events
+        events = take_events()
         while True:
+            while events:
+                self._dispatch(events)
+                events = take_events()
             attempt("raft", self._raft.process_events)
             attempt("distro", self._distro.flush)
             attempt("pushes", self._pushes.process_events)
-            if not self._dispatch_events():
+            if not (events := take_events()):
                 break  # otherwise a response was sent, and the next request of its connection has begun
         self._flush()
-
-    def _dispatch_events(self) -> bool:
-        """Handle the events of the core. Return False if there were none."""
-        had_events = False
-        while events := self._hub.connections.take_events():
-            self._dispatch(events)
-            had_events = True
-        return had_events
 
     def _tasks(self, name: str) -> Starter:
         return self._supervisor.tasks(self._nursery, name)
@@ -543,11 +538,12 @@ class Node:
         A node that has a cluster id but no log has lost data and refuses to start.
         """
         state = self._raft.replica.machine.state
-        if state.configuration is None or state.configuration.cluster_id == self.identity.cluster_id:
+        configuration = state.configuration
+        if configuration is None or configuration.cluster_id == self.identity.cluster_id:
             return
         if state.configuration_index <= self._log.synced_index:
             try:
-                self.identity = remember_cluster(self._storage, self.identity, state.configuration.cluster_id)
+                self.identity = remember_cluster(self._storage, self.identity, configuration.cluster_id)
             except OSError as error:  # retried after the next sync
                 _logger.warning("cannot store the cluster id yet: %s", error)
 

@@ -62,20 +62,17 @@ class SteppingClock:
         self._wall_clock = wall_clock
         self._steady_seconds = steady_seconds
         self._stepped = stepped
-        self._ahead_ms = self._measure(wall_clock())
+        self._ahead_ms = wall_clock() - int(steady_seconds() * 1000)
 
     def __call__(self) -> int:
         """Return milliseconds since 1970."""
         wall_ms = self._wall_clock()
-        by_ms = self._measure(wall_ms) - self._ahead_ms
+        by_ms = wall_ms - int(self._steady_seconds() * 1000) - self._ahead_ms
         # Smaller differences are slewing and rounding. They accumulate until they count as a step too.
         if abs(by_ms) >= CLOCK_STEP_MS_MIN:
             self._ahead_ms += by_ms
             self._stepped(by_ms)
         return wall_ms
-
-    def _measure(self, wall_ms: int) -> int:
-        return wall_ms - int(self._steady_seconds() * 1000)
 
 
 def unfrozen_wall_clock() -> WallClock:

@@ -85,6 +85,8 @@ class Stalls:
         if not waited_for or ticket < waited_for:
             return
         self._written = (newest_ticket, now) if newest_ticket > ticket else (0, 0.0)
+        if now - since < limits.DELAY_SECONDS:
+            return
         self.record_delay("a sync of the log was slow", since, now)
         if now - since >= STALL_SECONDS and self._warns:
             self.count += 1

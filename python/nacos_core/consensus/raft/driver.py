@@ -562,7 +562,7 @@ class RaftDriver:
 
     def _advance(self) -> None:
         """Complete the visible writes, and pass on the new ones."""
-        if self._invisible_outcomes:
+        if self._invisible_outcomes and self._invisible_outcomes[0][0] <= self._visibility.index:
             self._complete_writes(self._visibility.index)
         if self.replica.has_to_flush:
             self.replica.flush(self._now())
@@ -604,7 +604,7 @@ class RaftDriver:
 
     def _complete_writes(self, visible_index: int) -> None:
         waiting = self._invisible_outcomes
-        if waiting and waiting[0][0] <= visible_index:
+        if waiting and waiting[0][0] <= visible_index and self._now() - waiting[0][3] >= limits.DELAY_SECONDS:
             self._record_delay("not all members had applied the change", waiting[0][3])
         while waiting and waiting[0][0] <= visible_index:
             _, complete, outcome, self.completed_write_applied_at = waiting.popleft()

@@ -84,6 +84,8 @@ class Machine:
         self._follower = Follower(self._server)
         self.state = state
         """The current state, read-only."""
+        self.peers = self._server.peers
+        """All other members."""
         self.leading: Leader | None = None
         """The leader's state, including the progress of all followers; None if this server does not lead."""
 
@@ -96,11 +98,6 @@ class Machine:
     def deadline(self) -> float:
         """When the next ``Tick`` is due; seconds on the clock of ``now``."""
         return self._server.state.deadline
-
-    @property
-    def peers(self) -> tuple[str, ...]:
-        """All other members."""
-        return self._server.peers
 
     @property
     def is_alone(self) -> bool:
@@ -128,6 +125,7 @@ class Machine:
         try:
             self._handle_event(event, now)
         finally:
+            self.peers = server.peers
             # Also after an invalid message of a newer leader: its term has been recorded, so this server no longer
             # leads.
             if self.leading is not None and server.state.role is not Role.LEADER:

@@ -171,7 +171,7 @@ class Replica:
     def has_to_apply(self) -> bool:
         """Whether there are committed entries that are not applied yet."""
         state = self.machine.state
-        return self.last_applied < self.commit_index and not (state.is_installing or state.wanted_snapshot_index)
+        return self.last_applied < state.commit_index and not (state.is_installing or state.wanted_snapshot_index)
 
     @property
     def leader_commit_index(self) -> int:
@@ -219,19 +219,22 @@ class Replica:
     @property
     def has_work(self) -> bool:
         """Whether ``apply_some`` or ``take_jobs`` has something to do."""
-        if self.has_to_apply or self._jobs:
+        if self._jobs or self.has_to_apply:
             return True
-        return self._reads.has_ready_reads(self.last_applied) and not self.is_repairing
+        return bool(self._reads.open) and self._reads.has_ready_reads(self.last_applied) and not self.is_repairing
 
     @property
     def has_to_flush(self) -> bool:
         """Whether ``flush`` has something to do."""
-        return self._writes.has_unsent or self._reads.has_unsent or bool(self._forwarded)
+        return bool(self._writes.unsent or self._reads.unsent or self._forwarded)
 
     @property
     def deadline(self) -> float:
         """When ``tick`` is due; seconds."""
-        return min(self.machine.state.deadline, self._writes.deadline, self._reads.deadline)
+        deadline = self.machine.state.deadline
+        if self._writes.open:
+            deadline = min(deadline, self._writes.deadline)
+        return min(deadline, self._reads.deadline) if self._reads.open else deadline
 
     # --- requests of clients ---------------------------------------------------------------------------------------
 
@@ -286,7 +289,7 @@ class Replica:
             self._refuse_while_full(now)
         elif self.machine.state.wanted_snapshot_index:
             self._writes.refuse_unsent(NotReady("this member is repairing its data, try another member"))
-        if self._writes.has_unsent or self._forwarded:
+        if self._writes.unsent or self._forwarded:
             if self.machine.leading is not None:
                 # During a leadership transfer the queue is kept: it is appended if the transfer fails, else sent to the
                 # next leader.
@@ -294,7 +297,7 @@ class Replica:
                     self._append(now)
             elif self.leader_id:
                 self._forward(now)
-        if self._reads.has_unsent and (read_ids := self._reads.take_unsent(now)):
+        if self._reads.unsent and (read_ids := self._reads.take_unsent(now)):
             self._step(ReadRequested(read_ids), now)
 
     # --- events ----------------------------------------------------------------------------------------------------
@@ -357,16 +360,18 @@ class Replica:
 
     def apply_some(self, now: float) -> None:
         """Apply a limited number of committed entries, and complete the writes and reads that waited for them."""
+        state = self.machine.state
         if self.has_to_apply:
-            last_index = min(self.commit_index, self.last_applied + APPLY_ENTRIES_COUNT)
+            last_index = min(state.commit_index, self.last_applied + APPLY_ENTRIES_COUNT)
             if self._call is not None:
                 last_index = min(last_index, self._call[0])
             for run in self._log.runs(self.last_applied + 1, last_index, APPLY_BYTES):
                 self._apply(run, now)
-                if self.is_repairing:
+                if state.wanted_snapshot_index:
                     break
-            self._call_if_due()
-        if not self.is_repairing:
+            if self._call is not None:
+                self._call_if_due()
+        if self._reads.open and not self.is_repairing:
             self._reads.applied(self.last_applied)
         if self._schedule.is_due:
             self._try_snapshot(now)

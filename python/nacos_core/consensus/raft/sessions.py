@@ -64,8 +64,10 @@ class Sessions:
             sequences: in ascending order.
             oldest_open: the highest of all requests. Each request was still open when its origin sent it.
         """
-        first = Request(origin_id, incarnation, sequences[0], 0)
         last = Request(origin_id, incarnation, sequences[-1], oldest_open)
+        if len(sequences) == 1:
+            return self.begin(last) is Disposition.APPLY
+        first = Request(origin_id, incarnation, sequences[0], 0)
         return (
             self.begin(first) is Disposition.APPLY
             and self.results(origin_id, incarnation).keys().isdisjoint(sequences)

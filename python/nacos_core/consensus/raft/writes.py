@@ -39,8 +39,10 @@ class Writes:
     """The pending writes of this node, in order of their sequence numbers."""
 
     def __init__(self) -> None:
-        self._open: dict[int, _Write] = {}
-        self._unsent: dict[int, None] = {}
+        self.open: dict[int, _Write] = {}
+        """The pending writes; read-only for others."""
+        self.unsent: dict[int, None] = {}
+        """Those that ``take_unsent`` returns next; read-only for others."""
         self._next_sequence = 1
         self._waiting_bytes = 0
         self._extended_until = -inf
@@ -54,28 +56,23 @@ class Writes:
         self._waiting_bytes += len(command)
         sequence = self._next_sequence
         self._next_sequence += 1
-        self._open[sequence] = _Write(msgspec.Raw(command), complete, now + WRITE_WAIT_SECONDS)
-        self._unsent[sequence] = None
+        self.open[sequence] = _Write(msgspec.Raw(command), complete, now + WRITE_WAIT_SECONDS)
+        self.unsent[sequence] = None
 
     @property
     def oldest_open(self) -> int:
         """The lowest sequence number of a pending write."""
-        return next(iter(self._open), self._next_sequence)
-
-    @property
-    def has_unsent(self) -> bool:
-        """Whether there are writes to send."""
-        return bool(self._unsent)
+        return next(iter(self.open), self._next_sequence)
 
     def take_unsent(self, now: float, *, may_be_lost: bool = True) -> list[tuple[int, msgspec.Raw]]:
         """Return the writes to send and mark them as sent. ``expire`` retries them if they ``may_be_lost``."""
         # The leader needs a moment to report that a large write is arriving (see ``extend``).
         pause_seconds = WRITE_RETRY_SECONDS * (3 if self._waiting_bytes > LARGE_BYTES else 1)
         retry_at = now + pause_seconds if may_be_lost else inf
-        unsent, self._unsent = self._unsent, {}
+        unsent, self.unsent = self.unsent, {}
         taken = []
         for sequence in unsent:
-            write = self._open.get(sequence)
+            write = self.open.get(sequence)
             if write is not None:
                 write.sent_count += 1
                 write.retry_at = retry_at
@@ -87,19 +84,19 @@ class Writes:
 
         A write that arrives twice is applied once.
         """
-        self._unsent = dict.fromkeys(self._open)
+        self.unsent = dict.fromkeys(self.open)
 
     def refuse_unsent(self, error: NacosCoreError) -> None:
         """Refuse the writes that were never sent to a leader."""
-        for sequence in list(self._unsent):
-            write = self._open.get(sequence)
+        for sequence in list(self.unsent):
+            write = self.open.get(sequence)
             if write is not None and write.sent_count == 0:
-                del self._unsent[sequence]
+                del self.unsent[sequence]
                 self.applied(sequence, error)
 
     def handle_refusal(self, sequence: int, *, is_overloaded: bool, is_full: bool = False) -> None:
         """Handle a refusal: the receiver did not append the write."""
-        write = self._open.get(sequence)
+        write = self.open.get(sequence)
         if write is None:
             return
         if is_full and write.sent_count == 1:
@@ -111,21 +108,21 @@ class Writes:
 
     def handle_shortage(self, sequence: int, reason: str) -> None:
         """Handle a refusal for lack of memory. The write fails once all its copies were refused."""
-        if (write := self._open.get(sequence)) is not None:
+        if (write := self.open.get(sequence)) is not None:
             write.sent_count -= 1
             if not write.sent_count:
                 self.applied(sequence, MemoryFull(reason))
 
     def applied(self, sequence: int, outcome: Outcome | NacosCoreError) -> None:
         """Complete a write; do nothing if it is no longer pending."""
-        write = self._open.pop(sequence, None)
+        write = self.open.pop(sequence, None)
         if write is not None:
             self._waiting_bytes -= len(write.command)
             write.complete(outcome)
 
     def open_sequences(self) -> list[int]:
         """Return the sequence numbers of all pending writes."""
-        return list(self._open)
+        return list(self.open)
 
     def extend(self, now: float) -> None:
         """Give large writes more time, because a long message is under way. A retry would only queue behind it."""
@@ -136,26 +133,26 @@ class Writes:
 
     def expire(self, now: float) -> None:
         """Fail expired writes and retry those that may have been lost."""
-        for sequence, write in list(self._open.items()):
+        for sequence, write in list(self.open.items()):
             if now >= self._extended(write.expires_at):
-                self._unsent.pop(sequence, None)
+                self.unsent.pop(sequence, None)
                 self.applied(sequence, _gave_up(write, "the write was not confirmed in time"))
             elif now >= self._extended(write.retry_at):
-                self._unsent[sequence] = None
+                self.unsent[sequence] = None
 
     def fail_all(self, reason: str) -> None:
         """Fail all pending writes because the node stops."""
-        for sequence, write in list(self._open.items()):
+        for sequence, write in list(self.open.items()):
             self.applied(sequence, _gave_up(write, reason))
-        self._unsent = {}
+        self.unsent = {}
 
     @property
     def deadline(self) -> float:
         """When ``expire`` is due; seconds."""
-        if not self._open:
+        if not self.open:
             return inf
-        sequence, oldest = next(iter(self._open.items()))
-        due_at = oldest.expires_at if sequence in self._unsent else min(oldest.expires_at, oldest.retry_at)
+        sequence, oldest = next(iter(self.open.items()))
+        due_at = oldest.expires_at if sequence in self.unsent else min(oldest.expires_at, oldest.retry_at)
         return self._extended(due_at) if self._extension_seconds else due_at
 
     def _extended(self, due_at: float) -> float:

@@ -30,8 +30,9 @@ async def run_pump(
             dispatch(events)
             process_events()
 
+    descriptor = reactor.fileno()
     while True:
-        await trio.lowlevel.wait_readable(reactor.fileno())
+        await trio.lowlevel.wait_readable(descriptor)
         while True:
             supervisor.attempt("clients", turn)
             if not reactor.more:
