@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from nacos_core.consensus.raft import writes
+from nacos_core.consensus.raft import pending_writes
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.effects import Send
 from nacos_core.consensus.raft.elections import Elections
@@ -20,12 +20,12 @@ from nacos_core.consensus.raft.follower import Follower
 from nacos_core.consensus.raft.leader import Leader
 from nacos_core.consensus.raft.messages import AppendEntries, AppendResponse
 from nacos_core.consensus.raft.pending_reads import PendingReads
+from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.read_index import ReadIndex
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.server import Server
 from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import State
-from nacos_core.consensus.raft.writes import Writes
 from nacos_core.errors import NotReady
 from nacos_core.simulation import Simulation
 from nacos_core.simulation.clients import ClientProfile
@@ -410,11 +410,11 @@ def apply_what_was_applied(patch: pytest.MonkeyPatch) -> None:
 
 
 def forget_open_writes(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Writes, "oldest_open", property(lambda self: self._next_sequence))
+    patch.setattr(PendingWrites, "oldest_open", property(lambda self: self._next_sequence))
 
 
 def deny_what_may_have_happened(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(writes, "_gave_up", lambda write, reason: NotReady(reason))
+    patch.setattr(pending_writes, "_gave_up", lambda write, reason: NotReady(reason))
 
 
 # --- the list ---------------------------------------------------------------------------------------------------------

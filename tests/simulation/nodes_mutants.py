@@ -12,9 +12,9 @@ import msgspec
 import trio
 
 from nacos_core import limits
+from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.sessions import Sessions
-from nacos_core.consensus.raft.writes import Writes
 from nacos_core.features.config.commands import PromoteGray, PublishGray, RemoveGray
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.commands import AcquireLock
@@ -122,16 +122,16 @@ def count_all_origins_as_one(patch: pytest.MonkeyPatch) -> None:
 
 def renumber_resent_writes(patch: pytest.MonkeyPatch) -> None:
     """Give resent writes new numbers, so that a write may be in the log twice."""
-    original = Writes.send_all_again
+    original = PendingWrites.send_all_again
 
-    def renumber(self: Writes) -> None:
+    def renumber(self: PendingWrites) -> None:
         writes, self.open = list(self.open.values()), {}
         for write in writes:
             self.open[self._next_sequence] = write
             self._next_sequence += 1
         original(self)
 
-    patch.setattr(Writes, "send_all_again", renumber)
+    patch.setattr(PendingWrites, "send_all_again", renumber)
 
 
 def report_refused_writes_as_done(patch: pytest.MonkeyPatch) -> None:

@@ -16,9 +16,9 @@ from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.lookout_driver import Lookout
 from nacos_core.consensus.raft import driver, snapshots
 from nacos_core.consensus.raft.driver import RaftDriver
+from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.server import Server
-from nacos_core.consensus.raft.writes import Writes
 from nacos_core.features.locks.acquisitions import Acquisitions
 from nacos_core.features.replicas.tasks import comparisons
 from nacos_core.replication.state_machine import StateMachine
@@ -151,7 +151,7 @@ def count_only_whole_messages(patch: pytest.MonkeyPatch) -> None:
 
 
 def give_long_writes_no_time(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Writes, "extend", lambda self, now: None)
+    patch.setattr(PendingWrites, "extend", lambda self, now: None)
 
 
 # --- replicas and locks -----------------------------------------------------------------------------------------------

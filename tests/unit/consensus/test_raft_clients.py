@@ -13,9 +13,9 @@ from nacos_core.consensus.raft.entries import Request
 from nacos_core.consensus.raft.jobs import RestoreSnapshot
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused
 from nacos_core.consensus.raft.pending_reads import READ_RETRY_SECONDS, READ_WAIT_SECONDS, PendingReads
+from nacos_core.consensus.raft.pending_writes import WRITE_RETRY_SECONDS, WRITE_WAIT_SECONDS, PendingWrites
 from nacos_core.consensus.raft.sessions import REMOVED_MEMBERS_SESSIONS_COUNT_MAX, Disposition, Sessions
 from nacos_core.consensus.raft.snapshots import Outgoing
-from nacos_core.consensus.raft.writes import WRITE_RETRY_SECONDS, WRITE_WAIT_SECONDS, Writes
 from nacos_core.errors import NotReady, OutcomeUnknown, Overloaded
 from support.raft_cluster import Cluster
 
@@ -33,9 +33,9 @@ def a_cluster() -> Cluster:
 # --- writes --------------------------------------------------------------------------------------------------------
 
 
-def a_write(now: float = 0.0) -> tuple[Writes, list[Any]]:
+def a_write(now: float = 0.0) -> tuple[PendingWrites, list[Any]]:
     outcomes: list[Any] = []
-    writes = Writes()
+    writes = PendingWrites()
     writes.add(COMMAND, outcomes.append, now)
     return writes, outcomes
 
@@ -91,7 +91,7 @@ def test_write_is_completed_once() -> None:
 
 
 def test_pending_writes_are_limited(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nacos_core.consensus.raft.writes.PROPOSALS_BYTES_MAX", 2 * len(COMMAND))
+    monkeypatch.setattr("nacos_core.consensus.raft.pending_writes.PROPOSALS_BYTES_MAX", 2 * len(COMMAND))
     writes, outcomes = a_write()
     writes.add(COMMAND, outcomes.append, 0.0)
     writes.add(COMMAND, outcomes.append, 0.0)

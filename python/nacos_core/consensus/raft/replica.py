@@ -51,10 +51,10 @@ from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, S
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, NotMember, ReplicaMessage
 from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
+from nacos_core.consensus.raft.pending_writes import Complete, PendingWrites
 from nacos_core.consensus.raft.progress import ProgressState
 from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import RandomFloat, Timing
-from nacos_core.consensus.raft.writes import Complete, Writes
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
 from nacos_core.replication.stream import Sliceable, Stream
 
@@ -131,7 +131,7 @@ class Replica:
         self._restore()
         self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
         self._committed_before = log.committed_index
-        self._writes = Writes()
+        self._writes = PendingWrites()
         self._reads = PendingReads(incarnation)
         self._changes: dict[int, ChangeComplete] = {}
         self._next_change_id = 0

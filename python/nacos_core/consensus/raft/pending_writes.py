@@ -35,7 +35,7 @@ class _Write(msgspec.Struct):
     retry_at: float = 0.0
 
 
-class Writes:
+class PendingWrites:
     """The pending writes of this node, in order of their sequence numbers."""
 
     def __init__(self) -> None:
