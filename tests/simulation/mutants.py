@@ -456,7 +456,7 @@ MUTANTS = [
     Mutant(offer_where_two_are_no_majority, storm, ("Committed Is Durable",)),
     Mutant(apply_beyond_the_commit, storm, ("Applied Is Committed",)),
     # Members
-    Mutant(count_learners, changes, ("Elected by a Majority", "Committed Is Durable")),
+    Mutant(count_learners, changes, ("Elected by a Majority", "Committed Is Durable", "Heals")),
     Mutant(change_members_at_any_time, churn, ("No Change Before the No-op", "One Change at a Time")),
     Mutant(members_count_once_committed, churn, ("Newest Configuration Counts",)),
     Mutant(members_stay_when_they_are_cut, churn, ("Newest Configuration Counts",)),
