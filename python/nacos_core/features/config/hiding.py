@@ -4,11 +4,12 @@ The functions take linear time, but seconds for the longest contents: servers ca
 """
 
 from collections import defaultdict, deque
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from itertools import chain
 from typing import Final, TypeAlias
 
 from nacos_core.features.config.secret_values import find_secrets, is_json
+from nacos_core.features.config.spellings import find_known
 
 MASK: Final = "******"
 """Stands for a secret of any length."""
@@ -22,19 +23,21 @@ _Label: TypeAlias = tuple[int, str]
 """A hash of the lines that a secret is nested in, and the text before it."""
 
 
-def hide(content: str, type: str, data_id: str) -> str:
+def hide(content: str, type: str, data_id: str, known: Collection[str] = ()) -> str:
     """Return the content with ``MASK`` instead of each secret."""
-    return MASK.join(_split(content, type, data_id)[0])
+    return MASK.join(_split(content, type, data_id, known)[0])
 
 
-def hide_pair(old: str, new: str, type: str, data_id: str, old_type: str = "") -> tuple[str, str]:
+def hide_pair(
+    old: str, new: str, type: str, data_id: str, old_type: str = "", known: Collection[str] = ()
+) -> tuple[str, str]:
     """Hide the secrets of two versions. The results differ if the versions do: see ``CHANGED_MASK``.
 
     Args:
         old_type: the type of the old version, if it is another one.
     """
-    old_texts, old_secrets = _split(old, old_type or type, data_id)
-    new_texts, new_secrets = _split(new, type, data_id)
+    old_texts, old_secrets = _split(old, old_type or type, data_id, known)
+    new_texts, new_secrets = _split(new, type, data_id, known)
     by_label: dict[_Label, deque[str]] = defaultdict(deque)
     for label, secret in zip(_labels(old_texts), old_secrets, strict=True):
         by_label[label].append(secret)
@@ -52,18 +55,25 @@ def hide_pair(old: str, new: str, type: str, data_id: str, old_type: str = "") -
 
 
 def hidden_difference(
-    old: str, new: str, type: str, data_id: str, old_name: str, new_name: str, old_type: str = ""
+    old: str,
+    new: str,
+    type: str,
+    data_id: str,
+    old_name: str,
+    new_name: str,
+    old_type: str = "",
+    known: Collection[str] = (),
 ) -> str:
     """Return the differences as ``diff -u`` prints them, without secrets; empty if the contents are equal."""
     from nacos_core.features.config.difference import unified
 
-    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type), old_name, new_name)
+    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known), old_name, new_name)
 
 
-def locate(content: str, type: str, data_id: str) -> list[tuple[int, int]]:
+def locate(content: str, type: str, data_id: str, known: Collection[str] = ()) -> list[tuple[int, int]]:
     """Return start and end of each secret in UTF-16 units, as JavaScript counts."""
     units, at, count = [], 0, 0
-    for place in chain.from_iterable(_find(content, type, data_id)):
+    for place in chain.from_iterable(_find(content, type, data_id, known)):
         count += len(content[at:place].encode("utf-16-le")) // 2
         at = place
         units.append(count)
@@ -80,16 +90,22 @@ def writes_mask(old: str, new: str, type: str, data_id: str) -> bool:
     return MASK in new and count(new) > count(old)
 
 
-def _find(content: str, type: str, data_id: str) -> list[tuple[int, int]]:
+def _find(content: str, type: str, data_id: str, known: Collection[str] = ()) -> list[tuple[int, int]]:
     if content and (data_id.startswith("cipher-") or len(content) > HIDING_CHARACTERS_MAX):
         return [(0, len(content))]
-    return find_secrets(content, type)
+    merged: list[tuple[int, int]] = []
+    for start, end in sorted((*find_secrets(content, type), *find_known(content, known))):
+        if merged and start <= merged[-1][1]:
+            merged[-1] = merged[-1][0], max(end, merged[-1][1])
+        else:
+            merged.append((start, end))
+    return merged
 
 
-def _split(content: str, type: str, data_id: str) -> tuple[list[str], list[str]]:
+def _split(content: str, type: str, data_id: str, known: Collection[str] = ()) -> tuple[list[str], list[str]]:
     """Return the texts around the secrets, and the secrets between them."""
     texts, secrets, at, quote = [], [], 0, ""
-    spans = _find(content, type, data_id)
+    spans = _find(content, type, data_id, known)
     keeps_json = bool(spans) and is_json(content)
     for start, end in spans:
         text = quote + content[at:start]
