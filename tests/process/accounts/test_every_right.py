@@ -19,6 +19,8 @@ from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+SEARCHES = {("POST", f"/nacos/v3/console/cs/config/{name}") for name in ("search", "contents")}
+"""Reads that take their filters in the body, because the text to find may be a secret."""
 FOR_ALL_USERS = {
     ("GET", "/nacos/actuator/prometheus"),
     *(("GET", f"/nacos/{path}/metrics") for path in ("v1/ns/ops", "v2/ns/operator", "v2/ns/ops")),
@@ -42,6 +44,7 @@ FOR_ALL_USERS = {
         for kind in ("review/protection", "review/request", "cs/rollout")
     ),
     ("GET", "/nacos/v3/console/session/contents"),
+    *SEARCHES,
     *(
         ("GET", f"/nacos/v3/console/cs/{path}")
         for path in ("config/search", "config/contents", "config/delivery/list", "config/gray/all", "history/changes")
@@ -154,7 +157,7 @@ def test_reader_role_reads_everything_and_changes_nothing(node: NodeProcess, acc
     refused = {route for route, answer in answers.items() if answer.status == 403}
     changes = {(method, path) for method, path in answers if method != "GET" and path != phrases.V1_LISTEN}
     assert refused - changes == NOT_FOR_READERS
-    assert changes - refused - BY_IDS == set()
+    assert changes - refused - BY_IDS == SEARCHES
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         lock = {"key": "of-support", "lockType": "NACOS_LOCK", "expiredTime": 1000}

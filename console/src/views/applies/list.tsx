@@ -1,4 +1,4 @@
-/** The latest sets of changes that `nacos-core config apply` has made. */
+/** The latest sets of changes that took effect together: folders from Git, replacements, changes of values. */
 
 import { href, namespace } from "../../address";
 import { api, type Data } from "../../api/client";

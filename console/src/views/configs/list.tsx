@@ -1,7 +1,7 @@
 /** The list of configurations, over one namespace or all. It shows how a list with filters is built. */
 
 import { useState } from "preact/hooks";
-import { ALL_NAMESPACES, href, namespace, queryValue, setQuery } from "../../address";
+import { ALL_NAMESPACES, href, namespace, privateValue, queryValue, setQuery, ticketFor } from "../../address";
 import { api, type Data } from "../../api/client";
 import { forEachConfig, keyOf, type Refusal } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
@@ -39,7 +39,7 @@ export default function ConfigList() {
   const filters = {
     dataId: queryValue("name"),
     groupName: queryValue("group"),
-    content: queryValue("content"),
+    content: privateValue("content"),
     tag: queryValue("tag"),
     appName: queryValue("application"),
     type: queryValue("type"),
@@ -49,7 +49,7 @@ export default function ConfigList() {
   const rows = useRemoteRows(
     async (page, signal) => {
       const query = { namespaceId: where, ...filters, ...page, orderBy: order.name, descending: order.isDescending, withViewed: true };
-      const found = await api.get("/nacos/v3/console/cs/config/search", query, signal);
+      const found = await api.search("/nacos/v3/console/cs/config/search", query, signal);
       return { count: found.totalCount, rows: found.pageItems };
     },
     [where, filters, order],
@@ -64,7 +64,7 @@ export default function ConfigList() {
         <h1>{t("title")}</h1>
         <span class="space" />
         {where !== ALL_NAMESPACES && may("r", "config") && (
-          <a class="button" href={href("transfer", { ...more, name, group, application })}>
+          <a class="button" href={href("transfer", { ...more, name, group, application, content: queryValue("content") })}>
             <Icon name="download" />
             {t("export")}
           </a>
@@ -79,7 +79,9 @@ export default function ConfigList() {
       <Filters count={rows.count}>
         <SearchField label={t("name")} value={filters.dataId} onSearch={filter("name")} isMain />
         <SearchField label={t("group")} value={filters.groupName} onSearch={filter("group")} />
-        {may("r", "config") && <SearchField label={t("contentSearch")} value={filters.content} onSearch={filter("content")} />}
+        {may("r", "config") && (
+          <SearchField label={t("contentSearch")} value={filters.content} onSearch={(text) => filter("content")(ticketFor(text))} />
+        )}
         <SearchField label={t("tag")} value={filters.tag} onSearch={filter("tag")} />
         <SearchField label={t("application")} value={filters.appName} onSearch={filter("application")} />
         <Choice

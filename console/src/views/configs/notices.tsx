@@ -11,8 +11,12 @@ export function findSyntaxError(type: string, content: string): string | undefin
   return problem && t("invalid", { type: typeName(type), line: lineAt(content, problem.from), problem: problem.message });
 }
 
+/** The masks of differences. Nobody types them as a value. */
+const MARKED_MASKS = ["****** (changed)", "****** (new)"];
+
 /** Return an error if a key has a mask instead of its value: the content was pasted from a hidden view. */
 export function findPastedMask(before: string, after: string): string | undefined {
+  if (MARKED_MASKS.some((mask) => after.includes(mask) && !before.includes(mask))) return t("writesMask");
   const keys = after.split(/(?<!\*)\*{6}(?!\*)/).slice(0, -1);
   const isPasted = keys.some((text) => {
     const key = text.slice(-40).split("\n").at(-1) ?? "";

@@ -8,14 +8,17 @@ export const t = textsOf({
     "{count} {configuration becomes|configurations become} invalid. {first}",
     "{count} 个配置将变为无效。{first}",
   ],
-  chosen: ["{count} matches in {configs} configurations", "{configs} 个配置中的 {count} 处匹配"],
+  chosen: [
+    "{count} {match|matches} in {configs} {configs:configuration|configurations}",
+    "{configs} 个配置中的 {count} 处匹配",
+  ],
+  conflict: ["Close this dialog and preview again: {reason}", "请关闭此对话框并重新预览：{reason}"],
   cut: ["There are more. Publish these first, or use the filters.", "还有更多匹配。请先发布这些，或使用筛选条件。"],
   find: ["Find", "查找"],
-  forgotten: ["the history does not have the previous content any more", "历史记录中已没有之前的内容"],
   group: ["Only in groups with", "仅限分组"],
-  lastBatch: [
-    "“{find}” was replaced by “{replacement}” in {count} configurations,",
-    "已在 {count} 个配置中将“{find}”替换为“{replacement}”，",
+  hiddenMatches: [
+    "Hidden secrets have {count} {match|matches} in {configs} {configs:configuration|configurations}. Reveal the secrets to replace text in them. The audit log records this.",
+    "{configs} 个配置的隐藏敏感值中有 {count} 处匹配。显示敏感值后才能替换，此操作会记入审计日志。",
   ],
   mode: ["Search for", "匹配方式"],
   name: ["Only in names with", "仅限名称"],
@@ -30,21 +33,12 @@ export const t = textsOf({
   publishAnyway: ["Publish anyway", "仍然发布"],
   published: ["Configurations changed: {count}", "已更改的配置：{count}"],
   publishText: [
-    "Clients get the new versions at once. Configurations that someone else changes now are left out.",
-    "客户端将立即获得新版本。其他人正在修改的配置将被跳过。",
+    "All configurations change together, or none does. Clients get the new versions at once.",
+    "所有配置要么同时更改，要么都不更改。客户端将立即获得新版本。",
   ],
   publishTitle: ["Change {count} {configuration|configurations}?", "更改 {count} 个配置？"],
   replacement: ["Replace with", "替换为"],
-  secretsLeftOut: [
-    "Secrets are hidden, and nothing in them is replaced. The audit log records who reveals them.",
-    "敏感值已隐藏，其中的内容不会被替换。显示敏感值的操作会记入审计日志。",
-  ],
-  takeBack: ["Take it back", "撤销"],
-  takeBackTitle: [
-    "Take back the replacement in {count} {configuration|configurations}?",
-    "撤销 {count} 个配置中的替换？",
-  ],
-  takenBack: ["Configurations with their previous content again: {count}", "已恢复原内容的配置：{count}"],
+  showApply: ["Show or take back", "查看或撤销"],
   title: ["Replace", "批量替换"],
   tooMany: [
     "One configuration has more than {count} matches. Search for a longer text.",

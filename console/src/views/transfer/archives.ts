@@ -32,7 +32,7 @@ export interface Filters {
 export async function findIds(filters: Filters): Promise<string[]> {
   const ids: string[] = [];
   for (let pageNo = 1; ; pageNo++) {
-    const page = await api.get("/nacos/v3/console/cs/config/search", { ...filters, pageNo, pageSize: PAGE_SIZE });
+    const page = await api.search("/nacos/v3/console/cs/config/search", { ...filters, pageNo, pageSize: PAGE_SIZE });
     ids.push(...page.pageItems.map((each) => each.id));
     if (!page.pageItems.length || ids.length >= Math.min(page.totalCount, EXPORTED_MAX)) return ids;
   }

@@ -1,4 +1,4 @@
-import { namespace, queryValue, setQuery } from "../../address";
+import { namespace, privateValue, queryValue, setQuery, ticketFor } from "../../address";
 import { api } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
 import { Failure, useData } from "../../components/data";
@@ -12,7 +12,7 @@ export function Export() {
     namespaceId: namespace(),
     dataId: queryValue("name"),
     groupName: queryValue("group"),
-    content: queryValue("content"),
+    content: privateValue("content"),
     tag: queryValue("tag"),
     appName: queryValue("application"),
     type: queryValue("type"),
@@ -20,7 +20,7 @@ export function Export() {
   const { namespaceId, ...narrowing } = filters;
   const isAll = !Object.values(narrowing).some(Boolean);
   const found = useData(
-    (signal) => api.get("/nacos/v3/console/cs/config/search", { ...filters, pageSize: 1 }, signal),
+    (signal) => api.search("/nacos/v3/console/cs/config/search", { ...filters, pageSize: 1 }, signal),
     Object.values(filters),
   );
   const count = found.error ? undefined : found.data?.totalCount;
@@ -33,7 +33,7 @@ export function Export() {
       <div class="filters">
         <SearchField label={t("name")} value={filters.dataId} onSearch={filter("name")} />
         <SearchField label={t("group")} value={filters.groupName} onSearch={filter("group")} />
-        <SearchField label={t("content")} value={filters.content} onSearch={filter("content")} />
+        <SearchField label={t("content")} value={filters.content} onSearch={(text) => filter("content")(ticketFor(text))} />
         <SearchField label={t("tag")} value={filters.tag} onSearch={filter("tag")} />
         <SearchField label={t("application")} value={filters.appName} onSearch={filter("application")} />
         <ActionButton
