@@ -133,7 +133,7 @@ class Admin:
         tls: Tls | None = None,
         dialect: Dialect = V3,
     ) -> None:
-        self.servers: Final = tuple(servers)
+        self.servers = tuple(servers)
         self._namespace = namespace
         self._login = login
         self._tls = tls
@@ -155,6 +155,12 @@ class Admin:
         """Return a client for another namespace that shares the connections of this one."""
         other = copy.copy(self)
         other._namespace, other._dialect = namespace, dialect
+        return other
+
+    def at(self, server: ServerAddress) -> "Admin":
+        """Return a client for one of the servers that shares the connections of this one."""
+        other = copy.copy(self)
+        other.servers = (server,)
         return other
 
     async def search(
@@ -355,17 +361,20 @@ class Admin:
         data_id: str = "",
         group: str = "",
         ids: Sequence[str] = (),
+        finished: bool = False,
         progress: Progress = lambda done, whole: None,
     ) -> int:
         """Write an archive of the namespace, or of the selected configurations, to ``file``. Return its size in bytes.
 
         Args:
             ids: ids of configurations, as lists show them. With them, data id and group do not count.
+            finished: write templates as clients get them, with their secrets. The audit log records this.
 
         Raises:
             Unreachable, ServerRefused: the file is then incomplete.
         """
         parameters = {"dataId": data_id, "$group": group, "appName": "", "ids": ",".join(ids)}
+        parameters |= {"finished": "true"} if finished else {}
         http_timeout = httpx.Timeout(self._timeout.connect, read=CLIENT_TRANSFER_SECONDS)
         read_body = _save_to(file, progress)
         return int(
