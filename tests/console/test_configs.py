@@ -196,19 +196,22 @@ def validating(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess
         yield running
 
 
-def test_refused_removal_is_named_and_the_others_are_deleted(node: NodeProcess, open_view: OpenView) -> None:
+def test_failed_removal_keeps_the_selection_for_another_try(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("removal")
-    for name in ("a.yaml", "b.yaml"):
+    for name in ("a.yaml", "b.yaml", "c.yaml"):
         publish(node, namespace, name)
     page = open_view(f"configs?namespace={namespace}")
     page.get_by_label("Select all loaded rows").check()
+    page.get_by_label("Select c.yaml").uncheck()
     page.get_by_role("button", name="Delete").click()
     expect(page.locator("dialog")).to_contain_text(namespace)
-    page.route(re.compile("dataId=a.yaml"), lambda route: route.fulfill(status=503, body="no leader"), times=1)
+    page.route(re.compile("batchDelete"), lambda route: route.fulfill(status=503, body="no leader"), times=1)
     page.locator("dialog").get_by_role("button", name="Delete").click()
-    expect(page.get_by_role("alert")).to_contain_text("a.yaml: no leader")
-    expect(page.get_by_text("Deleted: 1")).to_be_visible()
-    expect(page.locator("[role=cell] a")).to_have_text(["a.yaml"])
+    expect(page.get_by_role("alert")).to_contain_text("no leader")
+    page.get_by_role("button", name="Delete").click()
+    page.locator("dialog").get_by_role("button", name="Delete").click()
+    expect(page.get_by_text("Deleted: 2")).to_be_visible()
+    expect(page.locator("[role=cell] a")).to_have_text(["c.yaml"])
 
 
 @pytest.mark.parametrize("is_dark", [False, True])

@@ -84,47 +84,7 @@ export function namespacesOf(keys: readonly ConfigKey[]): string[] {
 
 const EXISTS = 410;
 
-/** The console itself has noticed a change of someone else. */
-export class ChangedByOthers extends Error {}
-
 /** Return whether a publication failed because someone else has changed or created the configuration. */
 export function isChangedByOthers(error: unknown): boolean {
-  if (error instanceof ChangedByOthers) return true;
   return error instanceof ApiError && (error.isConflict || error.code === EXISTS);
-}
-
-export interface Publication {
-  key: ConfigKey;
-  version: ConfigVersion;
-  /** MD5 of the version to replace; empty if the configuration must not exist. */
-  md5: string;
-}
-
-export interface Refusal {
-  key: ConfigKey;
-  /** Undefined: someone else has changed the configuration. */
-  reason: string | undefined;
-}
-
-const AT_ONCE_COUNT = 4;
-
-/** Do something with many configurations. Return those that were refused, with the reasons. */
-export async function forEachConfig<Item extends { key: ConfigKey }>(
-  items: readonly Item[],
-  act: (item: Item) => Promise<void>,
-): Promise<Refusal[]> {
-  const refused: Refusal[] = [];
-  const rest = items.values();
-  const work = async () => {
-    for (const item of rest) {
-      try {
-        await act(item);
-      } catch (error) {
-        const reason = isChangedByOthers(error) ? undefined : error instanceof Error ? error.message : String(error);
-        refused.push({ key: item.key, reason });
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: AT_ONCE_COUNT }, work));
-  return refused;
 }

@@ -3,15 +3,20 @@ import { textsOf } from "../../texts";
 export const t = textsOf({
   all: ["All", "全部"],
   allEqual: ["Both namespaces have the same contents", "两个命名空间的配置内容相同"],
+  changedMeanwhile: [
+    "Nothing was copied, because {name} has changed. Load the page again to compare the new versions.",
+    "{name} 已发生变化，未复制任何配置。请重新加载页面以比较新版本。",
+  ],
   changes: ["All differences", "所有差异"],
   choose: ["Choose a namespace", "选择命名空间"],
   chooseText: ["Choose a namespace to compare with", "请选择要比较的命名空间"],
   clear: ["Clear selection", "取消选择"],
   copied: ["Copied: {count}", "已复制：{count}"],
   copy: ["Copy", "复制"],
+  copyMessage: ["Copy from {here}", "从 {here} 复制"],
   copyText: [
-    "Contents and attributes are copied. Attributes that only the target has, such as a schema, stay.",
-    "将复制内容和属性。仅目标配置具有的属性（例如 Schema）保持不变。",
+    "Contents and attributes are copied, all or nothing. Attributes that only the target has, such as a schema, stay.",
+    "将复制内容和属性，要么全部成功，要么都不复制。仅目标配置具有的属性（例如 Schema）保持不变。",
   ],
   copyTitle: [
     "Copy {count} {configuration|configurations} from {here} to {there}",

@@ -1,9 +1,8 @@
 /** The list of configurations, over one namespace or all. It shows how a list with filters is built. */
 
-import { useState } from "preact/hooks";
 import { ALL_NAMESPACES, href, namespace, privateValue, queryValue, setQuery, ticketFor } from "../../address";
 import { api, type Data } from "../../api/client";
-import { forEachConfig, keyOf, type Refusal } from "../../api/configs";
+import { keyOf } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
 import { toast } from "../../components/dialog";
@@ -11,7 +10,6 @@ import { EmptyNamespace } from "../../components/elsewhere";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { Icon } from "../../components/icons";
-import { Refusals } from "../../components/refusals";
 import { currentOrder, useRemoteRows } from "../../components/rows";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { Time } from "../../components/time";
@@ -55,7 +53,6 @@ export default function ConfigList() {
     [where, filters, order],
   );
   const selection = useSelection<Config>();
-  const [refused, setRefused] = useState<readonly Refusal[]>([]);
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
 
   return (
@@ -94,14 +91,7 @@ export default function ConfigList() {
           ]}
         />
       </Filters>
-      <SelectionBar
-        selection={selection}
-        onRemoved={(kept) => {
-          setRefused(kept);
-          rows.reload?.();
-        }}
-      />
-      <Refusals refused={refused} />
+      <SelectionBar selection={selection} onRemoved={() => rows.reload?.()} />
       <Table
         label={t("title")}
         columns={columnsOf(where === ALL_NAMESPACES)}
@@ -186,7 +176,7 @@ function columnsOf(hasNamespace: boolean): Column<Config>[] {
   ];
 }
 
-function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; onRemoved: (kept: Refusal[]) => void }) {
+function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; onRemoved: () => void }) {
   const count = selection.value.size;
   if (!count) return null;
   const ids = [...selection.value.values()].map((each) => each.id);
@@ -195,13 +185,13 @@ function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; 
     const keys = [...selection.value.values()].map(keyOf);
     const reason = await confirmRemoval(keys);
     if (!reason) return;
-    const refused = await forEachConfig(
-      keys.map((key) => ({ key })),
-      async ({ key }) => void (await api.delete("/nacos/v3/console/cs/config", { ...key, ...reason })),
-    );
-    if (refused.length < count) toast(t("removed", { count: count - refused.length }));
+    try {
+      await api.delete("/nacos/v3/console/cs/config/batchDelete", { ids: ids.join(), ...reason });
+    } finally {
+      onRemoved(); // a failure may have come after the first removals
+    }
+    toast(t("removed", { count }));
     clear();
-    onRemoved(refused);
   };
   return (
     <div class="selection-bar" role="status">
