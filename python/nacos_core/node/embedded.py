@@ -254,9 +254,9 @@ class ConfigService:
     ) -> "ConfigView | None":
         """Return the current configuration as this node knows it, or None.
 
-        It has the same attributes as the configurations that clients return.
+        It has the same attributes as the configurations that clients return. A template has its values filled in.
         """
-        return self._hub.configs.get(namespace_of(namespace), group, data_id)
+        return self._hub.configs.served(namespace_of(namespace), group, data_id)
 
     async def get_linearizable(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE

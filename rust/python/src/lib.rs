@@ -9,6 +9,7 @@ mod connections;
 mod distro;
 mod errors;
 mod events;
+mod finished;
 mod frozen;
 mod grays;
 mod grpc_client;

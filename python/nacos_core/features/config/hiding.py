@@ -3,6 +3,7 @@
 The functions take linear time, but seconds for the longest contents: servers call them in a worker thread.
 """
 
+import json
 from collections import defaultdict, deque
 from collections.abc import Collection, Iterator
 from itertools import chain
@@ -26,6 +27,12 @@ _Label: TypeAlias = tuple[int, str]
 def hide(content: str, type: str, data_id: str, known: Collection[str] = ()) -> str:
     """Return the content with ``MASK`` instead of each secret."""
     return MASK.join(_split(content, type, data_id, known)[0])
+
+
+def hide_value(name: str, text: str, known: Collection[str] = ()) -> str:
+    """Return a plain named value, or ``MASK`` if a setting with its name and text would have something hidden."""
+    setting = json.dumps({name: text}, ensure_ascii=False)
+    return text if hide(setting, "json", "", known) == setting else MASK
 
 
 def hide_pair(

@@ -14,6 +14,7 @@ from nacos_core.features.config.api.hidden import (
     Secrets,
     ViewedConfig,
     describe_version,
+    find_known_secrets,
     may_read,
     note_reveal,
     show,
@@ -107,7 +108,8 @@ async def find_contents(call: Call, asked: FindContents) -> FoundContents:
         found.configs.append(ConfigContent(key[0], key[1], key[2], describe_version(config)))
     if asked.secrets:
         for each in found.configs:
-            places = await call.compute(len(each.version.content), _locate_secrets, each)
+            known = find_known_secrets(call, each.namespace_id)
+            places = await call.compute(len(each.version.content), _locate_secrets, each, known)
             if asked.secrets == "hide":
                 each.secrets = places
             elif places:
@@ -118,7 +120,7 @@ async def find_contents(call: Call, asked: FindContents) -> FoundContents:
     return found
 
 
-def _locate_secrets(config: ConfigContent) -> list[tuple[int, int]]:
+def _locate_secrets(config: ConfigContent, known: frozenset[str]) -> list[tuple[int, int]]:
     from nacos_core.features.config import hiding
 
-    return hiding.locate(config.version.content, config.version.type, config.data_id)
+    return hiding.locate(config.version.content, config.version.type, config.data_id, known)

@@ -209,7 +209,8 @@ def describe(version: int, key: Key, config: "ConfigView") -> dict[str, object]:
     }
     attributes = config.attributes()
     if version == 1:
-        named = {each.name: attributes[name] for name, each in ATTRIBUTES.items()}
+        shown = {name: each for name, each in ATTRIBUTES.items() if each.shown != "if set" or attributes[name]}
+        named = {each.name: attributes[name] for name, each in shown.items()}
         return described | named | {"tenant": namespace, "group": group}
     always = {each.name: attributes[name] for name, each in ATTRIBUTES.items() if each.shown == "always"}
     if_set = {each.name: attributes[name] for name, each in ATTRIBUTES.items() if each.shown == "if set"}
