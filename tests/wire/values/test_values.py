@@ -22,9 +22,8 @@ def template(admin):
 
 def add_user(team, name, *grants):
     user = User(team.admin.port, team.accounts.add(name))
-    team.admin.do("POST", "/nacos/v3/auth/role", role=f"of-{name}", username=name)
     for resource, action in grants:
-        team.admin.do("POST", "/nacos/v3/auth/permission", role=f"of-{name}", resource=resource, action=action)
+        team.accounts.permit(name, resource, action)
     return user
 
 
