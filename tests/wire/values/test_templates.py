@@ -148,10 +148,10 @@ def test_export_has_templates_unless_finished_contents_are_asked_for(admin, team
         with zipfile.ZipFile(io.BytesIO(body)) as archive:
             return archive.read("G/a.yaml").decode(), "values" in archive.read(".metadata.yml").decode()
 
-    exported = admin.ask("GET", f"{CONFIG}/export", namespaceId="prod").body
+    exported = admin.ask("GET", f"{CONFIG}/export", namespaceId="prod").content
     assert read(exported) == (TEMPLATE, True)
     assert team.audited("config.reveal") == []
-    assert read(admin.ask("GET", f"{CONFIG}/export", namespaceId="prod", finished="true").body) == (
+    assert read(admin.ask("GET", f"{CONFIG}/export", namespaceId="prod", finished="true").content) == (
         served(admin),
         False,
     )

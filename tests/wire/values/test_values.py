@@ -47,8 +47,8 @@ def test_change_fills_all_users_in_one_entry_and_can_be_taken_back(admin, server
 
 def test_change_that_one_user_cannot_take_changes_nothing(admin):
     done(publish_template(admin, "<p>${{ db.password }}</p>", dataId="z.xml"))
-    text = refusal(set_value(admin, "db.password", "with\0nul"))
-    assert ("z.xml" in text, "with" in text.split(":")[-1].split()) == (True, False)
+    text = refusal(set_value(admin, "db.password", "unfit\0text"))
+    assert ("z.xml" in text, "unfit" in text) == (True, False)
     assert served(admin) == "password: first-secret\n"
 
 
@@ -198,7 +198,8 @@ def test_approval_of_a_template_needs_no_right_to_its_secrets_but_its_values(tea
 
 def test_secret_appears_in_no_view_for_people(team, server):
     admin = team.admin
-    admin.do("POST", "/nacos/v3/admin/core/webhook", name="all", url="https://hooks.invalid/x")
+    events = []
+    in_node(server, lambda node: setattr(node.state_machine[Webhooks], "announce", events.append))
     done(admin.publish("greeting: second-secret\n", dataId="copied.yaml"))
     digest = hashlib.md5(served(admin).encode(), usedforsecurity=False).hexdigest()
     done(set_value(admin, "db.password", "second-secret"))
@@ -217,8 +218,10 @@ def test_secret_appears_in_no_view_for_people(team, server):
         admin.do("GET", f"{APPLY}/list"),
         admin.do("GET", "/nacos/v3/auth/audit/list"),
     ]
-    queued = in_node(server, lambda node: repr(node.state[Webhooks].save()))
+    queued = repr(events)
     assert "Value prod/db.password was changed by nacos, which fills in 1 of the configurations in prod." in queued
-    assert [each for each in ("-secret", digest) if each in json.dumps(views) + queued] == []
+    assert [
+        each for each in ("first-secret", "second-secret", "third-secret", digest) if each in json.dumps(views) + queued
+    ] == []
     found = admin.do("GET", f"{CONFIG}/list", namespaceId="prod", configDetail="second-secret", pageNo=1, pageSize=9)
     assert [each["dataId"] for each in found["pageItems"]] == ["copied.yaml"]
