@@ -1,8 +1,8 @@
 """Measure how long the change of a value delays other clients, beside an apply of the same configurations.
 
 A node has 2,000 templates that refer to one secret, and as many plain configurations with the same finished contents.
-Rounds alternate: one changes the secret, the next applies the same change to the plain ones. Meanwhile a client asks for a
-missing configuration again and again. Python answers that, so its longest wait is the longest time that the node was busy.
+Rounds alternate: one changes the secret, the next applies the same change to the plain ones. Meanwhile a client asks
+for a missing configuration again and again. Python answers that, so its longest wait shows how long the node was busy.
 """
 
 from __future__ import annotations
@@ -21,7 +21,6 @@ from urllib.parse import urlencode
 
 from compare_servers import free_port
 from scale_clients import Http
-
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

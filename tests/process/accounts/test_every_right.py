@@ -58,6 +58,7 @@ BY_IDS = {
     ),
     ("POST", "/nacos/v3/console/cs/config/import/preview"),
     *(("POST", f"/nacos/v3/{api}/cs/apply{end}") for api in ("admin", "console") for end in ("", "/undo")),
+    *(("POST", f"/nacos/v3/{api}/cs/value/preview") for api in ("admin", "console")),
     ("DELETE", "/nacos/v3/admin/cs/config/batch"),
     ("DELETE", "/nacos/v3/console/cs/config/batchDelete"),
 }
@@ -66,8 +67,8 @@ NEED_BOTH = {
     ("POST", f"/nacos/v3/{api}/cs/rollout{end}")
     for api in ("admin", "console")
     for end in ("", "/pause", "/continue", "/abort")
-}
-"""Routes that need the rights to read and to write."""
+} | {("POST", f"/nacos/v3/{api}/cs/value/reveal") for api in ("admin", "console")}
+"""Routes that need two rights: to read, and to write or use."""
 NOT_FOR_READERS = {
     ("GET", "/nacos/v3/admin/core/backup"),  # has the key of the tokens
     ("GET", "/nacos/v3/console/ai/mcp/importToolsFromMcp"),  # sends requests to other servers

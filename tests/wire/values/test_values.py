@@ -145,6 +145,10 @@ def test_rights_to_configurations_do_not_change_values(team):
 
     assert listed(developer) == ["plain-by-mistake", None, "db1"]
     assert listed(viewer) == ["******", None, "db1"]
+    assert add_user(team, "blind", ("prod:*:*", "w")).ask("GET", f"{VALUE}/list", namespaceId="prod").status == 403
+    for user in (viewer, stranger):
+        body = json.dumps({"namespaceId": "prod", "content": "${{ api.token }}"}).encode()
+        assert "mistake" not in user.ask("POST", f"{VALUE}/preview", body).text
     assert [set_value(each, "host", "db2").status for each in (developer, viewer, stranger)] == [403] * 3
     assert [stranger.ask("GET", VALUE, namespaceId="prod", name=each).status for each in ("host", "absent")] == [
         403

@@ -351,7 +351,7 @@ class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
 
 def add_values(command: ApplyChanges, values: list[ValueChange]) -> ApplyChanges:
     """Return an apply that also changes these values. Without any it keeps its tag, which older members know."""
-    return ApplyWithValues(*msgspec.structs.astuple(command), values) if values else command
+    return ApplyWithValues(**msgspec.structs.asdict(command), values=values) if values else command
 
 
 def find_filler(command: Command, state: "StateMachine") -> Filler:

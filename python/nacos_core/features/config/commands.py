@@ -215,7 +215,7 @@ class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
     def with_values(self, values: str | None, current: "ConfigView | None") -> "PublishConfig":
         """Return this publication with the attribute ``values``. It gets the newer tag only if that is needed."""
         if values == IS_TEMPLATE or (values == "" and current is not None and current.values):
-            return PublishWithValues(*msgspec.structs.astuple(self), values)
+            return PublishWithValues(**msgspec.structs.asdict(self), values=values)
         return self
 
     def new_version(self, configs: "Configs") -> NewVersion:

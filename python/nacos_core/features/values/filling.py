@@ -6,7 +6,7 @@ Members do this while they apply the log, so a change of the results needs a new
 from collections.abc import Iterable
 from typing import Final, NamedTuple
 
-from nacos_core._core import Template
+from nacos_core import _core
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.state import Value, Values, reference_of
@@ -79,12 +79,12 @@ class Filler:
         return f"{'/'.join(key)} refers to a missing value ({names}): {remedy}"
 
 
-def parse(key: Key, content: bytes, type: str) -> Template:
+def parse(key: Key, content: bytes, type: str) -> "_core.Template":
     """Return a template with the places of its references. Raise ``CommandRefused`` if it is none."""
     if len(content) > TEMPLATE_BYTES_MAX:
         raise _refuse(key, f"a template has at most {TEMPLATE_BYTES_MAX} bytes, and this one has {len(content)}")
     try:
-        return Template(content, type)
+        return _core.Template(content, type)
     except ValueError as error:
         raise _refuse(key, str(error)) from None
 

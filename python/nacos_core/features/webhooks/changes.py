@@ -39,9 +39,7 @@ def compare(change: "HistoryEvent", known: Collection[str] = ()) -> str:
     if any(each is not None and len(each.content) > COMPARED_BYTES_MAX for each in (old, new)):
         return ""
     type = (new or change.config).type
-    text = hidden_difference(
-        _text(old), _text(new), type, change.data_id, "before", "after", change.config.type, known=known
-    )
+    text = hidden_difference(_text(old), _text(new), type, change.data_id, "before", "after", change.config.type, known)
     return text if len(text) <= DIFFERENCE_CHARACTERS_MAX else text[:DIFFERENCE_CHARACTERS_MAX] + "…"
 
 

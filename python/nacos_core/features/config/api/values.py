@@ -16,7 +16,7 @@ from nacos_core.features.values.changes import ValueChange, check_limits, check_
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.server.applications import needs_no_login
-from nacos_core.server.authorization import check_namespace, may_view
+from nacos_core.server.authorization import ANY, Action, Kind, check_namespace, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.numbers import integer
@@ -115,7 +115,8 @@ class OneValue(InNamespace):
 @endpoint(GET(*_paths("/list")), access="permission", response=list[NamedValue])
 async def list_values(call: Call, asked: InNamespace) -> list[NamedValue]:
     """Return the values of a namespace and those that are shared with it, as far as the user may see them."""
-    check_namespace(call.context, call.request, asked.namespace)
+    if not _has_any(call, asked.namespace, "v", "value") and not _edits_in(call, asked.namespace):
+        check_right(call, "r", asked.namespace, ANY)
     counts, found = call.context.hub.configs.count_users(), list[Value]()
 
     def add(value: Value) -> None:
@@ -152,13 +153,12 @@ async def get_value(call: Call, asked: OneValue) -> ValueDetails:
 
 @endpoint(POST(*_paths("/reveal")), access="permission", response=str, statuses=(404,))
 def reveal_value(call: Call, asked: OneValue) -> str:
-    """Return the text of a value. A secret needs the rights `r` and `u`, and the audit log records it."""
+    """Return the text of a secret. This needs the rights `r` and `u`, and the audit log records it."""
     check_right(call, "r", asked.namespace, asked.name)
+    check_right(call, "u", asked.namespace, asked.name)
     if (value := call.context.state[Values].get(reference_of(asked.namespace, asked.name))) is None:
         raise _absent(asked)
-    if value.is_secret:
-        check_right(call, "u", asked.namespace, asked.name)
-        call.note("value.reveal", f"{asked.namespace}:*:value/{asked.name}")
+    call.note("value.reveal", f"{asked.namespace}:*:value/{asked.name}")
     return value.current.text or ""
 
 
@@ -319,15 +319,19 @@ def _absent(asked: OneValue) -> RequestError:
     return RequestError(404, NOT_FOUND, f"namespace {asked.namespace} has no value {asked.name}")
 
 
-def _writes_in(call: Call, namespace: str) -> bool:
-    """Return whether the user may write a template there, and so get every plain value that the namespace knows."""
+def _has_any(call: Call, namespace: str, action: Action, kind: Kind) -> bool:
     if needs_no_login(call.context, call.request):
         return True
-    return call.context.hub.access.has_permission_in(call.request.user or "", namespace, ("w", "config"))
+    return call.context.hub.access.has_permission_in(call.request.user or "", namespace, (action, kind))
+
+
+def _edits_in(call: Call, namespace: str) -> bool:
+    """Return whether the user may write and read a template there, and so get every plain value that it knows."""
+    return _has_any(call, namespace, "w", "config") and _has_any(call, namespace, "r", "config")
 
 
 def _may_see_in(call: Call, namespace: str, name: str) -> bool:
-    return any(has_right(call, action, namespace, name) for action in ("v", "w", "u")) or _writes_in(call, namespace)
+    return has_right(call, "v", namespace, name) or _edits_in(call, namespace)
 
 
 def _may_see(call: Call, value: Value) -> bool:
@@ -336,7 +340,7 @@ def _may_see(call: Call, value: Value) -> bool:
 
 def _may_read(call: Call, value: Value) -> bool:
     namespaces = (value.namespace, *value.current.shared_with)
-    return any(has_right(call, "r", each, value.name) or _writes_in(call, each) for each in namespaces)
+    return any(has_right(call, "r", each, value.name) or _edits_in(call, each) for each in namespaces)
 
 
 async def _show_text(call: Call, value: Value, text: str | None) -> str | None:

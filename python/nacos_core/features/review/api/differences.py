@@ -101,7 +101,7 @@ def _compare_values(edit: Edit, reveals: bool, known: Collection[str]) -> str:
     """Return the difference of a value. A secret is always a mask, which says nothing about its text."""
     name = edit.key[2]
     is_secret = any("secret" in each.fields for each in (edit.before, edit.after) if each)
-    before, after = (each and each.content.decode() for each in (edit.before, edit.after))
+    before, after = (None if each is None else each.content.decode() for each in (edit.before, edit.after))
     if is_secret or not reveals:
         is_changed = is_secret or before != after
         before, after = (
