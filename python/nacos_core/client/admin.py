@@ -195,9 +195,16 @@ class Admin:
             "configDetail": content,
             "config_detail": content,
         }
-        pages = read_pages(
-            lambda page: self._send_with_fallback("GET", "list", filters | page), count or CLIENT_PAGE_COUNT
-        )
+        is_own = bool(content) and await self.identify() == "nacos-core"
+
+        async def read_page(page: dict[str, str]) -> Any:
+            if is_own:  # the term may be a password, and proxies log URLs. Other servers take it only there
+                with suppress(_NoSuchPath):
+                    form = _name_parameters(V3, filters | page) | {V3.namespace: self._namespace}
+                    return await self._send("POST", V3.list[0], form=form)
+            return await self._send_with_fallback("GET", "list", filters | page)
+
+        pages = read_pages(read_page, count or CLIENT_PAGE_COUNT)
         async with aclosing(pages):
             async for items, total_count in pages:
                 for one in items:
@@ -432,11 +439,9 @@ class Admin:
         text = ""
         for dialect in dict.fromkeys((self._dialect, V1)):
             path, fixed = getattr(dialect, operation)
-            renamed = {"$group": dialect.group, "$tags": dialect.tags}
-            query = {renamed.get(name, name): value for name, value in parameters.items() if value or dialect is V1}
             # Servers of 1.x and 2.x use an empty name for the default namespace (protocol/semantics.md section 1).
             namespace = "" if dialect is V1 and self._namespace == DEFAULT_NAMESPACE else self._namespace
-            query = fixed | query | {dialect.namespace: namespace}
+            query = fixed | _name_parameters(dialect, parameters) | {dialect.namespace: namespace}
             if dialect is V1 and operation == "import_":
                 query["namespace"] = namespace
             try:
@@ -504,6 +509,11 @@ class Admin:
             yield
         except AccessDenied as error:
             raise explain_denial(error, self._login, server) from None
+
+
+def _name_parameters(dialect: Dialect, parameters: Mapping[str, str]) -> dict[str, str]:
+    renamed = {"$group": dialect.group, "$tags": dialect.tags}
+    return {renamed.get(name, name): value for name, value in parameters.items() if value or dialect is V1}
 
 
 def _check_sender(server: ServerAddress, response: httpx.Response, body: bytes) -> None:

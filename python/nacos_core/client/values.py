@@ -52,7 +52,7 @@ class User(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
         return "/".join(self.key) + (self.release and f", release {self.release}")
 
 
-class Version(msgspec.Struct, frozen=True, kw_only=True):
+class Version(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     """An earlier version of a value."""
 
     revision: int
@@ -60,6 +60,7 @@ class Version(msgspec.Struct, frozen=True, kw_only=True):
     time: int
     user: str | None
     message: str
+    is_removal: bool = False
 
 
 class Details(msgspec.Struct, frozen=True):

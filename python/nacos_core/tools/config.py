@@ -478,7 +478,7 @@ def _has_templates(content: bytes) -> bool:
     from nacos_core.features.config import archive, metadata_yaml
 
     try:
-        return any(each.attributes().get("values") for each in archive.unpack(content).configs)
+        return any(each.values.lower() not in ("", "false") for each in archive.unpack(content).configs)
     except (archive.ArchiveRefused, metadata_yaml.MetadataIllegal):  # the server says what is wrong
         return False
 

@@ -3,16 +3,17 @@
 import argparse
 import shlex
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from nacos_core.client import values
-from nacos_core.client.errors import NoSuchRoute, ServerRefused
+from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, ServerRefused
 from nacos_core.common.names import namespace_of
-from nacos_core.errors import SettingsError
-from nacos_core.features.config.references import NAME_RULE, is_value_name
+from nacos_core.errors import ConfigRefused, SettingsError
+from nacos_core.features.values.changes import check_name
 from nacos_core.tools import remote, review_options, value_input
 from nacos_core.tools.config_gray import format_time
 from nacos_core.tools.parser import Parser
@@ -71,8 +72,12 @@ def build_parser() -> Parser:
 
 
 def _read_name(text: str) -> str:
-    if not is_value_name(text):  # it is not quoted, because it may be NAME=SECRET
-        raise argparse.ArgumentTypeError(f"a name has {NAME_RULE}; --namespace names its namespace")
+    try:
+        check_name(text)
+    except ConfigRefused:  # its message quotes the text, which may be NAME=SECRET
+        raise argparse.ArgumentTypeError(
+            "use letters, digits and _ . - only; --namespace names the namespace"
+        ) from None
     return text
 
 
@@ -108,23 +113,17 @@ async def _run(args: argparse.Namespace) -> int:
 
 
 async def _set(admin: "Admin", args: argparse.Namespace) -> int:
-    if args.secret:
-        return await _change(admin, args, {"value": args.text, "secret": "true"})
-    for each in await values.list_values(admin, args.namespace):
-        if (each.namespace_id, each.name) == (args.namespace, args.name) and each.is_secret:
-            raise SettingsError(f"{args.name} is a secret: use `{describe_setting(args.namespace, args.name)}`")
-    code = await _change(admin, args, {"value": args.text})
-    if looks_secret(args.name, args.text):
-        remote.print_message("value set", f"{args.name} looks like a secret, but all viewers see it: use --secret")
-    return code
-
-
-def looks_secret(name: str, text: str) -> bool:
-    """Return whether a text would be hidden under this name in a configuration."""
     from nacos_core.features.config import hiding  # it takes long to import
 
-    content = msgspec.json.encode({name: text}).decode()
-    return bool(text) and hiding.hide(content, "json", "") != content
+    if args.secret:
+        return await _change(admin, args, {"value": args.text, "secret": "true"})
+    with suppress(NotFound, AccessDenied):  # the user may have only the right to write
+        if (await values.read_value(admin, args.namespace, args.name)).value.is_secret:
+            raise SettingsError(f"{args.name} is a secret: use `{describe_setting(args.namespace, args.name)}`")
+    code = await _change(admin, args, {"value": args.text})
+    if args.text and hiding.hide_value(args.name, args.text) != args.text:
+        remote.print_message("value set", f"{args.name} looks like a secret, but is a plain value: use --secret")
+    return code
 
 
 async def _roll_back(admin: "Admin", args: argparse.Namespace) -> int:
@@ -234,7 +233,13 @@ async def _history(admin: "Admin", args: argparse.Namespace) -> int:
         print_json(msgspec.to_builtins(versions))
         return DONE
     rows = [
-        (str(each.revision), _shorten(each.value), format_time(each.time), each.user or "", each.message)
+        (
+            str(each.revision),
+            "(removed)" if each.is_removal else _shorten(each.value),
+            format_time(each.time),
+            each.user or "",
+            each.message,
+        )
         for each in versions
     ]
     print_table(("REVISION", "VALUE", "WHEN", "WHO", "WHY"), rows)

@@ -6,7 +6,7 @@ from getpass import getpass
 from typing import Final
 
 from nacos_core.errors import SettingsError
-from nacos_core.features.config.references import VALUE_BYTES_MAX
+from nacos_core.features.values.changes import VALUE_BYTES_MAX
 from nacos_core.tools import remote
 
 _READ_BYTES_MAX: Final = 4 * (VALUE_BYTES_MAX + 3)

@@ -19,7 +19,8 @@ from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-SEARCHES = {("POST", f"/nacos/v3/console/cs/config/{name}") for name in ("search", "contents")}
+CONSOLE_SEARCHES = {("POST", f"/nacos/v3/console/cs/config/{name}") for name in ("search", "contents")}
+SEARCHES = {*CONSOLE_SEARCHES, ("POST", "/nacos/v3/admin/cs/config/list")}
 """Reads that take their filters in the body, because the text to find may be a secret."""
 FOR_ALL_USERS = {
     ("GET", "/nacos/actuator/prometheus"),
@@ -44,7 +45,7 @@ FOR_ALL_USERS = {
         for kind in ("review/protection", "review/request", "cs/rollout")
     ),
     ("GET", "/nacos/v3/console/session/contents"),
-    *SEARCHES,
+    *CONSOLE_SEARCHES,
     *(
         ("GET", f"/nacos/v3/console/cs/{path}")
         for path in ("config/search", "config/contents", "config/delivery/list", "config/gray/all", "history/changes")

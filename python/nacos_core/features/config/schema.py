@@ -85,6 +85,8 @@ class Subject(msgspec.Struct, frozen=True):
     """Whether the command sets the schema. Otherwise it is the stored one."""
     evading_type: str = ""
     """The new type, if the stored schema applies to the stored type but not to this one."""
+    mask: str = ""
+    """Stands for texts that are unknown here. A text that contains it violates no schema."""
 
     @property
     def too_long(self) -> str | None:

@@ -76,7 +76,8 @@ class SchemaProcess:
         """Return the verdict and its reason. Cancellation ends the process."""
         if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
             return ValidationResult.SCHEMA, _LIBRARY_MISSING
-        request = msgspec.msgpack.encode((subject.type, subject.schema, subject.content if subject.type else b""))
+        content = subject.content if subject.type else b""
+        request = msgspec.msgpack.encode((subject.type, subject.schema, content, subject.mask))
         try:
             return _read_answer(await self._ask(request))
         except (_NoAnswer, OSError, *DECODING_ERRORS) as error:
