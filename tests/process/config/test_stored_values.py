@@ -23,6 +23,7 @@ def test_restored_node_serves_and_changes_its_templates(tmp_path, start_node):
     old = start_node(name="old")
     rotation = write_and_rotate(User(old.port, ""))
     back_up(old, tmp_path / "x.backup")
+    assert "prod/password" in run_ok("restore", tmp_path / "x.backup", "--inspect", "--match", "prod/pass*")
     run_ok("restore", tmp_path / "x.backup", "--data", tmp_path / "new" / "data")
     user = User(start_node(name="new").port, "")
     assert contents(user) == ("formal: second", "gray: second")

@@ -11,6 +11,7 @@ from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import (
+    FINISHED_BYTES_MAX,
     ConfigEdit,
     PublishConfig,
     PublishWithValues,
@@ -346,7 +347,11 @@ class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
             for each in self.values
             if each.text is not None
         )
-        return Growth(edits.bytes_count + sum(sizes), may_use_reserve=not edits.bytes_count)
+        # Its own templates could not be filled in yet.
+        places_count = sum(it.content.count(b"${{") for it in self.edits() if isinstance(it, PublishWithValues))
+        longest_bytes = max((len(each.text or "") for each in self.values), default=0)
+        places_bytes = min(places_count * longest_bytes, FINISHED_BYTES_MAX)
+        return Growth(edits.bytes_count + sum(sizes) + places_bytes, may_use_reserve=not edits.bytes_count)
 
 
 def add_values(command: ApplyChanges, values: list[ValueChange]) -> ApplyChanges:
