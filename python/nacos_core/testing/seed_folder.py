@@ -192,7 +192,7 @@ class SeedFolder:
             for namespace in [file.namespace] if file.namespace else self.common.get(file.base, ()):
                 folders.setdefault((namespace, file.base), {})[path] = text
         self.paths, self.items, self.bases, self.blank = {}, {}, {}, []
-        joined = {}
+        joined: dict[Key, ArchivedConfig] = {}
         for (namespace, base), texts in folders.items():
             joined |= self._join_folder(namespace, base, texts)
         return joined

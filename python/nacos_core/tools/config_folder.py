@@ -19,7 +19,7 @@ from nacos_core.testing.seed_values import SeedValue, write_values
 from nacos_core.testing.seeds import check_config, check_namespace
 from nacos_core.tools import config_checkout, config_plan, remote
 from nacos_core.tools.config_plan import Current
-from nacos_core.tools.config_values import to_seed
+from nacos_core.tools.config_values import find_secret_texts, name_some, to_seed
 from nacos_core.tools.git_ignore import Ignored
 from nacos_core.tools.remote import DONE, REFUSED, administer, print_json, print_line
 
@@ -39,15 +39,21 @@ async def export(args: argparse.Namespace) -> int:
         found, values = {}, dict[str, dict[str, SeedValue]]()
         for each in namespaces:
             try:
-                current = await config_plan.read_configs(server, await config_plan.list_keys(server, each))
-                if await server.has_values():
-                    listed = await list_values(admin, each)
-                    values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
-                found[each] = current
+                found[each] = await config_plan.read_configs(server, await config_plan.list_keys(server, each))
             except AccessDenied:
                 if not found and each == namespaces[-1]:
                     raise
                 remote.print_message(_NAME, f"{each} is not written: the user may not read all of it")
+        with_secrets = set[Key]()
+        for each in found if await server.has_values() else ():
+            try:
+                listed = await list_values(admin, each)
+            except AccessDenied:
+                remote.print_message(_NAME, f"the values of {each} are not written: the user may not read them")
+                continue
+            values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
+            if any(it.is_secret for it in listed):
+                with_secrets.update(await find_secret_texts(admin, each))
     common = {base: members for base, members in folder.common.items() if not found.keys().isdisjoint(members)}
     for base in (*(locate_configs(root, each) for each in found), *common):
         config_checkout.check_no_links(base, root)
@@ -58,7 +64,7 @@ async def export(args: argparse.Namespace) -> int:
     ):
         remote.print_message(_NAME, missing)
         return REFUSED
-    count, secrets_count, is_complete = 0, 0, True
+    count, is_complete = 0, True
     for namespace, current in found.items():
         configs = {key: each.config for key, each in sorted(current.items()) if _is_valid(key, each.config)}
         is_complete &= len(configs) == len(current)
@@ -67,14 +73,17 @@ async def export(args: argparse.Namespace) -> int:
             if namespace in values:
                 _write_values(folder, namespace, values[namespace], prunes=args.prune)
         count += len(configs)
-        secrets_count += sum(
-            hiding.hide(each.content, each.type, each.data_id) != each.content for each in configs.values()
+        with_secrets.update(
+            key for key, it in configs.items() if hiding.hide(it.content, it.type, it.data_id) != it.content
         )
     for base in common:
         is_complete &= _write_common(server, folder, base, found, prunes=args.prune)
-    if secrets_count:
-        remedy = "`nacos-core value extract` replaces them by references" if values else "check them"
-        remote.print_message(_NAME, f"{secrets_count} of the files have secrets: {remedy} before you commit them")
+    if with_secrets:
+        remedy = "run `nacos-core value extract` and export again" if values else "check them"
+        names = name_some(sorted(map("/".join, with_secrets)))
+        remote.print_message(
+            _NAME, f"{len(with_secrets)} of the files have secrets: {remedy} before you commit {names}"
+        )
     done = {"folder": str(root), "namespaces": list(found), "count": count}
     print_json(done) if args.json else print_line(f"{root}: {count} configurations of {', '.join(found)}")
     return DONE if is_complete else REFUSED

@@ -258,7 +258,8 @@ async def _add_values(
     async def add_known(step: Step) -> Step:
         if step.old is None or step.key[0] not in values.with_secrets:
             return step
-        return step._replace(known=await config_values.find_secret_texts(server.admin, step.key))
+        found = await config_values.find_secret_texts(server.admin, *step.key)
+        return step._replace(known=found.get(step.key, ()))
 
     plan.steps = await run_all(add_known, plan.steps)
 

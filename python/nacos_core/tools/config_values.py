@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from nacos_core.client import values
 from nacos_core.client.admin import Admin
+from nacos_core.client.errors import AccessDenied
 from nacos_core.client.values import Value
 from nacos_core.common.names import Key
 from nacos_core.features.config import hiding
@@ -74,7 +75,7 @@ class ValuePlan:
     """Plain values that only the server has, and that stay."""
     missing_secrets: list[ValueKey] = field(default_factory=list)
     with_secrets: set[str] = field(default_factory=set)
-    """Namespaces that have or get a secret."""
+    """Namespaces that may have or get a secret."""
     finished: dict[Key, str] = field(default_factory=dict)
     """The templates that change or get other values, filled in with masks for secrets."""
     errors: list[str] = field(default_factory=list)
@@ -90,7 +91,13 @@ async def compare_values(admin: Admin, folder: SeedFolder, namespaces: Collectio
     """Compare the values of these namespaces of a folder with a server."""
     plan = ValuePlan()
     for namespace in namespaces:
-        listed = await values.list_values(admin, namespace)
+        try:
+            listed = await values.list_values(admin, namespace)
+        except AccessDenied:  # the user may have rights for only some groups
+            if namespace in folder.value_paths:
+                raise
+            plan.with_secrets.add(namespace)
+            continue
         if any(each.is_secret for each in listed):
             plan.with_secrets.add(namespace)
         current = {(namespace, each.name): each for each in listed if each.namespace_id == namespace}
@@ -127,8 +134,8 @@ async def fill_in(
 ) -> None:
     """Add the users of the changed values, the finished contents, and all references that would have no value."""
     known = [each.key for each in plan.steps if each.old is not None and each.old.users_count]
-    for key, found in zip(known, await run_all(lambda key: values.read_value(admin, *key), known), strict=True):
-        plan.users[key] = [each for each in found.users if _stays(each, changed)]
+    for name, found in zip(known, await run_all(lambda name: values.read_value(admin, *name), known), strict=True):
+        plan.users[name] = [each for each in found.users if _stays(each, changed)]
     refilled = {each.key for users in plan.users.values() for each in users if each.key in unchanged}
     templates = {key: each for key, each in changed.items() if each and each.values}
     templates |= {key: unchanged[key] for key in sorted(refilled) if unchanged[key].values}
@@ -172,27 +179,29 @@ def _explain_missing(plan: ValuePlan, folder: SeedFolder, missing: dict[ValueKey
             remedy = f"add it to {locate_values(folder.path, key[0])}, or for a secret: {describe_setting(*key)}"
         else:
             remedy = f"{key[0]} must have it and share it, with sharedWith or `nacos-core value share`"
-        yield f"the value {'/'.join(key)} is missing for {_name_some(users)}: {remedy}"
+        yield f"the value {'/'.join(key)} is missing for {name_some(users)}: {remedy}"
     for step in plan.steps:
         if users := [each.name for each in plan.users[step.key] if not step.is_known_in(each.namespace_id)]:
             change = "removed" if step.new is None else "no longer shared with it"
-            yield f"{_name_some(users)} refers to the value {step.name}, which would be {change}"
+            yield f"{name_some(users)} refers to the value {step.name}, which would be {change}"
 
 
-def _name_some(names: list[str]) -> str:
+def name_some(names: list[str]) -> str:
+    """Return the first names, and the number of the others."""
     more = f" and {len(names) - _NAMED_COUNT} more" if len(names) > _NAMED_COUNT else ""
     return ", ".join(names[:_NAMED_COUNT]) + more
 
 
-async def find_secret_texts(admin: Admin, key: Key) -> set[str]:
-    """Return the parts of a stored content that only the server knows to be secrets: the texts of named ones."""
-    form = {"namespaceId": key[0], "groupName": key[1], "dataId": key[2], "secrets": "hide"}
+async def find_secret_texts(admin: Admin, namespace: str, group: str = "", data_id: str = "") -> dict[Key, set[str]]:
+    """Return the secrets in the stored contents whose names contain these. Only the server knows the named ones."""
+    query = {"namespaceId": namespace, "groupName": group, "dataId": data_id, "secrets": "hide"}
+    found = {}
     first: int | None = 0
-    while first is not None:  # the names match as parts of other names, too
-        page = await admin.request("GET", _CONTENTS_PATH, form | {"first": str(first)})
+    while first is not None:
+        page = await admin.request("GET", _CONTENTS_PATH, query | {"first": str(first)})
         for each in page["configs"]:
-            if (each["groupName"], each["dataId"]) == key[1:]:
-                units = each["version"]["content"].encode("utf-16-le")
-                return {units[2 * start : 2 * end].decode("utf-16-le") for start, end in each["secrets"]}
+            units = each["version"]["content"].encode("utf-16-le")
+            if texts := {units[2 * start : 2 * end].decode("utf-16-le") for start, end in each["secrets"]}:
+                found[namespace, each["groupName"], each["dataId"]] = texts
         first = page["next"]
-    return set()
+    return found

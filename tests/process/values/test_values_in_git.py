@@ -11,6 +11,7 @@ import yaml
 import nacos_core.testing
 from nacos_core.client.values import set_value
 from nacos_core.tools import config_apply, remote
+from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands
 
 if TYPE_CHECKING:
@@ -195,6 +196,26 @@ def test_plan_hides_named_secrets_and_suspicious_values(team: Team) -> None:
         printed = team.run("config", "plan", team.path, "--prune", *options)
         assert ("greet ******" in printed.out, SECRET in printed.out, "8f3k" in printed.out) == (True, False, False)
         assert "public/api.token looks like a secret" in printed.err
+
+
+def test_export_names_a_plain_file_with_a_named_secret(team: Team) -> None:
+    team.ok("config", "set", "old.txt", f"greet {SECRET}dev", "--namespace", "dev")
+    assert "before you commit dev/DEFAULT_GROUP/old.txt\n" in team.run("config", "export", "--folder", team.path).err
+
+
+def test_user_without_rights_to_values_applies_its_group(tmp_path: Path) -> None:
+    with nacos_core.testing.server(seeds={"values": {"a": "1"}}, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+        admin = Commands(server.url, "--password", ADMINISTRATOR_PASSWORD)
+        admin.ok("user", "add", "ann", stdin=b"password of ann")
+        admin.ok("role", "add", "team", "ann")
+        admin.ok("permission", "add", "team", "public:*:config/*", "r")
+        ann = Commands(server.url, "--username", "ann", "--password", "password of ann")
+        admin.ok("config", "set", "a.txt", "1", "--group", "G")
+        assert "values of public are not written" in ann.run("config", "export", "--folder", tmp_path).err
+        (tmp_path / "configs/G/a.txt").write_text("2")
+        assert "1 to change" in ann.ok("config", "plan", tmp_path)
+        admin.ok("permission", "add", "team", "public:G:*", "rw")
+        ann.ok("config", "apply", tmp_path)
 
 
 def test_unmarked_file_with_references_is_pointed_out(team: Team) -> None:
