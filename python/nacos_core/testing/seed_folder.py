@@ -189,7 +189,8 @@ class SeedFolder:
         folders: dict[tuple[str, Path], dict[Path, str]] = {}
         for path, text in self._texts.items():
             file = self._loaded.files[path]
-            for namespace in [file.namespace] if file.namespace else self.common.get(file.base, ()):
+            namespaces = [file.namespace] if file.namespace else self.common.get(file.base, [])
+            for namespace in namespaces:
                 folders.setdefault((namespace, file.base), {})[path] = text
         self.paths, self.items, self.bases, self.blank = {}, {}, {}, []
         joined: dict[Key, ArchivedConfig] = {}

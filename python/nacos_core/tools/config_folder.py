@@ -45,7 +45,8 @@ async def export(args: argparse.Namespace) -> int:
                     raise
                 remote.print_message(_NAME, f"{each} is not written: the user may not read all of it")
         with_secrets = set[Key]()
-        for each in found if await server.has_values() else ():
+        with_values = list(found) if await server.has_values() else []
+        for each in with_values:
             try:
                 listed = await list_values(admin, each)
             except AccessDenied:
@@ -152,9 +153,10 @@ def _write_common(
 def _write_values(folder: SeedFolder, namespace: str, values: dict[str, SeedValue], *, prunes: bool) -> None:
     """Write the file of a namespace, unless it has these values: a new file has no comments."""
     old = {key[1]: each for key, each in folder.seeds.values.items() if key[0] == namespace}
-    for name in [] if prunes else sorted(old.keys() - values.keys()):
+    new = values if prunes else old | values
+    for name in sorted(new.keys() - values.keys()):
         remote.print_message(_NAME, f"the value {namespace}/{name} is only in the folder: --prune deletes it")
-    if (new := values if prunes else old | values) != old:
+    if new != old:
         _write(folder.value_paths.get(namespace, locate_values(folder.path, namespace)), "".join(write_values(new)))
 
 

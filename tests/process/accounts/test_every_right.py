@@ -143,7 +143,7 @@ def test_user_without_permissions_is_refused_by_all_routes(node: NodeProcess, ac
 def test_read_and_write_permissions_are_separate(node: NodeProcess, accounts: Accounts, action: str) -> None:
     answers = request_all(node, accounts.add(f"all-{action}", all=action))
     for (method, path), answer in answers.items():
-        is_read = method == "GET" or path == phrases.V1_LISTEN
+        is_read = method == "GET" or path == phrases.V1_LISTEN or (method, path) in SEARCHES
         is_for_users = api.ACCESS[method, path] == "permission" and is_read == (action == "r")
         is_for_users &= (method, path) not in NEED_BOTH
         is_of_namespaces = method == "GET" and "/namespace" in path and "prometheus" not in path

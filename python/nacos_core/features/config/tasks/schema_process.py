@@ -269,7 +269,8 @@ def _validate(
         try:
             validator.validate(document)
         except jsonschema_rs.ValidationError as error:  # only the first error: all of them may need too much memory
-            for each in validator.iter_errors(document) if mask else [error]:
+            errors = validator.iter_errors(document) if mask else [error]
+            for each in errors:
                 if not (mask and isinstance(each.instance, str) and mask in each.instance):
                     raise _CheckFailed("content", _describe_violation(each, schema, content)) from None
 
