@@ -479,6 +479,16 @@ class GrayView:
     rule: str
     config: ConfigView
 
+@final
+class Template:
+    """A content with the places of its references to named values. Errors are a `ValueError` that quotes no value."""
+
+    def __new__(cls, content: bytes, type: str) -> Template: ...
+    references: list[tuple[str, str]]
+    """Namespace, or an empty text for its own, and name; in the order of their appearance."""
+    def fill(self, values: dict[tuple[str, str], tuple[str, bool]]) -> bytes:
+        """Return the finished content. `values` has the text of each reference, and whether it is a secret."""
+
 def check_grant(action: str, resource: str) -> None:
     """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any
     text.

@@ -12,7 +12,7 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.values.state import Value, Values, reference_of
 
 TEMPLATE_BYTES_MAX: Final = 1024 * 1024
-"""Size of a template, and of its finished content."""
+"""Size of a template. The core limits its finished content."""
 
 _NAMED_COUNT_MAX: Final = 5
 
@@ -58,8 +58,6 @@ class Filler:
             finished = template.fill(texts)
         except ValueError as error:
             raise _refuse(key, str(error)) from None
-        if len(finished) > TEMPLATE_BYTES_MAX:
-            raise _refuse(key, f"it would have more than {TEMPLATE_BYTES_MAX} bytes")
         if not finished or finished.isspace():
             raise _refuse(key, "it would be blank, which clients take for a removal")
         return Filling(finished, list(dict.fromkeys(references)))
