@@ -35,7 +35,8 @@ Origin: TypeAlias = Literal[
 ]
 
 STAGES: Final[Mapping[str, Sequence[Origin]]] = {
-    # Refuses references to secrets without the right to them. It comes first, because review may keep the write.
+    # Refuses references to secrets without the right to them, and masks that would replace stored secrets. It comes
+    # first, because review may keep the write.
     "secrets": ("request", "client", "embedded"),
     # Lets a change of a protected namespace pass, refuses it, or stores it for review. A write of another origin gets
     # no permit, so the state refuses it when it is applied.

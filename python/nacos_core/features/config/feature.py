@@ -30,6 +30,7 @@ from nacos_core.features.config.history import Retention, Setbacks, free_history
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
+from nacos_core.features.config.tasks.masks import MaskGuard
 from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
@@ -52,6 +53,8 @@ def _steps(host: Host) -> Iterator[Step]:
     if context.authenticator is not None:
         references = ReferenceGuard(context)
         yield Step("secrets", references.check, references.check_all)
+    masks = MaskGuard(context)
+    yield Step("secrets", masks.check, masks.check_all)
     protections = Protections(context.state, context.background)
     yield Step("protections", protections.check, protections.check_all)
     validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF

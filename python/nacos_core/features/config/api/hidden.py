@@ -146,5 +146,7 @@ def _hide(
 
     old_content, old_type = (old.content, old.type) if old else ("", "")
     new_content, new_type = (new.content, new.type) if new else ("", "")
+    if old is None:  # one version alone has no marks
+        return None, new and mask(new, hiding.hide(new_content, new_type, data_id, known))
     contents = hiding.hide_pair(old_content, new_content, new_type, data_id, old_type, known)
-    return old and mask(old, contents[0]), new and mask(new, contents[1])
+    return mask(old, contents[0]), new and mask(new, contents[1])

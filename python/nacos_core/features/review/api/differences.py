@@ -120,7 +120,8 @@ def _compare_resources(edit: Edit, reveals: bool, known: Collection[str]) -> str
     parts = []
     for (old_name, old), (new_name, new) in zip(old_files, new_files, strict=True):
         contents = (old or b"", new or b"")
-        before, after = map(_read_text, _indent(*contents) if edit.resource_kind in ("mcp", "agent") else contents)
+        contents = _indent(*contents) if edit.resource_kind in ("mcp", "agent") else contents
+        before, after = (_read_text(each, reveals) for each in contents)
         if not reveals:
             before, after = hiding.hide_pair(before, after, "", "", known=known)
         names = ("/dev/null" if old is None else old_name, "/dev/null" if new is None else new_name)
@@ -137,8 +138,10 @@ def _indent(old: bytes, new: bytes) -> tuple[bytes, bytes]:
     return old, new
 
 
-def _read_text(content: bytes) -> str:
+def _read_text(content: bytes, reveals: bool) -> str:
+    """Return a text, or describe a binary file. Its size and digest can confirm a guess, and digests get hidden."""
     try:
         return content.decode()
     except UnicodeDecodeError:
-        return f"binary file of {len(content)} bytes with SHA-256 {hashlib.sha256(content).hexdigest()}\n"
+        size = f" of {len(content)} bytes" if reveals else ""
+        return f"binary file{size} with SHA-256 {hashlib.sha256(content).hexdigest()}\n"
