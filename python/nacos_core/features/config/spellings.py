@@ -93,8 +93,10 @@ def read_all(source: str) -> Iterator[Reading]:
 def find_known(content: str, known: Collection[str]) -> list[Span]:
     """Return the places of the known texts in any spelling, except of those that may occur by chance."""
     texts = [text for text in set(map(_squeeze, known)) if _is_distinctive(text)]
+    if not texts:
+        return []
     spans: list[Span] = []
-    for reading in read_all(content) if texts else ():
+    for reading in read_all(content):
         for text in texts:
             end = 0
             while (start := reading.text.find(text, end)) >= 0:
