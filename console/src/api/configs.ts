@@ -46,6 +46,11 @@ export function attributesOf(version: ConfigVersion): Record<string, string> {
   return { type: version.type, ...version.attributes };
 }
 
+/** Return whether the node fills in values before clients get this version. */
+export function isTemplate(version: ConfigVersion | null | undefined): boolean {
+  return Boolean(version?.attributes.values);
+}
+
 /** Return the attributes of `after` that `before` does not have. */
 export function changedAttributes(before: ConfigVersion | null, after: ConfigVersion): Record<string, string> {
   const old = before ? attributesOf(before) : {};
@@ -57,16 +62,19 @@ export function changedAttributes(before: ConfigVersion | null, after: ConfigVer
  * `ApiError` with `isConflict` or code 410 if someone else was faster.
  *
  * The md5 does not cover attributes, so pass only those that the user wants to change. The others keep their values.
+ * Whether the content is a template is always sent, because it decides what the content means.
  */
 export async function publishContent(
   key: ConfigKey,
-  { content, encryptedDataKey, isHidden }: ConfigVersion,
+  version: ConfigVersion,
   md5: string,
   attributes: Record<string, string> = {},
 ): Promise<void> {
+  const { content, encryptedDataKey, isHidden } = version;
   if (isHidden) throw new Error(t("isHidden")); // it has masks instead of its secrets
   const condition = md5 ? { casMd5: md5 } : { createOnly: true };
-  await api.post("/nacos/v3/console/cs/config", { ...keyOf(key), content, encryptedDataKey, ...attributes, ...condition });
+  const values = String(isTemplate(version));
+  await api.post("/nacos/v3/console/cs/config", { ...keyOf(key), content, encryptedDataKey, values, ...attributes, ...condition });
 }
 
 /** Return whether two versions have the same content and attributes. */

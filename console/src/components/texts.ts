@@ -42,4 +42,5 @@ export const t = textsOf({
   takeOver: ["Take over these lines", "采用这些行"],
   typeToConfirm: ["Type {text} to confirm", "输入 {text} 以确认"],
   undoChange: ["Undo", "撤销"],
+  valuesRefused: ["You may not see the values of {name}.", "您无权查看 {name} 中的变量。"],
 });

@@ -11,7 +11,9 @@ import { t } from "./texts";
 type Apply = Data<"/nacos/v3/console/cs/apply/list">[number];
 
 export function countsOf(apply: Apply): string {
-  return t("counts", { created: apply.createdCount, changed: apply.changedCount, removed: apply.removedCount });
+  const { createdCount: created, changedCount: changed, removedCount: removed, valuesCount: count } = apply;
+  const ofConfigs = (!count || created + changed + removed > 0) && t("counts", { created, changed, removed });
+  return [count && t("valuesCount", { count }), ofConfigs].filter(Boolean).join(" · ");
 }
 
 export function TakenBack({ apply }: { apply: Apply }) {

@@ -22,4 +22,6 @@ export const t = textsOf({
   takenBackBy: ["Taken back by {id}", "已被第 {id} 次撤销"],
   time: ["Time", "时间"],
   title: ["Applies", "应用记录"],
+  value: ["Value", "变量"],
+  valuesCount: ["{count} {value|values}", "{count} 个变量"],
 });

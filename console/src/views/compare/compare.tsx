@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { address, href, namespace, queryValue, setQuery } from "../../address";
 import { api } from "../../api/client";
-import { changedAttributes, currentVersion } from "../../api/configs";
+import { changedAttributes, currentVersion, isTemplate } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
@@ -165,6 +165,7 @@ async function loadCopy({ here, there }: Sides, pair: Pair) {
   if (source?.md5 !== pair.here || (target?.md5 ?? "") !== pair.there) throw new Error(t("changedMeanwhile", { name: dataId }));
   // Attributes that the source lacks stay: a copy must not remove the schema of the target.
   const { type = source.type, ...attributes } = changedAttributes(null, source);
+  attributes.values = String(isTemplate(source));
   const { content, encryptedDataKey } = source;
   return { namespaceId: there, groupName, dataId, content, encryptedDataKey, type, attributes, revision: target?.revision ?? "" };
 }
@@ -175,6 +176,7 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
   const selected = [...selection.value.values()];
   const copied = selected.filter((pair) => pair.here && pair.state !== "equal");
   if (!selected.length) return null;
+  const flattened = copied.filter((pair) => pair.isTemplate.there && !pair.isTemplate.here);
   const review = async () =>
     setReleases(await findGrayReleases(copied.map(({ groupName, dataId }) => ({ namespaceId: there, groupName, dataId }))));
   const copy = async () => {
@@ -201,10 +203,16 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
           title={t("copyTitle", { count: copied.length, here, there })}
           namespace={there}
           onClose={() => setReleases(undefined)}
-          actions={<ActionButton text={t("copy")} kind="primary" onClick={copy} />}
+          actions={<ActionButton text={t("copy")} kind={flattened.length ? "danger" : "primary"} onClick={copy} />}
         >
           <GrayNotice of={releases} />
+          {flattened.length > 0 && (
+            <p class="notice" role="alert">
+              {t("flattens", { count: flattened.length, names: flattened.map((pair) => pair.dataId).join(", ") })}
+            </p>
+          )}
           <p class="muted">{t("copyText")}</p>
+          {copied.some((pair) => pair.isTemplate.here) && <p class="muted">{t("templatesText", { name: there })}</p>}
           <ul class="copied">
             {copied.map((pair) => (
               <li key={keyOfPair(pair)}>

@@ -129,6 +129,7 @@ function columnsOf(hasNamespace: boolean): Column<Config>[] {
       cell: (row) => (
         <span class="config-name">
           <span>{row.dataId}</span>
+          {row.isTemplate && <span class="tag">{t("template")}</span>}
           {row.grayCount > 0 && (
             <span class="tag warn" title={t("grayTitle", { count: row.grayCount })}>
               {t("gray")}

@@ -2,12 +2,13 @@
 
 import { ActionButton } from "../../components/buttons";
 import { findProblems, lineAt } from "../../components/checks";
+import { hasReferences } from "../../components/references";
 import { t } from "./texts";
 import { typeName } from "./types";
 
 /** Describe the first syntax error of a content. */
-export function findSyntaxError(type: string, content: string): string | undefined {
-  const [problem] = findProblems(type, content);
+export function findSyntaxError(type: string, content: string, isTemplate: boolean): string | undefined {
+  const [problem] = findProblems(type, content, isTemplate);
   return problem && t("invalid", { type: typeName(type), line: lineAt(content, problem.from), problem: problem.message });
 }
 
@@ -23,6 +24,11 @@ export function findPastedMask(before: string, after: string): string | undefine
     return before.includes(key.replace(/[\s"']+$/, "")) && !before.includes(`${key}******`);
   });
   return before && isPasted ? t("writesMask") : undefined;
+}
+
+/** Return a warning if a template becomes a plain content that still has references. */
+export function findUnfilled(wasTemplate: boolean, isTemplate: boolean, content: string): string | undefined {
+  return wasTemplate && !isTemplate && hasReferences(content) ? t("unfilled") : undefined;
 }
 
 export function SyntaxNotice({ error }: { error: string | undefined }) {

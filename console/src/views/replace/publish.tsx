@@ -2,7 +2,7 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { ApiError, api, type Data } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, namespacesOf } from "../../api/configs";
+import { type ConfigKey, type ConfigVersion, isTemplate, namespacesOf } from "../../api/configs";
 import { Dialog } from "../../components/dialog";
 import { MessageField } from "../configs/message";
 import { findSyntaxError, PublishButton, SyntaxNotice } from "../configs/notices";
@@ -26,8 +26,9 @@ interface PublishProps extends Batch {
 /** Return the syntax errors that the changes would cause. */
 function findNewErrors(changes: Batch["changes"]): string[] {
   return changes.flatMap(({ key, before, content }) => {
-    const error = findSyntaxError(before.type, content);
-    return error && !findSyntaxError(before.type, before.content) ? [`${key.dataId}: ${error}`] : [];
+    const check = (text: string) => findSyntaxError(before.type, text, isTemplate(before));
+    const error = check(content);
+    return error && !check(before.content) ? [`${key.dataId}: ${error}`] : [];
   });
 }
 
@@ -35,7 +36,13 @@ export function PublishDialog({ changes, releases, onClose, onApplied }: Publish
   const [changeMessage, setMessage] = useState("");
   const errors = useMemo(() => findNewErrors(changes), [changes]);
   const apply = async () => {
-    const publish = changes.map(({ key, before, content }) => ({ ...key, content, type: before.type, revision: before.revision }));
+    const publish = changes.map(({ key, before, content }) => ({
+      ...key,
+      content,
+      type: before.type,
+      attributes: { values: String(isTemplate(before)) },
+      revision: before.revision,
+    }));
     try {
       onApplied(await api.postJson(APPLY, { publish }, { changeMessage }));
     } catch (error) {

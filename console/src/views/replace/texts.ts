@@ -24,8 +24,8 @@ export const t = textsOf({
   name: ["Only in names with", "仅限名称"],
   none: ["Nothing was found", "未找到匹配内容"],
   notSearched: [
-    "The search leaves out gray releases, encrypted contents, and configurations that you may not read.",
-    "搜索不包括灰度发布、加密的内容以及您无权读取的配置。",
+    "The search leaves out named values, gray releases, encrypted contents, and configurations that you may not read.",
+    "搜索不包括变量的值、灰度发布、加密的内容以及您无权读取的配置。",
   ],
   patternHelp: ["$1 is the first group, $& the whole match", "$1 表示第一个分组，$& 表示整个匹配"],
   preview: ["Preview", "预览"],

@@ -38,8 +38,9 @@ export async function findIds(filters: Filters): Promise<string[]> {
   }
 }
 
-/** Download an archive of configurations: those with these ids, or all of a namespace. */
-export async function exportConfigs(query: { ids: string } | { namespaceId: string }): Promise<void> {
+/** Download an archive of configurations: those with these ids, or all of a namespace. `isFinished` fills in templates. */
+export async function exportConfigs(selection: { ids: string } | { namespaceId: string }, isFinished = false): Promise<void> {
+  const query = { ...selection, ...(isFinished && { finished: "true" }) };
   const response = await send("GET", `/nacos/v3/console/cs/config/export?${new URLSearchParams(query)}`);
   const name = /filename=([\w.-]+)/.exec(response.headers.get("content-disposition") ?? "")?.[1];
   const link = document.createElement("a");

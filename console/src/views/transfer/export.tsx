@@ -1,8 +1,9 @@
+import { useState } from "preact/hooks";
 import { namespace, privateValue, queryValue, setQuery, ticketFor } from "../../address";
 import { api } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
 import { Failure, useData } from "../../components/data";
-import { SearchField } from "../../components/fields";
+import { Checkbox, SearchField } from "../../components/fields";
 import { EXPORTED_MAX, exportConfigs, findIds } from "./archives";
 import { t } from "./texts";
 
@@ -25,7 +26,8 @@ export function Export() {
   );
   const count = found.error ? undefined : found.data?.totalCount;
   const isTooMany = !isAll && count !== undefined && count > EXPORTED_MAX;
-  const download = async () => exportConfigs(isAll ? { namespaceId } : { ids: (await findIds(filters)).join() });
+  const [isFinished, setIsFinished] = useState(false);
+  const download = async () => exportConfigs(isAll ? { namespaceId } : { ids: (await findIds(filters)).join() }, isFinished);
   const filter = (name: string) => (value: string) => setQuery({ [name]: value });
   return (
     <section class="transfer" aria-labelledby="export">
@@ -43,6 +45,8 @@ export function Export() {
           onClick={download}
         />
       </div>
+      <Checkbox label={t("finished")} isChecked={isFinished} onChange={setIsFinished} />
+      {isFinished && <p class="notice">{t("finishedText")}</p>}
       {found.error && <Failure error={found.error} retry={found.reload} />}
       {isTooMany && <p class="notice">{t("tooMany", { count: EXPORTED_MAX })}</p>}
     </section>

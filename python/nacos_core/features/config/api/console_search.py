@@ -48,6 +48,8 @@ class ConfigSummary(msgspec.Struct, rename="camel"):
     config_tags: str | None
     gray_count: int
     """Number of gray releases."""
+    is_template: bool
+    """Values are filled in before clients get it."""
 
 
 class FoundConfigs(msgspec.Struct, rename="camel"):
@@ -129,4 +131,5 @@ def _summary(call: Call, found: "Found") -> ConfigSummary:
         app_name=config.application,
         config_tags=config.tags,
         gray_count=len(call.context.hub.configs.grays(namespace, group, data_id)),
+        is_template=bool(config.values),
     )
