@@ -32,7 +32,7 @@ READERS = {
     "json": json.loads,
     "toml": tomllib.loads,
     "xml": lambda text: [[each.tag, each.attrib, each.text or ""] for each in ElementTree.fromstring(text).iter()],  # noqa: S314
-    "properties": lambda text: dict(properties.parse(text)),
+    "properties": lambda text: properties.parse_properties(text.split("\n")),
 }
 WORDS = [*"\"'#\\\n\r\t ,:=-!&*|>[]{}<@%`?~é\x85\u2028\ufeff😀", ": ", " #", "]]>", "${{ x }}", "---", "no", "010", "1", ".5"]
 texts = st.lists(st.sampled_from([*WORDS, "a", "2026-01-02", "e3", "0x"]), min_size=1, max_size=4).map("".join)

@@ -72,7 +72,8 @@ def check_served(state):
         versions = {"": configs.get(*key)} | {each.name: each.config for each in configs.grays(*key)}
         for release, version in versions.items():
             expected = version and version.text
-            for name in NAMES if version and version.values else ():
+            filled_names = NAMES if version and version.values else ()
+            for name in filled_names:
                 if (reference := f"${{{{ dev/{name} }}}}") in expected:
                     value = state[Values].get(f"dev/{name}")
                     assert value.is_known_in(key[0])
