@@ -14,8 +14,7 @@ type Contents = Data<"/nacos/v3/console/session/contents">;
 
 /** The chooser in the header has the others. */
 const LINKS_MAX = 8;
-const LISTS = { config: "configs", naming: "services", value: "values" };
-const REFUSALS = { config: "configsRefused", naming: "servicesRefused", value: "valuesRefused" } as const;
+const LISTS = { config: "configs", naming: "services" };
 
 interface Props {
   kind: Kind;
@@ -59,7 +58,7 @@ export function Refusal({ kind, others }: { kind: Kind; others: Contents }) {
     <div class="state" role="alert">
       <Icon name="lock" size={24} />
       <strong>{t("forbidden")}</strong>
-      <p>{t(REFUSALS[kind], { name })}</p>
+      <p>{t(kind === "config" ? "configsRefused" : "servicesRefused", { name })}</p>
       <Links kind={kind} others={others} />
     </div>
   );

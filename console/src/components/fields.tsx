@@ -86,7 +86,6 @@ export function TextArea(props: FieldProps & { rows?: number }) {
       <textarea
         {...describe(id, props)}
         rows={props.rows ?? 4}
-        autocomplete="off"
         spellcheck={false}
         onInput={(event) => props.onInput(event.currentTarget.value)}
       />
@@ -164,7 +163,6 @@ export function SearchField({ label, value, onSearch, isMain }: SearchProps) {
         aria-label={label}
         placeholder={label}
         value={text}
-        autocomplete="off"
         spellcheck={false}
         data-main-search={isMain}
         onInput={(event) => enter(event.currentTarget.value)}

@@ -17,7 +17,6 @@ from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.state import Locks
 from nacos_core.features.namespaces.state import Namespaces
-from nacos_core.features.values.state import Values
 from nacos_core.limits import FOUND_AT_ONCE_COUNT
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.log_time import LogTime
@@ -25,7 +24,7 @@ from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
 
 KINDS: Final = (
-    *("configurations", "gray-releases", "values", "namespaces", "quotas"),
+    *("configurations", "gray-releases", "namespaces", "quotas"),
     *("services", "persistent-instances", "mcp-servers", "ai-resources"),
     *("users", "roles", "permissions", "access-tokens", "locks"),
 )
@@ -63,8 +62,6 @@ class BackupContent:
                 yield from map("/".join, self._config_keys())
             case "gray-releases":
                 yield from self._grays()
-            case "values":
-                yield from sorted(each.reference for each in state[Values])
             case "services":
                 yield from map("/".join, sorted(self._service_keys()))
             case "persistent-instances":
@@ -93,9 +90,8 @@ class BackupContent:
     def counts(self) -> dict[str, int]:
         """Return the number of items by kind, and the number of events in the history of configurations."""
         counts = {kind: sum(1 for _ in self.names(kind)) for kind in KINDS}
-        for kind in ("values", "ai-resources"):  # most clusters have none
-            if not counts[kind]:
-                del counts[kind]
+        if not counts["ai-resources"]:  # most clusters do not use that registry
+            del counts["ai-resources"]
         return counts | {"history-events": self._hub.configs.history_size()[0]}
 
     @property

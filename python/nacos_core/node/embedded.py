@@ -208,7 +208,6 @@ class ConfigService:
         application: str | None = None,
         tags: str | None = None,
         schema: str | None = None,
-        values: bool | None = None,
     ) -> str:
         """Publish a configuration, wait until it is durable and visible, and return its md5.
 
@@ -217,7 +216,6 @@ class ConfigService:
 
         Args:
             encrypted_data_key: key of content that the caller has encrypted. Readers receive it with the content.
-            values: whether the content is a template (docs/values.md). The md5 is then that of the template.
 
         Raises:
             InvalidParameter: a value is invalid.
@@ -226,14 +224,13 @@ class ConfigService:
             NotReady, Overloaded: nothing was written.
             OutcomeUnknown: the node stopped before the result was known.
         """
-        attributes = {"description": description, "application": application, "tags": tags, "schema": schema}
         command = self._commands.build_publish(
             namespace,
             group,
             data_id,
             read_content(content),
             type,
-            attributes | {"values": None if values is None else str(values).lower()},
+            {"description": description, "application": application, "tags": tags, "schema": schema},
             cas_md5=cas_md5,
             create_only=create_only,
             encrypted_data_key=encrypted_data_key,
@@ -257,9 +254,9 @@ class ConfigService:
     ) -> "ConfigView | None":
         """Return the current configuration as this node knows it, or None.
 
-        It has the same attributes as the configurations that clients return. A template has its values filled in.
+        It has the same attributes as the configurations that clients return.
         """
-        return self._hub.configs.served(namespace_of(namespace), group, data_id)
+        return self._hub.configs.get(namespace_of(namespace), group, data_id)
 
     async def get_linearizable(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE

@@ -140,10 +140,7 @@ def _describe_change(change: dict[str, Any]) -> str:
     if kind := change.get("resourceType"):
         return f"{kind} {change['namespaceId']}/{change['dataId']}"
     release = change["grayName"] and f", release {change['grayName']}"
-    name = "/".join(
-        filter(None, (change["namespaceId"], change["groupName"], change["dataId"]))
-    )  # a value has no group
-    return f"{change['action']} {name}{release}"
+    return f"{change['action']} {change['namespaceId']}/{change['groupName']}/{change['dataId']}{release}"
 
 
 def _print(shown: dict[str, Any]) -> None:

@@ -15,5 +15,4 @@ pub mod reactor;
 pub mod registry;
 pub mod replication;
 pub mod serve;
-pub mod templates;
 pub mod tls;

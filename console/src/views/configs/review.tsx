@@ -7,7 +7,6 @@ import {
   type ConfigVersion,
   isChangedByOthers,
   isSameVersion,
-  isTemplate,
   publishContent,
 } from "../../api/configs";
 import { Dialog } from "../../components/dialog";
@@ -16,7 +15,7 @@ import { Changes } from "./changes";
 import { Comparison, languageOf } from "./comparison";
 import { type Change, merge, type Side } from "./merge";
 import { MessageField } from "./message";
-import { findPastedMask, findSyntaxError, findUnfilled, PublishButton, SyntaxNotice } from "./notices";
+import { findPastedMask, findSyntaxError, PublishButton, SyntaxNotice } from "./notices";
 import { findPublished } from "./published";
 import { t } from "./texts";
 
@@ -76,9 +75,7 @@ export function Review(props: ReviewProps) {
     return undefined;
   };
   const obstacle = findObstacle();
-  const warning =
-    findUnfilled(isTemplate(current), isTemplate(version), version.content) ??
-    findSyntaxError(languageOf(version), version.content, isTemplate(version));
+  const syntaxError = findSyntaxError(languageOf(version), version.content);
   const pastedMask = findPastedMask(current?.content ?? "", version.content);
   const isRemoved = !isNew && !current;
 
@@ -118,7 +115,7 @@ export function Review(props: ReviewProps) {
         <>
           <MessageField value={message} onInput={onMessage} />
           <PublishButton
-            isRisky={isDecided && (Boolean(warning) || isRemoved)}
+            isRisky={isDecided && (Boolean(syntaxError) || isRemoved)}
             isDisabled={Boolean(obstacle ?? pastedMask) || !isDecided || isSameVersion(current, version)}
             onClick={publish}
             onCancel={() => onClose(editing())}
@@ -137,7 +134,7 @@ export function Review(props: ReviewProps) {
           {merged && <Changes changes={merged.changes} author={author} choices={choices} onChoose={choose} />}
           {isDecided && (
             <>
-              <SyntaxNotice error={pastedMask ?? warning} />
+              <SyntaxNotice error={pastedMask ?? syntaxError} />
               <Comparison
                 key={round}
                 labels={[t("current"), t("afterPublishing")]}

@@ -51,7 +51,6 @@ def build_rollback(
             attributes[name] = attributes[name] or ""  # None would keep the current value
     if keeps_schema:
         attributes["schema"] = None
-    values = attributes.pop("values")
     return PublishConfig(
         *key,
         config.content,
@@ -61,7 +60,7 @@ def build_rollback(
         source_ip=source_ip,
         message=message,
         **attributes,
-    ).with_values(values, current)
+    )
 
 
 class SavedSetbacks(msgspec.Struct):

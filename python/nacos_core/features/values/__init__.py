@@ -1,1 +1,0 @@
-"""Named values and secrets, which templates refer to (docs/values.md)."""
