@@ -33,6 +33,22 @@ export function queryValue(name: string, missing = ""): string {
   return address.value.query.get(name) ?? missing;
 }
 
+/** Texts that may be secrets, by the tickets that stand for them in the address. They end with the page. */
+const privateTexts = new Map<string, string>();
+
+/** Return a ticket to put into the query instead of a text, which must stay out of links and the browser's history. */
+export function ticketFor(text: string): string {
+  if (!text) return "";
+  const ticket = crypto.getRandomValues(new Uint32Array(1)).join();
+  privateTexts.set(ticket, text);
+  return ticket;
+}
+
+/** Return the text for the ticket in a value of the query; empty after a reload, and in other tabs. */
+export function privateValue(name: string): string {
+  return privateTexts.get(queryValue(name)) ?? "";
+}
+
 /** Return the address of a view for links. The namespace stays unless `query` has another one. */
 export function href(path: string, query: Query = {}): string {
   const all = new URLSearchParams();

@@ -13,7 +13,7 @@ import { ApiError, api, type Data, useLogin } from "./api/client";
 import { MOUNT, mounted } from "./mount";
 
 export type Session = Data<"/nacos/v3/console/session">;
-export type Kind = "config" | "naming";
+export type Kind = "config" | "naming" | "value";
 
 /** One proxy may serve several clusters under different prefixes. None of them may get the token of another. */
 const STORED = `token ${MOUNT}`;

@@ -2,7 +2,7 @@
 
 import type { ComponentType } from "preact";
 import type { IconName } from "./components/icons";
-import { hasPassword, may, readsAll } from "./session";
+import { hasPassword, type Kind, may, readsAll } from "./session";
 import type { Text } from "./texts";
 
 export interface View {
@@ -17,11 +17,11 @@ export interface View {
   /** The menu item that is marked while this view is open, if it has none of its own. */
   parent?: string;
   /**
-   * Who can use it: readers of configurations or services in any namespace, administrators and users who may read
+   * Who can use it: readers of configurations, services or values in any namespace, administrators and users who may read
    * everything (`all`), or users with a password here. Default: everyone. Views for `all` hide their buttons for changes unless
    * `isAdministrator()`.
    */
-  needs?: "config" | "naming" | "all" | "password";
+  needs?: Kind | "all" | "password";
   /** Users who may only view configurations with hidden secrets can use it, too. */
   isForViewers?: boolean;
   /** Returns false if the node runs without the feature of this view. */

@@ -40,6 +40,7 @@ NEWER_COMMANDS = {
     "adding a [webhook](webhooks.md), and its deliveries": "webhook.*",
     "keeping [locks](locks.md#outages) whose lease ends during an outage": "lock.prolong",
     "deleting closed requests for review when the [memory](limits.md#stored-data) is short": "requests.forget",
+    "[named values](values.md) and templates": "*.values",
     "correcting the [time of the cluster](clocks.md)": "time.shift",
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
@@ -54,6 +55,10 @@ NEWER_FIELDS: dict[str, list[Command]] = {
     ],
     "a [gray release](gray.md) with a `tagv2` rule": [PublishGray(*_KEY, "a", 1, "tagv2", "", b"", "text")],
     "a permission to view (`v`)": [PermitRole("dev", "*", "v")],
+    "a permission to use secrets (`u`), or one for the type `value`": [
+        PermitRole("dev", "*", "u"),
+        PermitRole("dev", "dev:*:value/*", "r"),
+    ],
     "freeing a `REENTRANT` or `NON_REENTRANT` lock as an administrator": [ReleaseLock("a", kind="REENTRANT")],
 }
 """The same for fields, with examples. Each definition of ``needed_version`` is here."""

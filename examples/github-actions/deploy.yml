@@ -34,5 +34,5 @@ jobs:
       - name: Make the changes
         run: nacos-core config apply nacos --prune --yes --message "commit $GITHUB_SHA"
         env:
-          NACOS_CORE_USERNAME: apply
+          NACOS_CORE_USERNAME: apply # may read, write, and use named secrets (u)
           NACOS_CORE_PASSWORD: ${{ secrets.NACOS_APPLY_PASSWORD }}

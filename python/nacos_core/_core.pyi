@@ -362,8 +362,10 @@ class ConfigView:
     schema: str | None
     source_user: str | None
     source_ip: str | None
+    values: str | None
+    """The text `true` if the content is a template, else None."""
     def attributes(self) -> dict[str, str | None]:
-        """Return the optional attributes, from the description to the schema, by name."""
+        """Return the optional attributes by name: those from the description to the schema, and `values`."""
 
 @final
 class ConfigSearch:
@@ -476,6 +478,16 @@ class GrayView:
     """beta, tag, label, percent, tagv2 or tagv2-multi."""
     rule: str
     config: ConfigView
+
+@final
+class Template:
+    """A content with the places of its references to named values. Errors are a `ValueError` that quotes no value."""
+
+    def __new__(cls, content: bytes, type: str) -> Template: ...
+    references: list[tuple[str, str]]
+    """Namespace, or an empty text for its own, and name; in the order of their appearance."""
+    def fill(self, values: dict[tuple[str, str], tuple[str, bool]]) -> bytes:
+        """Return the finished content. `values` has the text of each reference, and whether it is a secret."""
 
 def check_grant(action: str, resource: str) -> None:
     """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any
@@ -1034,6 +1046,7 @@ class Configs:
         now_ms: int,
         source_user: str | None = None,
         source_ip: str | None = None,
+        filling: tuple[bytes, list[str]] | None = None,
     ) -> tuple[str | list[str] | None, bool]:
         """Restore the version of a config before an event.
 
@@ -1112,6 +1125,7 @@ class Configs:
         application: str | None = None,
         source_user: str | None = None,
         source_ip: str | None = None,
+        filling: tuple[bytes, list[str]] | None = None,
     ) -> str | list[str]:
         """Store a gray release and return its md5, or [error code, message]. An empty type means that of the formal
         version.
@@ -1205,8 +1219,25 @@ class Configs:
         Scan at most `scan_count` events after the event `after_id`. Return the last scanned event, or 0 if the scan is
         complete.
         """
-    def publish(self, now_ms: int, command: bytes) -> tuple[str | list[str], bool]:
+    def finish(
+        self, namespace: str, group: str, data_id: str, release: str, filling: tuple[bytes, list[str]], *, now_ms: int
+    ) -> bool:
+        """Give a template its finished content and the full names of its values. Return False if it is no template.
+
+        `release` is the name of a gray release, or empty for the formal version.
+        """
+    def served(self, namespace: str, group: str, data_id: str, release: str = "") -> ConfigView | None:
+        """Return the formal version or a gray release as clients get it: a template with its values filled in."""
+    def find_users(self, references: set[str]) -> list[tuple[str, str, str, str]]:
+        """Return key and gray release of the templates that refer to one of these values, sorted. This scans all."""
+    def count_users(self) -> dict[str, int]:
+        """Return the number of templates that refer to each value. This scans all configs."""
+    def publish(
+        self, now_ms: int, command: bytes, filling: tuple[bytes, list[str]] | None = None
+    ) -> tuple[str | list[str], bool]:
         """Store the publication of an encoded `PublishConfig`. Return its outcome, and whether the content changed.
+
+        With a `filling`, as in `finish`, its content is a template.
 
         The outcome is the md5, or [error code, message] for a rejected publication. Error codes: "exists" (the config
         exists, but `create_only` is set), "cas" (the existing config has another md5), and "quota.cluster",
@@ -1225,8 +1256,8 @@ class Configs:
         """Store the publications of a run from the position `first` up to the next other command.
 
         Return the outcome of each, as in `publish`, and the keys of those that changed a content; with `group`, only
-        the keys in that group. A publication into a namespace of `stop_at` counts as another command. `shift_ms` is
-        added to the stamps.
+        the keys in that group. A publication into a namespace of `stop_at` counts as another command, and so does
+        one that would replace a template. `shift_ms` is added to the stamps.
         """
 
 @final

@@ -16,7 +16,7 @@ from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from playwright.sync_api import Browser, ConsoleMessage, Error, Page
 
@@ -129,6 +129,20 @@ def clear(page: Page, address: str) -> None:
     page.goto(f"http://{address}/nacos/v3/admin/core/state/liveness")  # a short text without scripts
     page.evaluate("localStorage.clear(); sessionStorage.clear()")
     page.context.clear_cookies()
+
+
+def watch_traces(page: Page) -> Callable[[str], list[str]]:
+    """Return a function that finds a text in all further addresses of the page and its requests, and in its storage."""
+    addresses: list[str] = []
+    page.on("request", lambda request: addresses.append(request.url))
+    page.on("framenavigated", lambda frame: addresses.append(frame.url))
+
+    def find(text: str) -> list[str]:
+        stored = page.evaluate("JSON.stringify([localStorage, sessionStorage, history.state])")
+        assert addresses
+        return [each for each in (*addresses, stored) if text in each]
+
+    return find
 
 
 def accessibility_errors(page: Page) -> list[str]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from playwright.sync_api import expect
 
-from console.conftest import accessibility_errors
+from console.conftest import accessibility_errors, watch_traces
 from support.node_process import NodeProcess
 from wire import phrases
 from wire.client import call_http
@@ -39,14 +39,21 @@ def names(page: Page) -> list[str]:
 
 def test_list_is_filtered_and_the_address_keeps_the_filter(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("list")
-    for name, content in (("orders.yaml", "port: 1"), ("mail.yaml", "host: x")):
+    for name, content in (("orders.yaml", "port: 1"), ("mail.yaml", "host: x-ray")):
         publish(node, namespace, name, content)
     page = open_view(f"configs?namespace={namespace}")
     expect(page.get_by_text("2 found")).to_be_visible()
-    page.get_by_label("Contains").fill("host")
+    traces = watch_traces(page)
+    page.get_by_label("Contains").fill("x-ray")
     expect(page.get_by_text("1 found")).to_be_visible()
     assert names(page) == ["mail.yaml"]
-    assert "content=host" in page.url
+    page.get_by_role("link", name="Export", exact=True).click()
+    expect(page.get_by_role("button", name="Export 1 configuration")).to_be_visible()
+    page.go_back()
+    expect(page.get_by_label("Contains")).to_have_value("x-ray")
+    assert traces("x-ray") == []
+    page.get_by_label("Name", exact=True).fill("mail")
+    expect(page).to_have_url(re.compile("name=mail"))
     page.reload()
     expect(page.get_by_role("link", name="mail.yaml")).to_be_visible()
     assert names(page) == ["mail.yaml"]
@@ -189,19 +196,22 @@ def validating(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess
         yield running
 
 
-def test_refused_removal_is_named_and_the_others_are_deleted(node: NodeProcess, open_view: OpenView) -> None:
+def test_failed_removal_keeps_the_selection_for_another_try(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("removal")
-    for name in ("a.yaml", "b.yaml"):
+    for name in ("a.yaml", "b.yaml", "c.yaml"):
         publish(node, namespace, name)
     page = open_view(f"configs?namespace={namespace}")
     page.get_by_label("Select all loaded rows").check()
+    page.get_by_label("Select c.yaml").uncheck()
     page.get_by_role("button", name="Delete").click()
     expect(page.locator("dialog")).to_contain_text(namespace)
-    page.route(re.compile("dataId=a.yaml"), lambda route: route.fulfill(status=503, body="no leader"), times=1)
+    page.route(re.compile("batchDelete"), lambda route: route.fulfill(status=503, body="no leader"), times=1)
     page.locator("dialog").get_by_role("button", name="Delete").click()
-    expect(page.get_by_role("alert")).to_contain_text("a.yaml: no leader")
-    expect(page.get_by_text("Deleted: 1")).to_be_visible()
-    expect(page.locator("[role=cell] a")).to_have_text(["a.yaml"])
+    expect(page.get_by_role("alert")).to_contain_text("no leader")
+    page.get_by_role("button", name="Delete").click()
+    page.locator("dialog").get_by_role("button", name="Delete").click()
+    expect(page.get_by_text("Deleted: 2")).to_be_visible()
+    expect(page.locator("[role=cell] a")).to_have_text(["c.yaml"])
 
 
 @pytest.mark.parametrize("is_dark", [False, True])

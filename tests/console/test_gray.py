@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
 from console.test_configs import publish, published
+from console.test_replace import preview
 from wire import phrases
 from wire.client import GrpcConnection
 from wire.config.test_console_configs import get, md5
@@ -91,8 +92,8 @@ def test_dialogs_name_the_clients_that_miss_a_change(node: NodeProcess, open_vie
         page = open_view(f"versions?namespace={namespace}&group=G&name=a.yaml&md5={oldest}")
         check_dialog("Restore this version", " and will not get this")
 
-        page = open_view(f"replace?namespace={namespace}&find=second&with=third")
-        page.get_by_role("button", name="Preview").click()
+        page = open_view(f"replace?namespace={namespace}")
+        preview(page, "second", "third")
         check_dialog("Publish changes", " and will not get this")
 
 

@@ -108,7 +108,13 @@ def session(node: NodeProcess, token: str) -> Any:
 def test_session_without_authentication_has_all_rights(node: NodeProcess) -> None:
     found = session(node, "")
     assert (found["username"], found["globalAdmin"]) == ("", True)
-    assert found["namespaces"][0] == {"namespace": "public", "name": "public", "config": "rw", "naming": "rw"}
+    assert found["namespaces"][0] == {
+        "namespace": "public",
+        "name": "public",
+        "config": "rw",
+        "naming": "rw",
+        "value": "rw",
+    }
 
 
 def test_session_has_the_rights_of_the_user(guarded: NodeProcess, accounts: Accounts) -> None:

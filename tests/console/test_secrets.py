@@ -11,6 +11,7 @@ from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
 from console.test_configs import CONFIG, publish, published
+from console.test_replace import preview
 from console.test_shell import log_in
 from wire import phrases
 from wire.client import call_http
@@ -54,6 +55,12 @@ def test_editor_publishes_only_after_revealing(node: NodeProcess, open_view: Ope
     expect(page.locator("dialog")).to_contain_text("it would replace a secret")
     expect(page.locator("dialog").get_by_role("button", name="Publish")).to_be_disabled()
     page.keyboard.press("Escape")
+    review_with(page, "x\ntoken: ****** (new)")
+    expect(page.locator("dialog")).to_contain_text("it would replace a secret")
+    page.keyboard.press("Escape")
+    editor.press("Control+a")
+    editor.press("Backspace")
+    page.keyboard.insert_text(OLD)
     review_with(page, "hunter-db-2")
     page.get_by_role("button", name="Publish", exact=True).click()
     expect(page.get_by_text("password: ******")).to_be_visible()
@@ -116,15 +123,15 @@ def test_gray_compare_and_import_hide_secrets(node: NodeProcess, open_view: Open
 def test_replacement_leaves_hidden_secrets_alone(node: NodeProcess, open_view: OpenView) -> None:
     namespace = phrases.unique("secrets")
     publish(node, namespace, "a.yaml", "# 😀\nurl: redis://u:hunter-db-1@db-1/0\n")
-    page = open_view(f"replace?namespace={namespace}&find=db-1&with=db-2")
-    page.get_by_role("button", name="Preview").click()
+    page = open_view(f"replace?namespace={namespace}")
+    preview(page, "db-1", "db-2")
     expect(page.locator(".match code")).to_have_text(["url: redis://u:******@db-1db-2/0"])
-    reveal(page, "nothing in them is replaced", "hunter")
+    reveal(page, "Hidden secrets have 1 match in 1 configuration", "hunter")
     page.get_by_role("button", name="Preview").click()
     expect(page.locator(".match")).to_have_count(1)
     page.get_by_role("button", name="Publish").click()
     page.locator("dialog").get_by_role("button", name="Publish").click()
-    expect(page.get_by_role("button", name="Take it back")).to_be_visible()
+    expect(page.get_by_role("link", name="Show or take back")).to_be_visible()
     assert published(node, namespace, "a.yaml")["content"] == "# 😀\nurl: redis://u:hunter-db-1@db-2/0\n"
 
 

@@ -50,6 +50,8 @@ def test_differences_between_namespaces_are_copied(node: NodeProcess, open_view:
     expect(page.get_by_text("1 found")).to_be_visible()
     assert [published(node, there, name)["content"] for name in ("new.yaml", "other.yaml")] == ["a: 1", "a: 1"]
     assert published(node, there, "other.yaml")["schema"] == "{}"
+    page.goto(f"http://{node.address}/nacos/ui/applies?namespace={there}")
+    expect(page.get_by_role("row").filter(has_text=f"Copy from {here}")).to_contain_text("1 created, 1 changed")
 
 
 def test_export_is_imported_with_a_preview(node: NodeProcess, open_view: OpenView, tmp_path: Path) -> None:
@@ -86,7 +88,7 @@ def test_export_is_imported_with_a_preview(node: NodeProcess, open_view: OpenVie
 def test_failed_count_is_not_shown_as_zero(node: NodeProcess, open_view: OpenView) -> None:
     page = open_view(f"transfer?namespace={phrases.unique('failing')}")
     expect(page.get_by_role("button", name="Export 0 configurations")).to_be_visible()
-    page.route("**/config/search?*", lambda route: route.fulfill(status=503, body="busy"), times=1)
+    page.route("**/config/search", lambda route: route.fulfill(status=503, body="busy"), times=1)
     page.get_by_label("Name", exact=True).fill("a")
     expect(page.get_by_role("alert")).to_contain_text("busy")
     expect(page.get_by_role("button", name="Export", exact=True)).to_be_disabled()

@@ -6,13 +6,17 @@ import hashlib
 import zipfile
 from functools import partial
 from typing import TYPE_CHECKING, Any
+from unittest.mock import AsyncMock
 
 import pytest
+
+from nacos_core.client.admin import Admin
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.nacos_target import Nacos, Printed
+    from support.commands import Printed
+    from support.nacos_target import Nacos
 
 TEXT = "名称: a+b&c%20\r\npath: 'C:\\ 🙂'\n"
 both_transports = pytest.mark.parametrize("transport", ["grpc", pytest.param("http", marks=pytest.mark.without_grpc)])
@@ -65,7 +69,8 @@ def test_set_with_a_condition_replaces_nothing_else(nacos: Nacos, transport: str
     assert details(nacos, "a")["content"] == "3"
 
 
-def test_list_applies_each_filter(nacos: Nacos) -> None:
+def test_list_applies_each_filter(nacos: Nacos, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Admin, "identify", AsyncMock(return_value="Nacos"))  # other recordings have its requests
     config(nacos, "set", "app.yaml", "password: x", "--tags", "t", "--application", "shop")
     config(nacos, "set", "other.json", "{}", "--group", "G")
 

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 if TYPE_CHECKING:
-    from support.nacos_target import Nacos, Printed
+    from support.commands import Printed
+    from support.nacos_target import Nacos
 
 both_transports = pytest.mark.parametrize("transport", ["grpc", pytest.param("http", marks=pytest.mark.without_grpc)])
 

@@ -3,32 +3,20 @@
 from __future__ import annotations
 
 import io
-import json
 import time
 from contextlib import redirect_stderr, redirect_stdout
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 import httpx
 
 import nacos_core
 from nacos_core import cli
+from support.commands import Printed
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from support.recorded_nacos import RecordedNacos
-
-
-class Printed(NamedTuple):
-    """The result of a command."""
-
-    code: int
-    out: str
-    err: str
-
-    def json(self) -> Any:
-        assert self.code == 0, self
-        return json.loads(self.out)
 
 
 class Nacos:

@@ -10,7 +10,7 @@ from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, Version
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.change_sets import ApplyChanges, Change, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, Change, revision_of
 from nacos_core.features.locks import commands as locks
 from nacos_core.features.locks.model import Claimant, Link
 from nacos_core.features.namespaces import commands as namespaces
@@ -22,6 +22,8 @@ from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts import commands as rollouts
 from nacos_core.features.rollouts.state import Baseline, Rollouts, Tally
 from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.features.values.changes import ValueChange
+from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks import commands as webhooks
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Progress, Target, Webhooks
@@ -74,7 +76,7 @@ def request(*commands: Command, at_ms: int | None = None) -> review.SaveRequest:
 
 def tell_story(state: StateMachine) -> Iterator[Command]:
     """Yield commands. The caller applies each to ``state`` before it takes the next."""
-    for chapter in (_configs, _registry, _accounts, _locks, _rollouts, _reviews, _webhooks):
+    for chapter in (_configs, _values, _registry, _accounts, _locks, _rollouts, _reviews, _webhooks):
         yield from chapter(state)
     yield namespaces.CreateNamespace("dev", "Development")
     yield namespaces.UpdateNamespace("dev", "Dev")
@@ -104,6 +106,15 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield config.TrimHistory(2**40, 0, 0, 100)
     yield config.SetQuotaDefaults(True, 1000, 100, 1000)
     yield config.SetConfigQuota("dev", "G", 50, None)
+
+
+def _values(state: StateMachine) -> Iterator[Command]:
+    key, template = ("dev", "G", "template"), b"${{ host }}"
+    yield ApplyWithValues([], values=[ValueChange("dev", "host", "db1", False, (), 0)])
+    yield config.PublishWithValues(*key, template, "text")
+    yield config.PublishGrayTemplate(*key, "beta", 0, "percent", "0", template, "text")
+    revision = state[Values].get("dev/host").current.revision
+    yield ApplyWithValues([], values=[ValueChange("dev", "host", "db2", False, (), revision)])
 
 
 def _registry(state: StateMachine) -> Iterator[Command]:

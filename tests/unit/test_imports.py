@@ -101,7 +101,8 @@ def test_features_import_only_rules_of_other_features_without_cycles() -> None:
 def test_replication_names_no_feature() -> None:
     """It may name only the stores of the core, and what 0.1.0 has fixed in snapshots and in the log."""
     features = {path.name.removesuffix("s") for path in (SOURCE / "features").iterdir() if path.name[0] != "_"}
-    common = {"backup", "clock", "config", "member", "memory", "namespace"}  # these words also have a general meaning
+    # These words also have a general meaning.
+    common = {"backup", "clock", "config", "member", "memory", "namespace", "value"}
     words = (features - common) | {"quota", "announce", "changes"}
     found = set()
     for path in (SOURCE / "replication").glob("*.py"):

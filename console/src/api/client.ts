@@ -15,6 +15,9 @@ type QueryOf<O> = O extends { parameters: { query?: infer Q } }
     : Exclude<Q, undefined>
   : never;
 type FormOf<O> = O extends { requestBody?: { content: { "application/x-www-form-urlencoded": infer F } } } ? F : object;
+/** The generated types require the fields that have a default, which a request may omit. */
+type JsonOf<O> = O extends { requestBody?: { content: { "application/json": infer B } } } ? Omittable<B> : never;
+type Omittable<T> = { [Name in keyof T]?: T[Name] extends (infer Item)[] ? Partial<Item>[] : T[Name] };
 type Content<O> = O extends { responses: { 200: { content: { "application/json": infer C } } } } ? C : unknown;
 /** Data of a response: results carry it in `data`. Some endpoints also report errors with status 200, without a type. */
 type DataOf<O> = Content<O> extends { code: number } ? SuccessOf<Content<O>> : Content<O>;
@@ -105,7 +108,7 @@ const READ_TIMEOUT_MS = 30_000;
  * Send a request and return its response. Every failure is an `ApiError`. If the login has expired, the request waits
  * for the next one, so that nothing is lost. If a protected namespace refuses it, the user can request a review.
  */
-export async function send(method: string, path: string, init: RequestInit = {}): Promise<Response> {
+export async function send(method: string, path: string, init: RequestInit = {}, isRead = method === "GET"): Promise<Response> {
   const headers = new Headers(init.headers);
   const token = login.token();
   if (token) headers.set("accessToken", token);
@@ -113,7 +116,7 @@ export async function send(method: string, path: string, init: RequestInit = {})
   headers.set("X-Nacos-Console", "1");
   const controller = new AbortController();
   const { signal } = controller;
-  const timer = method === "GET" ? setTimeout(() => controller.abort(), READ_TIMEOUT_MS) : undefined;
+  const timer = isRead ? setTimeout(() => controller.abort(), READ_TIMEOUT_MS) : undefined;
   init.signal?.addEventListener("abort", () => controller.abort());
   let response: Response;
   try {
@@ -146,7 +149,7 @@ export async function send(method: string, path: string, init: RequestInit = {})
     if (!nextLogin) throw error;
     await nextLogin;
   }
-  return send(method, path, init);
+  return send(method, path, init, isRead);
 }
 
 /** Return code and message of an error: a result, an error page, or a text. */
@@ -183,12 +186,28 @@ export const api = {
     const text = encode(query ?? {}).toString();
     return (await read(await send("GET", path + (text && `?${text}`), signal ? { signal } : {}))) as Data<P>;
   },
+  /** Read with the filters in the body. A text to find may be a secret, and proxies log addresses. */
+  async search<P extends PathsWith<"post">>(
+    path: P,
+    filters: FormOf<Operation<P, "post">>,
+    signal: AbortSignal | null = null,
+  ): Promise<Data<P, "post">> {
+    return (await read(await send("POST", path, { body: encode(filters as object), signal }, true))) as Data<P, "post">;
+  },
   async post<P extends PathsWith<"post">>(
     path: P,
     form: FormOf<Operation<P, "post">>,
     init: RequestInit = {},
   ): Promise<Data<P, "post">> {
     return (await read(await send("POST", path, { ...init, body: encode(form as object) }))) as Data<P, "post">;
+  },
+  async postJson<P extends PathsWith<"post">>(
+    path: P,
+    json: JsonOf<Operation<P, "post">>,
+    query: Values = {},
+  ): Promise<Data<P, "post">> {
+    const init = { body: JSON.stringify(json), headers: { "Content-Type": "application/json" } };
+    return (await read(await send("POST", `${path}?${encode(query)}`, init))) as Data<P, "post">;
   },
   /** Send a file as the part `file` of a form. */
   async upload<P extends PathsWith<"post">>(path: P, file: File, query: Values): Promise<Data<P, "post">> {

@@ -46,6 +46,11 @@ export function attributesOf(version: ConfigVersion): Record<string, string> {
   return { type: version.type, ...version.attributes };
 }
 
+/** Return whether the node fills in values before clients get this version. */
+export function isTemplate(version: ConfigVersion | null | undefined): boolean {
+  return Boolean(version?.attributes.values);
+}
+
 /** Return the attributes of `after` that `before` does not have. */
 export function changedAttributes(before: ConfigVersion | null, after: ConfigVersion): Record<string, string> {
   const old = before ? attributesOf(before) : {};
@@ -57,16 +62,19 @@ export function changedAttributes(before: ConfigVersion | null, after: ConfigVer
  * `ApiError` with `isConflict` or code 410 if someone else was faster.
  *
  * The md5 does not cover attributes, so pass only those that the user wants to change. The others keep their values.
+ * Whether the content is a template is always sent, because it decides what the content means.
  */
 export async function publishContent(
   key: ConfigKey,
-  { content, encryptedDataKey, isHidden }: ConfigVersion,
+  version: ConfigVersion,
   md5: string,
   attributes: Record<string, string> = {},
 ): Promise<void> {
+  const { content, encryptedDataKey, isHidden } = version;
   if (isHidden) throw new Error(t("isHidden")); // it has masks instead of its secrets
   const condition = md5 ? { casMd5: md5 } : { createOnly: true };
-  await api.post("/nacos/v3/console/cs/config", { ...keyOf(key), content, encryptedDataKey, ...attributes, ...condition });
+  const values = String(isTemplate(version));
+  await api.post("/nacos/v3/console/cs/config", { ...keyOf(key), content, encryptedDataKey, values, ...attributes, ...condition });
 }
 
 /** Return whether two versions have the same content and attributes. */
@@ -84,47 +92,7 @@ export function namespacesOf(keys: readonly ConfigKey[]): string[] {
 
 const EXISTS = 410;
 
-/** The console itself has noticed a change of someone else. */
-export class ChangedByOthers extends Error {}
-
 /** Return whether a publication failed because someone else has changed or created the configuration. */
 export function isChangedByOthers(error: unknown): boolean {
-  if (error instanceof ChangedByOthers) return true;
   return error instanceof ApiError && (error.isConflict || error.code === EXISTS);
-}
-
-export interface Publication {
-  key: ConfigKey;
-  version: ConfigVersion;
-  /** MD5 of the version to replace; empty if the configuration must not exist. */
-  md5: string;
-}
-
-export interface Refusal {
-  key: ConfigKey;
-  /** Undefined: someone else has changed the configuration. */
-  reason: string | undefined;
-}
-
-const AT_ONCE_COUNT = 4;
-
-/** Do something with many configurations. Return those that were refused, with the reasons. */
-export async function forEachConfig<Item extends { key: ConfigKey }>(
-  items: readonly Item[],
-  act: (item: Item) => Promise<void>,
-): Promise<Refusal[]> {
-  const refused: Refusal[] = [];
-  const rest = items.values();
-  const work = async () => {
-    for (const item of rest) {
-      try {
-        await act(item);
-      } catch (error) {
-        const reason = isChangedByOthers(error) ? undefined : error instanceof Error ? error.message : String(error);
-        refused.push({ key: item.key, reason });
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: AT_ONCE_COUNT }, work));
-  return refused;
 }

@@ -3,6 +3,7 @@
 import { xmlLanguage } from "@codemirror/lang-xml";
 import { parse as parseToml, TomlError } from "smol-toml";
 import { type Document, isAlias, isScalar, isSeq, Lexer, type Node, parseAllDocuments, visit } from "yaml";
+import { withStandIns } from "./references";
 import { t } from "./texts";
 
 export interface Problem {
@@ -23,9 +24,9 @@ const CHECKS: Record<string, (text: string) => Problem[]> = {
 };
 
 /** Return the syntax errors of a text; none if its type has no check or if it is too long to check at each change. */
-export function findProblems(type: string, text: string): Problem[] {
+export function findProblems(type: string, text: string, isTemplate: boolean): Problem[] {
   if (text.length > CHECKED_LENGTH_MAX) return [];
-  return (CHECKS[type]?.(text) ?? []).slice(0, PROBLEMS_MAX);
+  return (CHECKS[type]?.(isTemplate ? withStandIns(text) : text) ?? []).slice(0, PROBLEMS_MAX);
 }
 
 /** Return the number of the line, counted from 1, that contains a position. */

@@ -37,8 +37,8 @@ const LANGUAGES: Record<string, () => Extension> = {
 };
 
 /** Mark the syntax errors of the text. */
-function marks(type: string): Extension {
-  return linter(({ state }) => findProblems(type, state.doc.toString()).map((each) => ({ ...each, severity: "error" })));
+function marks(type: string, isTemplate: boolean): Extension {
+  return linter(({ state }) => findProblems(type, state.doc.toString(), isTemplate).map((each) => ({ ...each, severity: "error" })));
 }
 
 const THEME = EditorView.theme({
@@ -88,11 +88,8 @@ const COLOURS = syntaxHighlighting(
   ]),
 );
 
-function languageOf(type: string): Extension {
-  return [LANGUAGES[type]?.() ?? [], marks(type)];
-}
-
-function baseOf(label: string, type: string, isReadOnly: boolean): Extension[] {
+/** A difference may have a template on either side, so by default references are no errors. */
+function baseOf(label: string, type: string, isReadOnly: boolean, isTemplate = true): Extension[] {
   return [
     lineNumbers(),
     foldGutter(),
@@ -103,7 +100,8 @@ function baseOf(label: string, type: string, isReadOnly: boolean): Extension[] {
     EditorView.lineWrapping,
     EditorView.contentAttributes.of({ "aria-label": label }),
     EditorState.readOnly.of(isReadOnly),
-    languageOf(type),
+    LANGUAGES[type]?.() ?? [],
+    marks(type, isTemplate),
   ];
 }
 
@@ -144,7 +142,7 @@ function textOf({ doc }: EditorState, lineBreak: string): string {
   return doc.sliceString(0, doc.length, lineBreak);
 }
 
-interface EditorProps {
+export interface EditorProps {
   /** Name for screen readers. */
   label: string;
   /** The text at first. To replace it later, give the editor another `key`. */
@@ -152,13 +150,18 @@ interface EditorProps {
   type: string;
   onChange?: (value: string) => void;
   isReadOnly?: boolean;
+  /** References to values are no syntax errors. */
+  isTemplate?: boolean;
+  /** Further behaviour. The editor is configured again whenever this is another object. */
+  extension?: Extension | undefined;
 }
 
 /** An editor that fills its parent. */
-export function Editor({ label, initialValue, type, onChange, isReadOnly = false }: EditorProps) {
+export function Editor({ label, initialValue, type, onChange, isReadOnly = false, isTemplate = false, extension }: EditorProps) {
   const host = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView | undefined>(undefined);
   const language = useRef(new Compartment());
+  const further = useRef(new Compartment());
   const latest = useRef(onChange);
   latest.current = onChange;
 
@@ -180,14 +183,16 @@ export function Editor({ label, initialValue, type, onChange, isReadOnly = false
         EditorView.updateListener.of((update) => {
           if (update.docChanged) latest.current?.(textOf(update.state, lineBreak));
         }),
-        language.current.of(baseOf(label, type, isReadOnly)),
+        language.current.of(baseOf(label, type, isReadOnly, isTemplate)),
+        further.current.of([]),
       ],
     });
     return () => view.current?.destroy();
   }, []);
   useEffect(() => {
-    view.current?.dispatch({ effects: language.current.reconfigure(baseOf(label, type, isReadOnly)) });
-  }, [label, type, isReadOnly]);
+    view.current?.dispatch({ effects: language.current.reconfigure(baseOf(label, type, isReadOnly, isTemplate)) });
+  }, [label, type, isReadOnly, isTemplate]);
+  useEffect(() => view.current?.dispatch({ effects: further.current.reconfigure(extension ?? []) }), [extension]);
   return <div ref={host} class="editor" />;
 }
 

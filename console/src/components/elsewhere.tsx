@@ -14,7 +14,8 @@ type Contents = Data<"/nacos/v3/console/session/contents">;
 
 /** The chooser in the header has the others. */
 const LINKS_MAX = 8;
-const LISTS = { config: "configs", naming: "services" };
+const LISTS = { config: "configs", naming: "services", value: "values" };
+const REFUSALS = { config: "configsRefused", naming: "servicesRefused", value: "valuesRefused" } as const;
 
 interface Props {
   kind: Kind;
@@ -58,7 +59,7 @@ export function Refusal({ kind, others }: { kind: Kind; others: Contents }) {
     <div class="state" role="alert">
       <Icon name="lock" size={24} />
       <strong>{t("forbidden")}</strong>
-      <p>{t(kind === "config" ? "configsRefused" : "servicesRefused", { name })}</p>
+      <p>{t(REFUSALS[kind], { name })}</p>
       <Links kind={kind} others={others} />
     </div>
   );

@@ -86,6 +86,7 @@ export function TextArea(props: FieldProps & { rows?: number }) {
       <textarea
         {...describe(id, props)}
         rows={props.rows ?? 4}
+        autocomplete="off"
         spellcheck={false}
         onInput={(event) => props.onInput(event.currentTarget.value)}
       />
@@ -163,6 +164,7 @@ export function SearchField({ label, value, onSearch, isMain }: SearchProps) {
         aria-label={label}
         placeholder={label}
         value={text}
+        autocomplete="off"
         spellcheck={false}
         data-main-search={isMain}
         onInput={(event) => enter(event.currentTarget.value)}

@@ -1,5 +1,10 @@
-import type { Refusal } from "../api/configs";
+import type { ConfigKey } from "../api/configs";
 import { t } from "./texts";
+
+export interface Refusal {
+  key: ConfigKey;
+  reason: string;
+}
 
 /** The configurations that an action with many could not change, with the reasons. */
 export function Refusals({ refused }: { refused: readonly Refusal[] }) {
@@ -10,7 +15,7 @@ export function Refusals({ refused }: { refused: readonly Refusal[] }) {
       <ul class="refusals" tabIndex={0}>
         {refused.map(({ key, reason }) => (
           <li key={Object.values(key).join("\n")}>
-            {key.namespaceId} / {key.groupName} / {key.dataId}: {reason ?? t("changedByOthers")}
+            {key.namespaceId} / {key.groupName} / {key.dataId}: {reason}
           </li>
         ))}
       </ul>

@@ -6,7 +6,6 @@ export const t = textsOf({
   badKey: ["Spring Boot needs a text as this key: put it in quotes", "Spring Boot 要求此处的键为字符串，请加引号"],
   badTab: ["Spring Boot allows no tab here: use spaces", "Spring Boot 不允许此处出现制表符，请改用空格"],
   cancel: ["Cancel", "取消"],
-  changedByOthers: ["someone else has changed it in the meantime", "在此期间已被其他人修改"],
   close: ["Close", "关闭"],
   configsRefused: ["You may not read the configurations of {name}.", "您无权读取 {name} 中的配置。"],
   confirm: ["Continue", "继续"],
@@ -43,4 +42,5 @@ export const t = textsOf({
   takeOver: ["Take over these lines", "采用这些行"],
   typeToConfirm: ["Type {text} to confirm", "输入 {text} 以确认"],
   undoChange: ["Undo", "撤销"],
+  valuesRefused: ["You may not see the values of {name}.", "您无权查看 {name} 中的变量。"],
 });

@@ -12,7 +12,7 @@ export function Permitted({ view, children }: { view: View; children: ComponentC
   const [kind, action] = [view.needs, view.isForViewers ? "v" : "r"] as const;
   // An administrator may have taken a permission back. If this request fails, those of the view report it.
   useEffect(() => void refreshSession().catch(() => undefined), [view.path, namespace()]);
-  if ((kind !== "config" && kind !== "naming") || view.namespaces === "none" || may(action, kind)) return <>{children}</>;
+  if (!kind || kind === "all" || kind === "password" || view.namespaces === "none" || may(action, kind)) return <>{children}</>;
   // A link to one configuration or service without a namespace means the default one, and nothing else.
   const [first] = view.section && !queryValue("namespace") ? readable(kind, action) : [];
   return first ? <Move to={first} /> : <Refused key={`${kind} ${namespace()}`} kind={kind} />;

@@ -133,7 +133,7 @@ class Admin:
         tls: Tls | None = None,
         dialect: Dialect = V3,
     ) -> None:
-        self.servers: Final = tuple(servers)
+        self.servers = tuple(servers)
         self._namespace = namespace
         self._login = login
         self._tls = tls
@@ -155,6 +155,12 @@ class Admin:
         """Return a client for another namespace that shares the connections of this one."""
         other = copy.copy(self)
         other._namespace, other._dialect = namespace, dialect
+        return other
+
+    def at(self, server: ServerAddress) -> "Admin":
+        """Return a client for one of the servers that shares the connections of this one."""
+        other = copy.copy(self)
+        other.servers = (server,)
         return other
 
     async def search(
@@ -189,9 +195,16 @@ class Admin:
             "configDetail": content,
             "config_detail": content,
         }
-        pages = read_pages(
-            lambda page: self._send_with_fallback("GET", "list", filters | page), count or CLIENT_PAGE_COUNT
-        )
+        is_own = bool(content) and await self.identify() == "nacos-core"
+
+        async def read_page(page: dict[str, str]) -> Any:
+            if is_own:  # the term may be a password, and proxies log URLs. Other servers take it only there
+                with suppress(_NoSuchPath):
+                    form = _name_parameters(V3, filters | page) | {V3.namespace: self._namespace}
+                    return await self._send("POST", V3.list[0], form=form)
+            return await self._send_with_fallback("GET", "list", filters | page)
+
+        pages = read_pages(read_page, count or CLIENT_PAGE_COUNT)
         async with aclosing(pages):
             async for items, total_count in pages:
                 for one in items:
@@ -355,17 +368,20 @@ class Admin:
         data_id: str = "",
         group: str = "",
         ids: Sequence[str] = (),
+        finished: bool = False,
         progress: Progress = lambda done, whole: None,
     ) -> int:
         """Write an archive of the namespace, or of the selected configurations, to ``file``. Return its size in bytes.
 
         Args:
             ids: ids of configurations, as lists show them. With them, data id and group do not count.
+            finished: write templates as clients get them, with their secrets. The audit log records this.
 
         Raises:
             Unreachable, ServerRefused: the file is then incomplete.
         """
         parameters = {"dataId": data_id, "$group": group, "appName": "", "ids": ",".join(ids)}
+        parameters |= {"finished": "true"} if finished else {}
         http_timeout = httpx.Timeout(self._timeout.connect, read=CLIENT_TRANSFER_SECONDS)
         read_body = _save_to(file, progress)
         return int(
@@ -423,11 +439,9 @@ class Admin:
         text = ""
         for dialect in dict.fromkeys((self._dialect, V1)):
             path, fixed = getattr(dialect, operation)
-            renamed = {"$group": dialect.group, "$tags": dialect.tags}
-            query = {renamed.get(name, name): value for name, value in parameters.items() if value or dialect is V1}
             # Servers of 1.x and 2.x use an empty name for the default namespace (protocol/semantics.md section 1).
             namespace = "" if dialect is V1 and self._namespace == DEFAULT_NAMESPACE else self._namespace
-            query = fixed | query | {dialect.namespace: namespace}
+            query = fixed | _name_parameters(dialect, parameters) | {dialect.namespace: namespace}
             if dialect is V1 and operation == "import_":
                 query["namespace"] = namespace
             try:
@@ -495,6 +509,11 @@ class Admin:
             yield
         except AccessDenied as error:
             raise explain_denial(error, self._login, server) from None
+
+
+def _name_parameters(dialect: Dialect, parameters: Mapping[str, str]) -> dict[str, str]:
+    renamed = {"$group": dialect.group, "$tags": dialect.tags}
+    return {renamed.get(name, name): value for name, value in parameters.items() if value or dialect is V1}
 
 
 def _check_sender(server: ServerAddress, response: httpx.Response, body: bytes) -> None:

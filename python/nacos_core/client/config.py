@@ -19,6 +19,7 @@ from nacos_core.client.live import Layers, LiveSettings
 from nacos_core.client.model import Config as Config
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.session import GrpcResponse, Session
+from nacos_core.client.values import require_values
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
@@ -121,8 +122,9 @@ class ConfigClient:
         tags: str | None = None,
         schema: str | None = None,
         message: str = "",
+        values: bool | None = None,
     ) -> str:
-        """Publish a configuration and return its MD5.
+        """Publish a configuration and return the MD5 of ``content``.
 
         Args:
             cas_md5: publish only if the current content has this MD5 or does not exist; empty: always publish.
@@ -132,6 +134,9 @@ class ConfigClient:
                 cannot be removed). ``tags`` is a comma list, ``schema`` a JSON Schema for the content. Nacos itself
                 keeps only application and tags.
             message: the reason for the change, for the history. Nacos ignores it.
+            values: True: the content is a template, and readers get it filled in, with another MD5 (docs/values.md).
+                This needs the HTTP port, too. False: it is plain, also if it replaces a template. None: it is plain,
+                but cannot replace a template unless it has only references of that template.
 
         Raises:
             CasMismatch: the current content does not have the MD5 ``cas_md5``.
@@ -151,6 +156,10 @@ class ConfigClient:
         more = {"type": type, "desc": description, "appName": application, "config_tags": tags, "schema": schema}
         more["encryptedDataKey"] = encrypted_data_key or None
         more["changeMessage"] = message or None
+        more["values"] = None if values is None else str(values).lower()
+        if values:
+            async with self._session.administer() as admin:
+                await require_values(admin)
         fields = self._names(data_id, group) | {
             "content": content,
             "casMd5": cas_md5 or None,

@@ -71,11 +71,8 @@ class FallbackSession(Session):
             raise Unreachable(f"{self._grpc_failure}; over HTTP: {reason}") from None
 
     async def _send(self, send: _Send, fields: object, response_type: type[Response]) -> Response:
-        from nacos_core.client.admin import Admin  # httpx takes long to import
-
-        admin = Admin(self.servers, self._namespace, self._login, timeout_seconds=self._timeout_seconds, tls=self._tls)
         try:
-            async with admin:
+            async with self.administer() as admin:
                 return msgspec.convert(await send(admin, msgspec.to_builtins(fields)), response_type)
         except ServerRefused as error:
             if OUTCOME_UNKNOWN in str(error):

@@ -6,7 +6,7 @@ import ssl
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 import anyio
 import msgspec
@@ -20,6 +20,9 @@ from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
 from nacos_core.errors import OutcomeUnknown
+
+if TYPE_CHECKING:
+    from nacos_core.client.admin import Admin
 
 CLIENT_HEALTH_SECONDS: Final = 5.0
 """Interval between health checks of the connection (protocol/grpc.md section 2.1)."""
@@ -167,6 +170,12 @@ class Session:
         while self._current is None or self._current.number <= number:
             await self._changed.wait()
         return self._current.number
+
+    def administer(self) -> "Admin":
+        """Return a client of the HTTP API of the same servers, with the same login."""
+        from nacos_core.client.admin import Admin  # httpx takes long to import
+
+        return Admin(self.servers, self._namespace, self._login, timeout_seconds=self._timeout_seconds, tls=self._tls)
 
     async def is_nacos(self) -> bool:
         """Return whether the server lacks the requests that only nacos-core has. Version 0.1.0 lacks them, too.

@@ -8,11 +8,23 @@ from contextlib import aclosing, suppress
 from typing import Any, Final
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
+from nacos_core.client.values import NO_VALUES, list_values
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.config import archive, metadata_yaml
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name, by_field
+from nacos_core.features.config.references import find_reference
 from nacos_core.features.config.rules import DEFAULT_TYPE, type_of_name
-from nacos_core.migration.model import Config, DecryptedConfig, Event, Gray, Key, Listed, Quota
+from nacos_core.migration.model import (
+    Config,
+    DecryptedConfig,
+    Event,
+    FinishedConfig,
+    Gray,
+    Key,
+    Listed,
+    Quota,
+    digest_of,
+)
 from nacos_core.migration.server import PAGE_COUNT, Server, run_all
 
 _CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}
@@ -38,19 +50,22 @@ async def list_configs(server: Server, namespace: str) -> AsyncIterator[dict[Key
     # In a search with "blur", Nacos reads the namespace as a pattern of SQL: dev_1 also finds dev-1.
     query = {"search": "blur" if server.is_rnacos else "accurate", "dataId": ""} | server.place(namespace, "")
     page_count = PAGE_COUNT * 2 if server.is_own else PAGE_COUNT
+    of_values = ""
+    if server.gives_finished and await server.has_values():  # a change of a value leaves the templates as they are
+        of_values = " " + digest_of([each.revision for each in await list_values(server.admin, namespace)])
     async for items in server.pages(path, query, page_count):
-        yield {_key(each): _read_listed(each) for each in items}
+        yield {_key(each): _read_listed(each, of_values) for each in items}
 
 
 def _key(item: dict[str, Any]) -> Key:
     return str(item.get("groupName") or item.get("group") or ""), str(item.get("dataId"))
 
 
-def _read_listed(item: dict[str, Any]) -> Listed:
+def _read_listed(item: dict[str, Any], of_values: str) -> Listed:
     content = item.get("content")
     md5 = item.get("md5") or ("" if content is None else _md5(str(content)))
     modified = item.get("modifyTime") or 0
-    return Listed(str(item.get("id")), str(md5), f"{md5} {modified}" if modified else "")
+    return Listed(str(item.get("id")), str(md5), f"{md5} {modified}{of_values}" if modified else "")
 
 
 def _md5(content: str) -> str:
@@ -60,10 +75,26 @@ def _md5(content: str) -> str:
 
 
 async def load_configs(server: Server, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
-    """Return configurations with all attributes. Those that were removed in the meantime are missing.
+    """Return configurations with all attributes. Those that were removed in the meantime are missing."""
+    found = await _load_stored(server, namespace, listed)
+    ids = [listed[each.key].id for each in found if each.values]
+    if not (server.gives_finished and ids):
+        return found
+    return [each for each in found if not each.values] + await _load_finished(server, namespace, ids)
 
-    An export of nacos-core has all attributes. One of Nacos has no tags, so each configuration is a request.
-    """
+
+async def _load_finished(server: Server, namespace: str, ids: list[str]) -> list[Config]:
+    """Return templates as clients get them. The audit log of the server records this."""
+    file = io.BytesIO()
+    await server.admin_of(namespace).export(file, ids=ids, finished=True)
+    try:
+        return [_from_archive(each, FinishedConfig) for each in archive.unpack(file.getvalue()).configs]
+    except (archive.ArchiveRefused, metadata_yaml.MetadataIllegal) as error:
+        raise ServerRefused(f"cannot read the finished contents of {namespace}: {error}") from None
+
+
+async def _load_stored(server: Server, namespace: str, listed: dict[Key, Listed]) -> list[Config]:
+    """An export of nacos-core has all attributes. One of Nacos has no tags, so each configuration is a request."""
     if server.is_own:
         file = io.BytesIO()
         await server.admin_of(namespace).export(file, ids=[each.id for each in listed.values()])
@@ -90,8 +121,8 @@ def _is_config(item: object) -> bool:
     return isinstance(item, dict) and item.get("content") is not None
 
 
-def _from_archive(each: archive.ArchivedConfig) -> Config:
-    return Config(
+def _from_archive(each: archive.ArchivedConfig, kind: type[Config] = Config) -> Config:
+    return kind(
         each.group,
         each.data_id,
         each.content,
@@ -220,6 +251,9 @@ async def publish(
         Changed: the condition is not met.
         ServerRefused: the configuration is not valid there.
     """
+    has_values = await server.has_values()
+    if config.values and not has_values:
+        raise ServerRefused(f"it is a template, but {NO_VALUES}")
     form = server.place(namespace, config.group) | {
         "dataId": config.data_id,
         "content": config.content,
@@ -227,6 +261,7 @@ async def publish(
         **{
             each.name if server.version == 3 else each.v1_name or each.name: getattr(config, field)
             for field, each in ATTRIBUTES.items()
+            if field != "values" or has_values
         },
         "encryptedDataKey": config.encrypted_data_key,
     }
@@ -262,7 +297,9 @@ async def load_history(server: Server, namespace: str, key: Key, count: int) -> 
                 break
     queries = [query | {"nid": id} for id in reversed(ids[:count])]
     events = await server.admin.read_many(_HISTORY[server.version], queries)
-    return [Event(str(each["content"])) for each in events if each and each.get("content")]
+    contents = (str(each["content"]) for each in events if each and each.get("content"))
+    has_values = await server.has_values()  # clients of the target would get an old template as plain text
+    return [Event(each) for each in contents if not (has_values and find_reference(each))]
 
 
 def _is_update(event: dict[str, Any]) -> bool:
@@ -324,6 +361,7 @@ def read_gray(key: Key, item: dict[str, Any]) -> Gray:
         priority=int(rule.get("priority") or 0),
         content=str(item.get("content") or ""),
         encrypted_data_key=str(item.get("encryptedDataKey") or ""),
+        is_template=bool(item.get("values")),
     )
 
 
@@ -338,6 +376,7 @@ async def publish_gray(server: Server, namespace: str, gray: Gray) -> None:
         "content": gray.content,
         "encryptedDataKey": gray.encrypted_data_key,
     }
+    form |= {"values": "true"} if gray.is_template else {}
     headers = {}
     match gray.kind:
         case "beta":

@@ -19,7 +19,7 @@ from nacos_core.migration.configs import (
     remove_config,
 )
 from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options
-from nacos_core.migration.model import Config, DecryptedConfig, Key, Listed, stored_type
+from nacos_core.migration.model import Config, DecryptedConfig, Key, Listed, is_from_template, stored_type
 from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import Source, hidden_attributes
@@ -33,6 +33,11 @@ BATCH_COUNT: Final = 200
 _BATCHES_AT_ONCE_COUNT: Final = 3
 """One is read from the source while another is written."""
 _DECRYPTED: Final = "Nacos returns it and its beta release only decrypted: copy them from the database or a dump"
+_TEMPLATE: Final = (
+    "it is a template: --finished copies it as clients get it, with its secrets, and --templates copies it as a "
+    "template to a nacos-core that has its values"
+)
+_OVER_TEMPLATE: Final = "it is a template on the target, which a copy would replace: `config set --no-values` does that"
 
 _NEVER_CUT: Final = ("application", "tags", "schema")
 """Attributes that programs read: a shorter one would be wrong."""
@@ -152,7 +157,7 @@ class ConfigCopier:
             if present is None:
                 is_removed = base is not None and (self._ledger is None or await self._ledger.was_removed(base))
                 if not is_removed or self._options.overwrites:
-                    plan.new.append(config)
+                    plan.new.extend(self._admit(namespace, config, None))
                 elif not self._options.is_following:
                     self._refuse(namespace, key, REMOVED_HERE)
                 continue
@@ -166,10 +171,20 @@ class ConfigCopier:
             elif self._options.overwrites or (base and target_digest == base.target_digest):
                 # An attribute that the source does not tell stays as the target has it.
                 kept = {name: getattr(present, name) for name in self._source.hidden if getattr(present, name)}
-                plan.changed.append(msgspec.structs.replace(config, **kept))
+                plan.changed.extend(self._admit(namespace, msgspec.structs.replace(config, **kept), present))
             elif not (self._options.is_following and base and digest == base.source_digest):
                 self._refuse(namespace, key, CHANGED_HERE if base else DIFFERS)
         return plan
+
+    def _admit(self, namespace: str, config: Config, present: Config | None) -> list[Config]:
+        """Return the configuration; nothing if its copy would be a template, or flatten one, without being asked."""
+        if config.values and not self._options.copies_templates:
+            self._refuse(namespace, config.key, _TEMPLATE)
+        elif present is not None and is_from_template(present) and not config.values:
+            self._refuse(namespace, config.key, _OVER_TEMPLATE)
+        else:
+            return [config]
+        return []
 
     def digest(self, config: Config) -> str:
         """Return a digest of the content and the attributes that both sides tell."""
@@ -218,8 +233,11 @@ class ConfigCopier:
 
     async def _write_history(self, namespace: str, config: Config) -> None:
         """Publish earlier versions of a new configuration one after the other."""
+        if is_from_template(config):  # those from before its references have the secrets
+            self._report.note("the history of templates stays on the source")
+            return
         for event in await self._source.load_history(namespace, config.key, self._options.history_count):
-            earlier = msgspec.structs.replace(config, content=event.content)
+            earlier = msgspec.structs.replace(config, content=event.content, values="")
             await self._replace(namespace, [self._fit(namespace, earlier)], {})
 
     def _fit(self, namespace: str, config: Config) -> Config:

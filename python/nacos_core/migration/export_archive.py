@@ -16,6 +16,7 @@ _COLUMNS: Final = {**COLUMNS, "encrypted_data_key": "encrypted_data_key"}
 _KEY: Final = ("tenant_id", "group_id", "data_id")
 _SYSTEM_FILES: Final = (".DS_Store", "Thumbs.db", "desktop.ini")
 _DECRYPTED: Final = "Nacos exports it decrypted and without its key: copy it from the database or a dump"
+_TEMPLATE: Final = "it is a template: use `config import`, or an archive of `config export --finished`"
 
 
 def unpack(path: Path) -> archive.Archive:
@@ -47,6 +48,9 @@ def read_archive(unpacked: archive.Archive, namespace: str) -> Iterator[Row | Re
         key: list[str | None] = [namespace, each.group, each.data_id]
         if each.data_id.startswith("cipher-") and not each.encrypted_data_key:
             yield Remark("configurations", f"{namespace}/{each.group}/{each.data_id}", _DECRYPTED)
+            continue
+        if each.values.lower() not in ("", "false"):
+            yield Remark("configurations", f"{namespace}/{each.group}/{each.data_id}", _TEMPLATE)
             continue
         values = [
             *key,

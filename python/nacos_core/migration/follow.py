@@ -46,12 +46,14 @@ class Follower:
         wanted: Collection[str],
         notify: Callable[[Event], None],
         skipped: Collection[tuple[str, str, str]] = (),
+        *,
+        copies_templates: bool = False,
     ) -> None:
         self._servers = (first, second)
         self._wanted = wanted
         self._notify = notify
         self._reports = (Report(), Report())
-        options = Options(is_following=True)
+        options = Options(is_following=True, copies_templates=copies_templates)
         self._copiers = (
             ConfigCopier(RunningServer(first), second, state, self._reports[0], options),
             ConfigCopier(RunningServer(second), first, state.reversed(), self._reports[1], options),

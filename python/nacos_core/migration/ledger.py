@@ -34,6 +34,8 @@ class Options(NamedTuple):
     """Compare MD5s if a server does not list the time of changes, and copy the removals of the source."""
     missing: str = ""
     """For objects that the source no longer has: "keep" removes none, and "remove" also those in doubt."""
+    copies_templates: bool = False
+    """Copy templates as they are. Both servers have named values."""
 
 
 class Ledger:

@@ -27,6 +27,7 @@ _UNLISTED_NOTE: Final = (
     "servers do not list namespaces that clients use without creating them: copy those with --namespace ID"
 )
 _EPHEMERAL_NOTE: Final = "ephemeral instances are not copied: applications register them when they start (or --follow)"
+_GRAY_TEMPLATE: Final = "it is a template: promote or stop the release, or copy it to a nacos-core with --templates"
 
 
 class Migration:
@@ -187,6 +188,10 @@ class Migration:
             present = {each.item(namespace): each.digest() for each in there}
             for gray in found:
                 item, write = gray.item(namespace), partial(configs.publish_gray, self._target, namespace, gray)
+                if gray.is_template and not self._options.copies_templates:
+                    self._ledger.see(item)
+                    self._report.add(item.kind, "refused", item.name, _GRAY_TEMPLATE)
+                    continue
                 if not self._target.tells_gray(gray.name) and (base := self._ledger.state.find(item)):
                     present[item] = base.target_digest
                 await self._ledger.copy(item, gray.digest(), present.get(item), write)
@@ -213,4 +218,6 @@ class Migration:
             self._report.note("Nacos tells only beta releases: publish other gray releases again")
         if not self._options.history_count:
             self._report.note("the history of configurations stays on the source (--history copies contents)")
+        if self._options.copies_templates:
+            self._report.note("named values are not copied: the target fills in templates with its own")
         self._report.note("tokens, connections and locks are not copied")

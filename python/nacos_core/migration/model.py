@@ -98,6 +98,10 @@ class DecryptedConfig(Config, frozen=True):
     """A configuration that the encryption plugin of Nacos has decrypted. Clients could not read a copy of it."""
 
 
+class FinishedConfig(Config, frozen=True):
+    """A template with its values filled in."""
+
+
 class Listed(NamedTuple):
     """A configuration in a list, without its content."""
 
@@ -119,6 +123,7 @@ class Gray(msgspec.Struct, frozen=True):
     priority: int
     content: str
     encrypted_data_key: str = ""
+    is_template: bool = False
 
     def item(self, namespace: str) -> Item:
         """Return its identity."""
@@ -126,7 +131,8 @@ class Gray(msgspec.Struct, frozen=True):
 
     def digest(self) -> str:
         """Return a digest of rule and content."""
-        return digest_of(self.kind, self.rule, self.content, self.priority if self.kind in ("label", "percent") else 0)
+        priority = self.priority if self.kind in ("label", "percent") else 0
+        return digest_of(self.kind, self.rule, self.content, priority, *(["template"] if self.is_template else []))
 
 
 class Quota(msgspec.Struct, frozen=True):
@@ -251,6 +257,11 @@ class Remark(NamedTuple):
 
 
 NO_CHECKER: Final = {"type": "NONE"}
+
+
+def is_from_template(config: Config) -> bool:
+    """Return whether the server has a configuration as a template."""
+    return bool(config.values) or isinstance(config, FinishedConfig)
 
 
 def stored_type(name: str) -> str:

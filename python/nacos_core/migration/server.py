@@ -13,6 +13,7 @@ from nacos_core.client.admin import V1, V3, Admin
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
+from nacos_core.client.values import has_values
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.migration.model import Namespace
 
@@ -43,6 +44,15 @@ class Server:
         """This is a nacos-core, which has more endpoints than Nacos."""
         self.is_rnacos = is_rnacos
         """This is an r-nacos, which has only a part of version 1: no attributes, service settings and accounts."""
+        self.gives_finished = False
+        """Its templates are read as clients get them, with their secrets."""
+        self._has_values: bool | None = None
+
+    async def has_values(self) -> bool:
+        """Return whether it has named values. Other servers would store a template as plain text."""
+        if self._has_values is None:
+            self._has_values = self.is_own and await has_values(self.admin)
+        return self._has_values
 
     @property
     def kind(self) -> str:

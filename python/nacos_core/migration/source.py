@@ -149,7 +149,7 @@ class RunningServer:
 def hidden_attributes(server: Server) -> frozenset[str]:
     """Return the attributes that a server accepts but does not tell."""
     if server.is_rnacos:
-        return frozenset(("type", *ATTRIBUTES, "encrypted_data_key"))
+        return frozenset(("type", *ATTRIBUTES, "encrypted_data_key")) - {"values"}
     is_nacos_3 = server.version == 3 and not server.is_own
-    unshown = (field for field, each in ATTRIBUTES.items() if each.shown != "always")
+    unshown = (field for field, each in ATTRIBUTES.items() if each.shown == "never")
     return frozenset(("schema", *unshown) if is_nacos_3 else ())  # only late releases tell the schema

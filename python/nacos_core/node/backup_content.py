@@ -17,6 +17,7 @@ from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.state import Locks
 from nacos_core.features.namespaces.state import Namespaces
+from nacos_core.features.values.state import Values
 from nacos_core.limits import FOUND_AT_ONCE_COUNT
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.log_time import LogTime
@@ -24,7 +25,7 @@ from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
 
 KINDS: Final = (
-    *("configurations", "gray-releases", "namespaces", "quotas"),
+    *("configurations", "gray-releases", "values", "namespaces", "quotas"),
     *("services", "persistent-instances", "mcp-servers", "ai-resources"),
     *("users", "roles", "permissions", "access-tokens", "locks"),
 )
@@ -62,6 +63,8 @@ class BackupContent:
                 yield from map("/".join, self._config_keys())
             case "gray-releases":
                 yield from self._grays()
+            case "values":
+                yield from sorted(each.reference for each in state[Values])
             case "services":
                 yield from map("/".join, sorted(self._service_keys()))
             case "persistent-instances":
@@ -90,8 +93,9 @@ class BackupContent:
     def counts(self) -> dict[str, int]:
         """Return the number of items by kind, and the number of events in the history of configurations."""
         counts = {kind: sum(1 for _ in self.names(kind)) for kind in KINDS}
-        if not counts["ai-resources"]:  # most clusters do not use that registry
-            del counts["ai-resources"]
+        for kind in ("values", "ai-resources"):  # most clusters have none
+            if not counts[kind]:
+                del counts[kind]
         return counts | {"history-events": self._hub.configs.history_size()[0]}
 
     @property

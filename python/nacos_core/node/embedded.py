@@ -208,6 +208,7 @@ class ConfigService:
         application: str | None = None,
         tags: str | None = None,
         schema: str | None = None,
+        values: bool | None = None,
     ) -> str:
         """Publish a configuration, wait until it is durable and visible, and return its md5.
 
@@ -216,6 +217,7 @@ class ConfigService:
 
         Args:
             encrypted_data_key: key of content that the caller has encrypted. Readers receive it with the content.
+            values: whether the content is a template (docs/values.md). The md5 is then that of the template.
 
         Raises:
             InvalidParameter: a value is invalid.
@@ -224,13 +226,14 @@ class ConfigService:
             NotReady, Overloaded: nothing was written.
             OutcomeUnknown: the node stopped before the result was known.
         """
+        attributes = {"description": description, "application": application, "tags": tags, "schema": schema}
         command = self._commands.build_publish(
             namespace,
             group,
             data_id,
             read_content(content),
             type,
-            {"description": description, "application": application, "tags": tags, "schema": schema},
+            attributes | {"values": None if values is None else str(values).lower()},
             cas_md5=cas_md5,
             create_only=create_only,
             encrypted_data_key=encrypted_data_key,
@@ -254,9 +257,9 @@ class ConfigService:
     ) -> "ConfigView | None":
         """Return the current configuration as this node knows it, or None.
 
-        It has the same attributes as the configurations that clients return.
+        It has the same attributes as the configurations that clients return. A template has its values filled in.
         """
-        return self._hub.configs.get(namespace_of(namespace), group, data_id)
+        return self._hub.configs.served(namespace_of(namespace), group, data_id)
 
     async def get_linearizable(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE

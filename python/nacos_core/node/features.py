@@ -23,6 +23,7 @@ from nacos_core.features.replicas import feature as replicas
 from nacos_core.features.review import feature as review
 from nacos_core.features.rollouts import feature as rollouts
 from nacos_core.features.telemetry import feature as telemetry
+from nacos_core.features.values import feature as values
 from nacos_core.features.webhooks import feature as webhooks
 from nacos_core.replication.fatal_entries import FatalEntries
 from nacos_core.replication.state_machine import StateMachine, make_decoder
@@ -39,6 +40,7 @@ FEATURES: Final = (
     clocks.FEATURE,
     namespaces.FEATURE,
     naming.FEATURE,
+    values.FEATURE,
     config.FEATURE,
     rollouts.FEATURE,
     review.FEATURE,

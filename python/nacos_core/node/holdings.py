@@ -8,6 +8,7 @@ from nacos_core.features.ai.state import Resources
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.review.state import Reviews
+from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks.state import Webhooks
 
 if TYPE_CHECKING:
@@ -26,6 +27,7 @@ def count_holdings(context: "Context") -> Holdings:
         len(accounts.users()) - (accounts.administrator is not None),
         len(accounts.permissions()),
         len(state[Reviews].protections),
+        len(state[Values]),
         len(state[Webhooks].targets),
         sum(1 for part in (accounts.tokens, state[Namespaces], state[Quotas], state[Resources]) for _ in part),
     )

@@ -93,6 +93,9 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     is_follow_up: ClassVar[bool] = False
     """Whether it only continues the work of an earlier command, which has already passed the checks."""
 
+    has_authorized_parts: ClassVar[bool] = False
+    """Whether the commands inside it are those of another request, whose user's rights were checked then."""
+
     def parts(self, state: Any) -> Parts:
         """Return the commands that it contains, and the resources that it may change apart from them.
 

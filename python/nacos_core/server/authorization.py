@@ -22,9 +22,9 @@ SOURCE_USER_CHARACTERS_MAX: Final = 256
 """Maximum length of the user name that a client reports while authentication is off. The rest is cut off."""
 
 
-Action: TypeAlias = Literal["r", "w", "v"]
-"""Read, write, or view with hidden secrets. ``r`` includes ``v``."""
-Kind: TypeAlias = Literal["config", "naming"]
+Action: TypeAlias = Literal["r", "w", "v", "u"]
+"""Read, write, view with hidden secrets, or use a named secret. ``r`` includes ``v``."""
+Kind: TypeAlias = Literal["config", "naming", "value"]
 
 ANY: Final = "*"
 """As a group or a name: the permission must cover all of them."""

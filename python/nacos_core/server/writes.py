@@ -35,6 +35,9 @@ Origin: TypeAlias = Literal[
 ]
 
 STAGES: Final[Mapping[str, Sequence[Origin]]] = {
+    # Refuses references to secrets without the right to them, and masks that would replace stored secrets. It comes
+    # first, because review may keep the write.
+    "secrets": ("request", "client", "embedded"),
     # Lets a change of a protected namespace pass, refuses it, or stores it for review. A write of another origin gets
     # no permit, so the state refuses it when it is applied.
     "review": ("request", "consequence"),
@@ -69,9 +72,9 @@ class Step(msgspec.Struct, frozen=True):
     """The work of one feature in a stage. Steps of the same stage run in the order of the features."""
 
     stage: str
-    handle: Handle
+    handle: Handle | None
     """Returns True to pass a write on, and raises a ``NacosCoreError`` to refuse it. False: the step holds the write,
-    and calls its ``resume`` later."""
+    and calls its ``resume`` later. None: the step only checks bulk writes."""
     check_all: CheckAll | None = None
     """Replaces ``handle`` for a bulk write, and gets its request and all its writes before the first is made. It
     raises an error to refuse them all, or sets the ``refusal`` of some."""
@@ -148,9 +151,10 @@ class Writes:
         for origin in get_args(Origin):
             passed = [step for step in self._steps if origin in STAGES[step.stage]]
             log: list[Handle] = [] if origin == "forwarded" else [self._append]
-            self._single[origin] = [step.handle for step in passed] + log
+            self._single[origin] = [step.handle for step in passed if step.handle] + log
             self._bulk_checks[origin] = [step.check_all for step in passed if step.check_all]
-            self._after_bulk_checks[origin] = [step.handle for step in passed if not step.check_all] + log
+            unchecked = [step.handle for step in passed if step.handle and not step.check_all]
+            self._after_bulk_checks[origin] = unchecked + log
 
     def stop(self) -> None:
         """End the writes that wait in a step. Call this after Raft has stopped."""

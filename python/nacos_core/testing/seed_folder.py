@@ -1,7 +1,8 @@
 """Start data from a folder, read again after its files have changed.
 
-The folder contains ``configs/DATA_ID`` and ``configs/GROUP/DATA_ID``, ``services.yaml``, and ``namespaces/ID/`` with
-the same inside. An unpacked export of configurations can be used as ``configs``. An item of its metadata may
+The folder contains ``configs/DATA_ID`` and ``configs/GROUP/DATA_ID``, ``values.yaml``, ``services.yaml``, and
+``namespaces/ID/`` with the same inside. The ``configs`` in ``common/NAME/`` belong to each namespace in its
+``namespaces.yaml``. An unpacked export of configurations can be used as ``configs``. An item of its metadata may
 have a ``content``, for configurations whose name or content does not fit a file.
 """
 
@@ -22,6 +23,7 @@ from nacos_core.errors import SettingsError
 from nacos_core.features.config import archive, metadata_yaml
 from nacos_core.features.config.archive import ArchivedConfig
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
+from nacos_core.testing.seed_values import SeedValue, ValueKey, read_namespaces, read_values
 from nacos_core.testing.seeds import Seeds, check_config, check_namespace, describe, located, read_services
 
 if TYPE_CHECKING:
@@ -35,6 +37,9 @@ BLANK_REMEDY: Final = "Servers refuse blank configurations: add a comment to the
 _CONFIGS: Final = "configs"
 _NAMESPACES: Final = "namespaces"
 _SERVICES: Final = ("services.yaml", "services.yml")
+_VALUES: Final = ("values.yaml", "values.yml")
+_COMMON: Final = "common"
+_MEMBERS: Final = ("namespaces.yaml", "namespaces.yml")
 _METADATA: Final = (archive.METADATA_V1, archive.METADATA_V2)
 _BYTES_MAX: Final = limits.CONTENT_CHARACTERS_MAX * 4
 """Maximum size of a file: a character takes up to 4 bytes in UTF-8."""
@@ -45,14 +50,20 @@ _is_ignored = re.compile(
     r"|\..*\.sw[a-z]|.*\.kate-swp|.*~|~\$.*|#.*#|\.#.*|\.~lock.*|.*___jb_(tmp|old)___|\.goutputstream-.*"  # editors
 ).fullmatch
 _is_readme = re.compile(r"(readme|license).*", re.IGNORECASE).fullmatch
+is_notes = re.compile(r"readme(\.(md|txt|rst|adoc))?", re.IGNORECASE).fullmatch
+"""Among configurations, such a file is one only if the metadata lists it."""
+_is_like_metadata = re.compile(r"\.meta(data)?\.ya?ml", re.IGNORECASE).fullmatch
 
 
 class _File(NamedTuple):
     """A file with start data."""
 
     namespace: str
+    """Empty below ``common``."""
+    base: Path
+    """The ``configs`` folder that it is in, or beside."""
     group: str
-    """Empty for ``services.yaml`` and the metadata of an export."""
+    """Empty for files that are no configurations."""
     stamp: tuple[int, ...]
     """Changes with the content."""
 
@@ -85,12 +96,20 @@ class SeedFolder:
         """The file that has the content of each configuration."""
         self.items: dict[Key, dict[str, str]] = {}
         """The items of all ``.metadata.yml``, also those without a configuration."""
+        self.bases: dict[Key, Path] = {}
+        """The ``configs`` folder that has the content or the item of each configuration."""
+        self.common: dict[Path, list[str]] = {}
+        """The namespaces of each ``configs`` folder below ``common``."""
+        self.value_paths: dict[str, Path] = {}
+        """The file with the values of each namespace that has one."""
         self.blank: list[Key] = []
         """Configurations that are skipped, because their files are blank and servers refuse blank contents."""
         self._latest = self._loaded = _Scan({}, [], [])
         self._texts: dict[Path, str] = {}
         """Contents of configurations, and metadata."""
         self._services: dict[Path, dict[Key, tuple[Instance, ...]]] = {}
+        self._values: dict[Path, dict[ValueKey, SeedValue]] = {}
+        self._members: dict[Path, list[str]] = {}
         self._unreadable: dict[Path, str] = {}
         """Mistakes in single files."""
         self._mistakes: list[str] = []
@@ -128,7 +147,7 @@ class SeedFolder:
 
     def _load(self, found: _Scan) -> None:
         for path in self._loaded.files.keys() - found.files.keys():
-            for read in (self._texts, self._services, self._unreadable):
+            for read in (self._texts, self._services, self._values, self._members, self._unreadable):
                 read.pop(path, None)
         for path, file in found.files.items():
             if file != self._loaded.files.get(path):
@@ -141,69 +160,98 @@ class SeedFolder:
         self._mistakes = [*found.mistakes, *self._unreadable.values()]
         services = {key: instances for file in self._services.values() for key, instances in file.items()}
         known = set(self.blank)
-        self.seeds = Seeds(self._join_configs(), services, tuple(found.namespaces))
+        values = {key: value for file in self._values.values() for key, value in file.items()}
+        self.value_paths = {found.files[path].namespace: path for path in self._values}
+        self.common = {found.files[path].base: members for path, members in self._members.items()}
+        members = (each for listed in self.common.values() for each in listed if each != DEFAULT_NAMESPACE)
+        self.seeds = Seeds(self._join_configs(), services, tuple(dict.fromkeys((*found.namespaces, *members))), values)
+        self._mistakes = list(dict.fromkeys(self._mistakes))  # a common file is read for each of its namespaces
         for key in self.blank:
             if self._logs_blank and key not in known:
                 _logger.warning("%s is blank and is skipped. %s", self.paths[key], BLANK_REMEDY)
 
     def _read(self, path: Path, file: _File) -> None:
         text = _read_text(path)
-        if path.name in _SERVICES and not file.group:
-            with located(str(path)):
-                if not text.strip():
-                    raise ValueError("it is empty. Delete it if there are no services")
-                self._services[path] = read_services(file.namespace, _parse_yaml(text))
-        else:
+        if path.is_relative_to(file.base):
             self._texts[path] = text
+            return
+        with located(str(path)):
+            if path.name in _VALUES:
+                self._values[path] = read_values(file.namespace, _parse_yaml(text), allows_secrets=False)
+            elif path.name in _MEMBERS:
+                self._members[path] = read_namespaces(_parse_yaml(text))
+            elif text.strip():
+                self._services[path] = read_services(file.namespace, _parse_yaml(text))
+            else:
+                raise ValueError("it is empty. Delete it if there are no services")
 
     def _join_configs(self) -> dict[Key, ArchivedConfig]:
-        paths: dict[Key, Path] = {}
-        contents: dict[str, dict[tuple[str, str], str]] = {}
-        metadata: dict[str, dict[Path, str]] = {}
-        self.paths, self.items, self.blank = paths, {}, []
+        folders: dict[tuple[str, Path], dict[Path, str]] = {}
         for path, text in self._texts.items():
-            namespace, group, _ = self._loaded.files[path]
-            if not group:
-                metadata.setdefault(namespace, {})[path] = text
-            found = {(namespace, group, path.name): text} if group else self._read_items(namespace, path, text)
-            for key, content in found.items():
-                if key in paths:
-                    self._mistakes.append(f"{path}: configuration {describe(key)} is in {paths[key]} as well")
-                    continue
-                paths[key] = path
-                contents.setdefault(namespace, {})[key[1:]] = content
-        joined = {}
-        for namespace, texts in contents.items():
-            described = self._join_metadata(namespace, texts, metadata.get(namespace, {}))
-            for (group, data_id), text in texts.items():
-                key = (namespace, group, data_id)
-                if not text.strip() and key not in self.seeds.configs:
-                    self.blank.append(key)
-                    continue
-                config = described.get((group, data_id)) or ArchivedConfig(group, data_id, text)
-                try:
-                    if config != self.seeds.configs.get(key):
-                        with located(str(paths[key])):
-                            check_config(key, config)
-                except SettingsError as error:
-                    self._mistakes.append(str(error))
-                    if key not in self.seeds.configs:
-                        continue
-                    config = self.seeds.configs[key]
-                joined[key] = config
+            file = self._loaded.files[path]
+            namespaces = [file.namespace] if file.namespace else self.common.get(file.base, [])
+            for namespace in namespaces:
+                folders.setdefault((namespace, file.base), {})[path] = text
+        self.paths, self.items, self.bases, self.blank = {}, {}, {}, []
+        joined: dict[Key, ArchivedConfig] = {}
+        for (namespace, base), texts in folders.items():
+            joined |= self._join_folder(namespace, base, texts)
         return joined
 
-    def _read_items(self, namespace: str, path: Path, text: str) -> dict[Key, str]:
-        """Keep the items of a file with metadata, and return the contents that they have."""
-        try:
-            listed = metadata_yaml.read(text) if path.name == archive.METADATA_V2 else []
-        except MetadataIllegal as error:
-            if not any(file.namespace == namespace and file.group for file in self._loaded.files.values()):
-                self._mistakes.append(f"{path}: {error}")  # otherwise ``_join_metadata`` reports it
-            return {}
-        items = {(namespace, item.get("group", ""), item.get("dataId", "")): item for item in listed}
+    def _join_folder(self, namespace: str, base: Path, texts: dict[Path, str]) -> dict[Key, ArchivedConfig]:
+        """Return the configurations that one ``configs`` folder gives to a namespace."""
+        metadata = {path: text for path, text in texts.items() if not self._loaded.files[path].group}
+        contents = self._find_contents(namespace, base, texts)
+        described = self._join_metadata(namespace, contents, metadata if contents else {})
+        joined = {}
+        for (group, data_id), text in contents.items():
+            key = (namespace, group, data_id)
+            if not text.strip() and key not in self.seeds.configs:
+                self.blank.append(key)
+                continue
+            config = described.get((group, data_id)) or ArchivedConfig(group, data_id, text)
+            try:
+                if config != self.seeds.configs.get(key):
+                    with located(str(self.paths[key])):
+                        check_config(key, config)
+            except SettingsError as error:
+                self._mistakes.append(str(error))
+                if key not in self.seeds.configs:
+                    continue
+                config = self.seeds.configs[key]
+            joined[key] = config
+        return joined
+
+    def _find_contents(self, namespace: str, base: Path, texts: dict[Path, str]) -> dict[tuple[str, str], str]:
+        """Keep the items and the paths of one ``configs`` folder, and return its contents by group and data id."""
+        metadata = base / archive.METADATA_V2
+        items = self._read_items(namespace, metadata, texts) if metadata in texts else {}
+        found = [(key, metadata, item.get("content")) for key, item in items.items()]
+        for path, text in texts.items():
+            key = (namespace, self._loaded.files[path].group, path.name)
+            if key[1] and (key in items or not is_notes(path.name)):
+                found.append((key, path, text))
+        contents = {}
+        for key, path, content in found:
+            if self.bases.setdefault(key, base) != base or (content is not None and key in self.paths):
+                other = self.paths.get(key, self.bases[key] / archive.METADATA_V2)
+                self._mistakes.append(f"{path}: configuration {describe(key)} is in {other} as well")
+            elif content is not None:
+                self.paths[key], contents[key[1:]] = path, content
         self.items |= items
-        return {key: item["content"] for key, item in items.items() if "content" in item}
+        return contents
+
+    def _read_items(self, namespace: str, path: Path, texts: dict[Path, str]) -> dict[Key, dict[str, str]]:
+        items = {}
+        try:
+            for item in metadata_yaml.read(texts[path]):
+                key = (namespace, item.get("group", ""), item.get("dataId", ""))
+                if key in items and all(key):
+                    self._mistakes.append(f"{path}: {'/'.join(key[1:])} has two items: keep one of them")
+                items[key] = item
+        except MetadataIllegal as error:
+            self._mistakes.append(f"{path}: {error}")
+        return items
 
     def _join_metadata(
         self, namespace: str, texts: dict[tuple[str, str], str], metadata: dict[Path, str]
@@ -229,9 +277,24 @@ def locate_configs(root: Path, namespace: str) -> Path:
     return (root if namespace == DEFAULT_NAMESPACE else root / _NAMESPACES / namespace) / _CONFIGS
 
 
+def locate_values(root: Path, namespace: str) -> Path:
+    """Return the usual file for the values of a namespace."""
+    return locate_configs(root, namespace).with_name(_VALUES[0])
+
+
+def locate_common(root: Path) -> Path:
+    """Return the folder for the configurations that several namespaces have."""
+    return root / _COMMON
+
+
 def is_file_name(name: str) -> bool:
     """Return whether a group or a data id can be the name of a file or folder that is read."""
-    return not _is_ignored(name) and name not in (".", *_METADATA) and "/" not in name and len(name.encode()) <= 255
+    return (
+        not (_is_ignored(name) or _is_like_metadata(name))
+        and name != "."
+        and "/" not in name
+        and len(name.encode()) <= 255
+    )
 
 
 def is_file_content(content: str) -> bool:
@@ -251,7 +314,7 @@ def _scan(root: Path) -> _Scan:
     found = _Scan({}, [], [])
     try:
         names = os.listdir(root)
-        if not {_CONFIGS, _NAMESPACES, *_SERVICES}.intersection(names):
+        if not {_CONFIGS, _NAMESPACES, _COMMON, *_SERVICES, *_VALUES}.intersection(names):
             advice = f"create {_CONFIGS}/, {_SERVICES[0]} or {_NAMESPACES}/ in it"
             if any(name in names for name in _METADATA):
                 advice = f"it looks like an unpacked export, so move its content to {root / _CONFIGS}"
@@ -263,25 +326,39 @@ def _scan(root: Path) -> _Scan:
 
 
 def _scan_namespace(folder: Path, namespace: str, found: _Scan, *, is_root: bool = False) -> None:
-    known = f"{_CONFIGS}/ and {_SERVICES[0]}" + (f" and {_NAMESPACES}/" if is_root else "")
-    services: Path | None = None
+    """Scan the folder of a namespace; without a namespace, one below ``common``."""
+    kinds = (_SERVICES, _VALUES) if namespace else (_MEMBERS,)
+    scanners = {_NAMESPACES: _scan_created, _COMMON: _scan_common} if is_root else {}
+    known = ", ".join([f"{_CONFIGS}/", *(each[0] for each in kinds), *(f"{each}/" for each in scanners)])
+    taken: dict[tuple[str, ...], Path] = {}
     for path, is_folder in _entries(folder, found):
+        kind = next((each for each in kinds if path.name in each), None)
         if path.name == _CONFIGS and is_folder:
             _scan_configs(path, namespace, found)
-        elif path.name in _SERVICES and not is_folder:
-            if services is not None:
-                found.mistakes.append(f"{path} is not used, because there is {services} as well: keep one of them")
-                continue
-            services = path
-            _add(path, namespace, "", found)
-        elif path.name == _NAMESPACES and is_folder and is_root:
+        elif kind is not None and not is_folder:
+            if (other := taken.setdefault(kind, path)) != path:
+                found.mistakes.append(f"{path} is not used, because there is {other} as well: keep one of them")
+            else:
+                _add(path, namespace, folder / _CONFIGS, "", found)
+        elif path.name in scanners and is_folder:
             for inner, is_inner_folder in _entries(path, found):
                 if is_inner_folder:
-                    _scan_created(inner, found)
+                    scanners[path.name](inner, found)
                 elif not _is_readme(inner.name):
-                    found.mistakes.append(f"{inner} is not a folder, but {path} contains one folder for each namespace")
+                    each = "namespace" if path.name == _NAMESPACES else "set of namespaces"
+                    found.mistakes.append(f"{inner} is not a folder, but {path} contains one folder for each {each}")
         elif not _is_readme(path.name):
-            found.mistakes.append(f"{path} is not used: a seed folder contains {known}")
+            found.mistakes.append(
+                f"{path} is not used: {'a seed' if namespace else 'a common'} folder contains {known}"
+            )
+
+
+def _scan_common(folder: Path, found: _Scan) -> None:
+    """Scan configurations that several namespaces have. Without one of its parts, --prune would remove them."""
+    if (folder / _CONFIGS).is_dir() and any((folder / each).is_file() for each in _MEMBERS):
+        _scan_namespace(folder, "", found)
+    else:
+        found.mistakes.append(f"{folder} needs {_CONFIGS}/, and {_MEMBERS[0]} with a list such as [dev, prod]")
 
 
 def _scan_created(folder: Path, found: _Scan) -> None:
@@ -297,15 +374,21 @@ def _scan_created(folder: Path, found: _Scan) -> None:
 
 
 def _scan_configs(folder: Path, namespace: str, found: _Scan) -> None:
+    def add(path: Path, group: str) -> None:
+        if group and _is_like_metadata(path.name):
+            found.mistakes.append(f"{path} is not read as metadata: that file is {folder / archive.METADATA_V2}")
+        else:
+            _add(path, namespace, folder, group, found)
+
     for path, is_folder in _entries(folder, found):
         if not is_folder:
-            _add(path, namespace, "" if path.name in _METADATA else DEFAULT_GROUP, found)
+            add(path, "" if path.name in _METADATA else DEFAULT_GROUP)
             continue
         for inner, is_inner_folder in _entries(path, found):
             if is_inner_folder:
                 found.mistakes.append(f"{inner} is nested too deeply: configurations are {folder}/GROUP/DATA_ID")
             else:
-                _add(inner, namespace, path.name, found)
+                add(inner, path.name)
 
 
 def _entries(folder: Path, found: _Scan) -> Iterator[tuple[Path, bool]]:
@@ -323,12 +406,12 @@ def _entries(folder: Path, found: _Scan) -> Iterator[tuple[Path, bool]]:
                 found.mistakes.append(f"{entry.path} is not a regular file")
 
 
-def _add(path: Path, namespace: str, group: str, found: _Scan) -> None:
+def _add(path: Path, namespace: str, base: Path, group: str, found: _Scan) -> None:
     try:
         status = path.stat()
     except FileNotFoundError:  # deleted since the folder was listed
         return
-    found.files[path] = _File(namespace, group, (status.st_mtime_ns, status.st_size, status.st_ino))
+    found.files[path] = _File(namespace, base, group, (status.st_mtime_ns, status.st_size, status.st_ino))
 
 
 def _read_text(path: Path) -> str:
@@ -367,6 +450,8 @@ def _parse_yaml(text: str) -> Any:
         raise ValueError(f"line {number}: {error.problem}{hint}") from None
     except yaml.YAMLError as error:
         raise ValueError(" ".join(str(error).split())) from None
+    except RecursionError:
+        raise ValueError("it is nested too deeply") from None
 
 
 @cache

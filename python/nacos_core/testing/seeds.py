@@ -1,10 +1,11 @@
-"""Start data of a server for tests: configurations, services and namespaces, from a dict or a folder.
+"""Start data of a server for tests: configurations, values, services and namespaces, from a dict or a folder.
 
 A dict has this form. Each key is ``NAME`` or ``GROUP/NAME``::
 
     {
         "configs": {"app.yaml": "greeting: hello", "payments/app.yaml": {"content": "a=1", "type": "properties"}},
         "services": {"orders": ["10.0.0.7:8080", {"ip": "10.0.0.8", "port": 8080, "metadata": {"zone": "a"}}]},
+        "values": {"db.host": "10.0.0.5", "db.password": {"secret": True, "value": "for tests"}},
         "namespaces": {"dev": {"configs": {...}, "services": {...}}},
     }
 
@@ -34,6 +35,7 @@ from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNames
 from nacos_core.features.namespaces.rules import check_id
 from nacos_core.features.naming.model import Instance, write_instances
 from nacos_core.node.embedded import check_address
+from nacos_core.testing.seed_values import SeedValue, ValueKey, plant_value, read_values
 
 if TYPE_CHECKING:
     import os
@@ -43,9 +45,9 @@ if TYPE_CHECKING:
 Source: TypeAlias = "Mapping[str, Any] | str | os.PathLike[str]"
 """A dict or the path of a folder."""
 
-PARTS: Final = ("configs", "services")
+PARTS: Final = ("configs", "services", "values")
 """Parts of each namespace."""
-_ATTRIBUTES: Final = ("content", "type", "application", "description", "tags", "schema", "encrypted_data_key")
+_ATTRIBUTES: Final = ("content", "type", "application", "description", "tags", "schema", "encrypted_data_key", "values")
 _NO_TYPE: Final = "unset"
 """Type in exports of Nacos for configurations without a type."""
 _INSTANCE_FIELDS: Final[dict[str, tuple[Any, str]]] = {
@@ -68,6 +70,7 @@ class Seeds:
     services: Mapping[Key, tuple[Instance, ...]] = field(default_factory=dict)
     namespaces: tuple[str, ...] = ()
     """Ids of the namespaces to create."""
+    values: Mapping[ValueKey, SeedValue] = field(default_factory=dict)
 
 
 class Change(NamedTuple):
@@ -96,11 +99,16 @@ def plan_changes(old: Seeds, new: Seeds) -> Iterator[Change]:
     for namespace in new.namespaces:
         if namespace not in old.namespaces:
             yield Change(f"created namespace {namespace}", partial(_propose, CreateNamespace(namespace, namespace)))
+    for name, value in new.values.items():
+        if value != old.values.get(name):
+            yield Change(f"set the value {'/'.join(name)}", partial(plant_value, name, value))
     for key, config in new.configs.items():
         if config != old.configs.get(key):
             yield Change(f"published {describe(key)}", partial(_publish, key, config))
     for key in old.configs.keys() - new.configs.keys():
         yield Change(f"removed {describe(key)}", partial(_remove, key))
+    for name in sorted(old.values.keys() - new.values.keys()):
+        yield Change(f"removed the value {'/'.join(name)}", partial(plant_value, name, None))
     for key in sorted(old.services.keys() | new.services.keys()):
         before = {(*_place(each), each.ephemeral): each for each in old.services.get(key, ())}
         after = {(*_place(each), each.ephemeral): each for each in new.services.get(key, ())}
@@ -142,6 +150,7 @@ async def _publish(key: Key, config: ArchivedConfig, node: "Node") -> None:
         application=config.application,
         tags=config.tags,
         schema=config.schema,
+        values=bool(rules.read_values(config.values)),
     )
 
 
@@ -186,6 +195,7 @@ def read_dict(source: Mapping[str, Any]) -> Seeds:
             check_names(parts[-1][2], PARTS)
     configs: dict[Key, ArchivedConfig] = {}
     services: dict[Key, tuple[Instance, ...]] = {}
+    values: dict[ValueKey, SeedValue] = {}
     for where, namespace, content in parts:
         with located(where):
             for name, value in _mapping("configs", content.get("configs")).items():
@@ -195,7 +205,8 @@ def read_dict(source: Mapping[str, Any]) -> Seeds:
                         raise InvalidParameter("it is there twice, with and without its default group")
                     configs[key] = _read_config(key, value)
             services |= read_services(namespace, content.get("services"))
-    return Seeds(configs, services, tuple(namespaces))
+            values |= read_values(namespace, content.get("values"), allows_secrets=True)
+    return Seeds(configs, services, tuple(namespaces), values)
 
 
 @contextmanager
@@ -257,6 +268,8 @@ def _read_config(key: Key, value: object) -> ArchivedConfig:
         if "content" not in given:
             raise InvalidParameter("its content is missing")
     given["content"] = read_content(given["content"])
+    if isinstance(given.get("values"), bool):
+        given["values"] = str(given["values"]).lower()
     for name, text in given.items():
         if text is not None and not isinstance(text, str):
             raise InvalidParameter(f"{name} must be a text, got {text!r}")

@@ -23,6 +23,7 @@ TOOLS: Final = {
     "tls": "nacos_core.tools.tls",
     "token": "nacos_core.tools.token",
     "user": "nacos_core.tools.user",
+    "value": "nacos_core.tools.value",
     "webhook": "nacos_core.tools.webhook",
 }
 """Modules of the commands that have their own arguments."""
@@ -30,6 +31,7 @@ SUMMARIES: Final = {
     "serve": "run a node; this is the default",
     "dev": "run a node for development and tests, with its data in memory",
     "config": "read, publish, list, compare, roll back, export and import configurations",
+    "value": "set and list named values and secrets, which fill in configurations",
     "rollout": "change a configuration in steps that stop themselves",
     "naming": "register and list instances of services, and watch them",
     "ai": "list, publish and compare MCP servers, agent cards, prompts, skills and agent specs",

@@ -11,6 +11,7 @@ from typing import IO, TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.client.errors import ServerRefused
+from nacos_core.client.values import NO_VALUES, has_values
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.config.rules import known_type
@@ -29,6 +30,7 @@ from nacos_core.tools.remote import (
     print_line,
     print_table,
     write,
+    write_content,
 )
 
 if TYPE_CHECKING:
@@ -58,12 +60,13 @@ def build_parser() -> Parser:
             added.add_argument(argument, metavar=argument.upper())
         return added
 
-    getting = command("get", "print the content of a configuration unchanged", "data_id")
+    getting = command("get", "print the content of a configuration as clients get it", "data_id")
     shown = (
         "print the version before this event of the history; for the event that created the configuration, "
         "the first version"
     )
     getting.add_argument("--event", metavar="EVENT", type=_event_number, help=shown)
+    getting.add_argument("--template", action="store_true", help="print the stored content, with its references")
     change = command("set", "publish content from the command line, a file or stdin", "data_id")
     config_content.add_arguments(change, "unchanged; for a new configuration, derived from its name")
     change.add_argument(
@@ -108,6 +111,8 @@ def build_parser() -> Parser:
     export.add_argument("--group", default="", help="group name (all)")
     export.add_argument("--data-id", default="")
     export.add_argument("--prune", action="store_true", help="delete the folder's configurations that the server lacks")
+    finished = "fill in the templates of an archive, as for Nacos; it then has secrets, and the audit log records this"
+    export.add_argument("--finished", action="store_true", help=finished)
     export.add_argument("--cache", help=argparse.SUPPRESS)  # accepted like everywhere, but an export is never stale
     imported = command("import", "publish the configurations of an archive")
     imported.add_argument("file", metavar="FILE", type=Path)
@@ -196,8 +201,10 @@ async def _get(args: argparse.Namespace) -> int:
     if args.event is not None:
         async with administer(args, args.namespace) as admin:
             event = await admin.event(args.data_id, args.event, group=args.group)
-        print_json(msgspec.to_builtins(event)) if args.json else _write_content(event.content or "")
+        print_json(msgspec.to_builtins(event)) if args.json else write_content(event.content or "")
         return DONE
+    if args.template:
+        return await _get_template(args)
     async with connect(args) as client:
         config = await client.config.get(args.data_id, group=args.group)
     if config is None:
@@ -206,7 +213,19 @@ async def _get(args: argparse.Namespace) -> int:
     if args.json:
         print_json(msgspec.to_builtins(config) | ({} if config.is_stale else await _describe_schema(args)))
     else:
-        _write_content(config.content)
+        write_content(config.content)
+    return DONE
+
+
+async def _get_template(args: argparse.Namespace) -> int:
+    async with administer(args, args.namespace) as admin:
+        found = await config_attributes.read_details(admin, args)
+    if not found:
+        return await _report_absent(args)
+    if args.json:
+        print_json({name: found.get(name) for name in ("content", "type", "md5")} | {"values": "values" in found})
+    else:
+        write_content(found["content"])
     return DONE
 
 
@@ -218,12 +237,6 @@ async def _describe_schema(args: argparse.Namespace) -> dict[str, object]:
     except NacosCoreError:  # Nacos has no such route
         return {}
     return {"schema": found["schema"], "whySchemaIsNotEnforced": found["whyNotEnforced"]}
-
-
-def _write_content(content: str) -> None:
-    """Write the content unchanged. In a terminal, add a missing newline so that the prompt starts on its own line."""
-    needs_end = sys.stdout.isatty() and content and not content.endswith("\n")
-    write(f"{content}\n" if needs_end else content)
 
 
 async def _set(args: argparse.Namespace) -> int:
@@ -244,6 +257,7 @@ async def _set(args: argparse.Namespace) -> int:
             tags=args.tags,
             schema=kept.schema if schema is None else schema,
             message=args.message,
+            values=args.values,
         )
     if kept.warning:
         remote.print_message("config set", kept.warning)
@@ -254,6 +268,7 @@ async def _set(args: argparse.Namespace) -> int:
     async with administer(args, args.namespace) as admin:
         if schema or args.type:
             await _warn_if_unenforced(admin, args)
+        await config_content.warn_if_unfilled(admin, args, content, "config set")
         await config_gray.warn_of_releases(admin, args, "config set")
     return DONE
 
@@ -362,12 +377,8 @@ async def _roll_back(args: argparse.Namespace) -> int:
 
 
 async def _difference(args: argparse.Namespace) -> int:
-    now = ""
-    if args.new is None:
-        async with connect(args) as client:
-            config = await client.config.get(args.data_id, group=args.group)
-        now = "" if config is None else config.content
     async with administer(args, args.namespace) as admin:
+        now = await _read_stored(admin, args) if args.new is None else ""
         text = await admin.difference(args.data_id, args.old, args.new, now, group=args.group)
     if args.json:
         print_json({"diff": text})
@@ -376,9 +387,20 @@ async def _difference(args: argparse.Namespace) -> int:
     return DONE
 
 
+async def _read_stored(admin: "Admin", args: argparse.Namespace) -> str:
+    """Return the current content as the history has it. Clients get a template filled in, with its secrets."""
+    if await config_gray.list_changes(admin, args) is not None:
+        return str((await config_attributes.read_details(admin, args)).get("content", ""))
+    async with connect(args) as client:
+        config = await client.config.get(args.data_id, group=args.group)
+    return "" if config is None else config.content
+
+
 async def _export(args: argparse.Namespace) -> int:
     if (args.file is None) == (args.folder is None) or (args.prune and args.folder is None):
         raise SettingsError("give either FILE for an archive, or --folder DIR; --prune belongs to --folder")
+    if args.folder is not None and args.finished:
+        raise SettingsError("a folder has templates and never secrets: --finished belongs to an archive")
     if args.folder is not None:
         from nacos_core.tools import config_folder
 
@@ -396,7 +418,9 @@ async def _export(args: argparse.Namespace) -> int:
         bar.wait()
         try:
             async with administer(args, args.namespace) as admin:
-                count = await admin.export(file, data_id=args.data_id, group=args.group, progress=bar)
+                count = await admin.export(
+                    file, data_id=args.data_id, group=args.group, finished=args.finished, progress=bar
+                )
         finally:
             bar.end()
     if not is_stdout:
@@ -417,6 +441,8 @@ async def _import(args: argparse.Namespace) -> int:
     bar = ProgressBar("import")
     try:
         async with administer(args, args.namespace) as admin:
+            if _has_templates(content) and not await has_values(admin):
+                raise ServerRefused(f"{args.file} has templates, but {NO_VALUES}. Export it with --finished")
             try:
                 result = await admin.import_(content, policy=args.policy.upper(), progress=bar)
             except ServerRefused as error:
@@ -446,6 +472,15 @@ async def _import(args: argparse.Namespace) -> int:
             if len(items) > _SHOWN_COUNT:
                 print_line(f"{kind}: {len(items) - _SHOWN_COUNT} more, {len(items)} in all (--json names them)")
     return REFUSED if failed else DONE
+
+
+def _has_templates(content: bytes) -> bool:
+    from nacos_core.features.config import archive, metadata_yaml
+
+    try:
+        return any(each.values.lower() not in ("", "false") for each in archive.unpack(content).configs)
+    except (archive.ArchiveRefused, metadata_yaml.MetadataIllegal):  # the server says what is wrong
+        return False
 
 
 async def _report_absent(args: argparse.Namespace) -> int:

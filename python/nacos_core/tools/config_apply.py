@@ -3,7 +3,7 @@
 import argparse
 import sys
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -23,6 +23,7 @@ from nacos_core.testing.seed_folder import BLANK_REMEDY
 from nacos_core.tools import config_checkout, config_gray, config_plan, remote, review_options
 from nacos_core.tools.config_gray import format_time
 from nacos_core.tools.config_plan import APPLY_PATH, Plan, Step, query_of
+from nacos_core.tools.config_values import ValueStep
 from nacos_core.tools.remote import DONE, REFUSED, administer, print_json, print_line, print_table
 
 DIFFERENT: Final = 5
@@ -42,8 +43,7 @@ async def plan(args: argparse.Namespace) -> int:
         found, is_valid = await _prepare(args, await open_server(admin))
     if args.json:
         print_json(_describe(found, args))
-    has_differences = bool(found.steps or found.new_namespaces)
-    return REFUSED if not is_valid else DIFFERENT if has_differences and args.exit_code else DONE
+    return REFUSED if not is_valid else DIFFERENT if found.has_changes and args.exit_code else DONE
 
 
 async def apply(args: argparse.Namespace) -> int:
@@ -57,7 +57,7 @@ async def apply(args: argparse.Namespace) -> int:
         if not is_valid or not await _confirm(args, found):
             remote.print_message("config apply", "nothing was applied")
             return REFUSED
-        if (found.steps or found.new_namespaces) and found.is_atomic and not args.one_by_one:
+        if found.has_changes and found.is_atomic and not args.one_by_one:
             query = {"changeMessage": args.message} if args.message else {}
             try:
                 id = (await admin.send_json(APPLY_PATH, query, msgspec.json.encode(_build_set(found))))["id"]
@@ -65,7 +65,7 @@ async def apply(args: argparse.Namespace) -> int:
                 remedy = "All or nothing was applied: `config applies` shows which, and it is safe to apply again"
                 raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
             done = f"Applied as apply {id}. `nacos-core config undo {id}` takes it back."
-        elif found.steps or found.new_namespaces:
+        elif found.has_changes:
             await _apply_one_by_one(args, server, found)
             done = "Applied one by one."
         else:
@@ -90,7 +90,7 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, bool
     elif not namespaces:
         raise SettingsError(f"{args.folder} has no configurations: create configs/ or namespaces/ID/configs/ in it")
     found = await config_plan.make_plan(server, folder, namespaces, args.group, prunes=args.prune)
-    if args.group and not (found.steps or found.unchanged or found.unmanaged or found.blank):
+    if args.group and not (found.steps or found.unchanged or found.unmanaged or found.kept or found.blank):
         raise SettingsError(f"neither {args.folder} nor its namespaces on the server have the group {args.group}")
     if args.reveal and found.is_atomic:  # for the audit log
         shown = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
@@ -100,7 +100,7 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, bool
     errors, warnings = ([], []) if args.no_check else await config_plan.find_mistakes(found)
     if errors:
         errors.append(f"{len(errors)} of the new contents failed the checks; --no-check skips them")
-    errors += config_plan.find_losses(found)
+    errors += (*config_plan.find_losses(found, folder), *found.values.errors)
     for key, is_stored in found.blank.items():
         if is_stored:
             errors.append(f"{folder.paths[key]} is blank, but the server has a content for it. {BLANK_REMEDY}")
@@ -108,8 +108,9 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, bool
             warnings.append(f"{folder.paths[key]} is blank and is skipped. {BLANK_REMEDY}")
     removed = [each.key for each in found.steps if each.new is None]
     errors += (f"--prune is refused: {why}" for why in config_checkout.find_doubts(folder, removed))
-    warnings += _find_accidents(found)
-    unused = sorted(folder.items.keys() - folder.paths.keys())
+    warnings += (*_find_accidents(found), *config_plan.find_unmarked(found, folder), *found.values.warnings)
+    warnings += [f"--prune keeps {'/'.join(key)}: {why}" for key, why in found.kept.items() if args.prune]
+    unused = sorted(folder.items.keys() - folder.paths.keys() - (found.kept.keys() if args.prune else set()))
     warnings += [f"the metadata lists {'/'.join(key)}, but there is no such file" for key in unused]
     if found.steps and server.is_own:
         warnings += await _find_releases(server, found)
@@ -145,20 +146,37 @@ async def _find_releases(server: Server, found: Plan) -> list[str]:
 def _print_plan(found: Plan, args: argparse.Namespace) -> None:
     for namespace in found.new_namespaces:
         print_line(f"+ create namespace {namespace}")
+    for change in found.values.steps:
+        print_line(f"{_SIGNS[change.action]} {change.action} value {change.name}")
+        _print_fields(change.compare(is_revealed=args.reveal))
+        for user in found.values.users[change.key]:
+            print_line(f"  fills in {user.name}")
+        print_line("")
     for step in found.steps:
         print_line(f"{_SIGNS[step.action]} {step.action} {step.name}")
-        for name, values in step.compare_attributes().items():
-            old, new = (each if len(each) <= _SHOWN_CHARACTERS else f"{each[:_SHOWN_CHARACTERS]}..." for each in values)
-            print_line(f"  {name}: {old!r} -> {new!r}")
+        _print_fields(step.compare_attributes())
         lines = step.compare_contents(is_revealed=args.reveal).split("\n")[2:-1]
         remote.write("".join("\t".join(map(to_line, line.split("\t"))) + "\n" for line in (*lines, "")))
-    counts = Counter(step.action for step in found.steps)
-    if found.steps or found.new_namespaces:
-        print_line(f"{', '.join(f'{counts[each]} to {each}' for each in _SIGNS)}, {len(found.unchanged)} unchanged.")
+    if found.has_changes:
+        print_line(f"{_count_steps(found.steps)}, {len(found.unchanged)} unchanged.")
     else:
         print_line(f"No differences, {len(found.unchanged)} unchanged.")
-    if found.unmanaged:
-        print_line(f"{len(found.unmanaged)} only on the server: --prune lists and removes them.")
+    if found.values.steps:
+        print_line(f"Values: {_count_steps(found.values.steps)}.")
+    if count := len(found.unmanaged) + len(found.values.unmanaged):
+        print_line(f"{count} only on the server: --prune lists and removes them.")
+
+
+def _count_steps(steps: Sequence[Step | ValueStep]) -> str:
+    counts = Counter(step.action for step in steps)
+    return ", ".join(f"{counts[each]} to {each}" for each in _SIGNS)
+
+
+def _print_fields(fields: Mapping[str, tuple[str | None, str | None]]) -> None:
+    for name, pair in fields.items():
+        texts = (each for each in pair if each is not None)
+        shown = (each if len(each) <= _SHOWN_CHARACTERS else f"{each[:_SHOWN_CHARACTERS]}..." for each in texts)
+        print_line(f"  {name}: {' -> '.join(map(repr, shown))}")
 
 
 def _describe(found: Plan, args: argparse.Namespace) -> dict[str, Any]:
@@ -167,35 +185,49 @@ def _describe(found: Plan, args: argparse.Namespace) -> dict[str, Any]:
         difference = step.compare_contents(is_revealed=args.reveal)
         return {"action": step.action, **query_of(step.key), "attributes": attributes, "diff": difference}
 
+    def describe_value(step: ValueStep) -> dict[str, Any]:
+        fields = {name: {"old": old, "new": new} for name, (old, new) in step.compare(is_revealed=args.reveal).items()}
+        users = msgspec.to_builtins(found.values.users[step.key])
+        return {"action": step.action, **_name_value(step.key), "attributes": fields, "users": users}
+
     return {
         "changes": [describe(each) for each in found.steps],
+        "values": [describe_value(each) for each in found.values.steps],
+        "missingSecrets": [_name_value(key) for key in found.values.missing_secrets],
         "newNamespaces": found.new_namespaces,
         "unchangedCount": len(found.unchanged),
-        "onlyOnServer": [query_of(key) for key in found.unmanaged],
+        "onlyOnServer": [query_of(key) for key in sorted((*found.unmanaged, *found.kept))],
+        "valuesOnlyOnServer": [_name_value(key) for key in found.values.unmanaged],
         "isAtomic": found.is_atomic and not getattr(args, "one_by_one", False),
     }
 
 
+def _name_value(key: tuple[str, str]) -> dict[str, str]:
+    return {"namespaceId": key[0], "name": key[1]}
+
+
 async def _confirm(args: argparse.Namespace, found: Plan) -> bool:
-    count = sum(step.new is None for step in found.steps)
+    count = sum(step.new is None for step in found.steps) + sum(step.new is None for step in found.values.steps)
     if args.yes or not count:
         return True
     if sys.stdin is None or not sys.stdin.isatty():
         remote.print_message("config apply", f"--prune would remove {count}, and no terminal can confirm it: add --yes")
         return False
-    print(f"Remove {count} of the server's configurations? [y/N] ", end="", file=sys.stderr, flush=True)
+    print(f"Remove {count} from the server? [y/N] ", end="", file=sys.stderr, flush=True)
     await anyio.wait_readable(sys.stdin.fileno())  # unlike input(), this ends at a signal
     return sys.stdin.readline().strip().lower() in ("y", "yes")
 
 
 def _build_set(found: Plan) -> dict[str, Any]:
     publish, remove = [], []
-    for key, old, new in found.steps:
+    for key, old, new, _ in found.steps:
         read = query_of(key) | {"revision": old.revision if old else ""}
         if new is None:
             remove.append(read)
             continue
         attributes = {each.name: getattr(new, field) for field, each in ATTRIBUTES.items()}
+        if not found.has_values:  # the server refuses unknown names
+            del attributes["values"]
         version = {"content": new.content, "type": new.type, "encryptedDataKey": new.encrypted_data_key}
         publish.append({**read, **version, "attributes": attributes})
     return {
@@ -204,7 +236,7 @@ def _build_set(found: Plan) -> dict[str, Any]:
         "unchanged": [query_of(key) | {"revision": each.revision} for key, each in found.unchanged.items()],
         "counts": found.counts,
         "newNamespaces": found.new_namespaces,
-    }
+    } | ({"values": [each.to_json() for each in found.values.steps]} if found.values.steps else {})
 
 
 async def _apply_one_by_one(args: argparse.Namespace, server: Server, found: Plan) -> None:
@@ -217,18 +249,29 @@ async def _apply_one_by_one(args: argparse.Namespace, server: Server, found: Pla
                 raise ConfigRefused(f"nothing was applied, because this has changed since it was read: {'/'.join(key)}")
     for namespace in found.new_namespaces:
         await server.create_namespace(Namespace(namespace, namespace))
-    steps = sorted(found.steps, key=lambda step: step.new is None)
-    for number, (key, old, new) in enumerate(steps):
+    # A value must exist before its users, and can be removed only after them.
+    steps: list[Step | ValueStep] = [each for each in found.values.steps if each.new is not None]
+    steps += sorted(found.steps, key=lambda step: step.new is None)
+    steps += [each for each in found.values.steps if each.new is None]
+    for number, step in enumerate(steps):
         try:
-            if new is None:
-                await configs.remove_config(server, key[0], key[1:])
-            else:
-                await configs.publish(server, key[0], new, is_new=old is None, expected=(old and old.md5) or None)
+            await _write_step(args, server, step)
         except (NacosCoreError, configs.Changed) as error:
-            for step in steps[:number]:
-                remote.print_message("config apply", f"done: {step.action} {step.name}")
-            text = f"stopped at {'/'.join(key)}, after {number} of {len(steps)} changes: {error}"
+            for each in steps[:number]:
+                remote.print_message("config apply", f"done: {each.action} {each.name}")
+            text = f"stopped at {step.name}, after {number} of {len(steps)} changes: {error}"
             raise (OutcomeUnknown if isinstance(error, OutcomeUnknown) else ConfigRefused)(text) from None
+
+
+async def _write_step(args: argparse.Namespace, server: Server, step: Step | ValueStep) -> None:
+    if isinstance(step, ValueStep):
+        body = msgspec.json.encode({"values": [step.to_json()]})
+        await server.admin.send_json(APPLY_PATH, {"changeMessage": args.message}, body)
+    elif step.new is None:
+        await configs.remove_config(server, step.key[0], step.key[1:])
+    else:
+        expected = (step.old and step.old.md5) or None
+        await configs.publish(server, step.key[0], step.new, is_new=step.old is None, expected=expected)
 
 
 async def list_applies(args: argparse.Namespace) -> int:
@@ -241,6 +284,8 @@ async def list_applies(args: argparse.Namespace) -> int:
             (actions[each["operation"]], each["namespaceId"], each["groupName"], each["dataId"], str(each["eventId"]))
             for each in found["changes"]
         ]
+        found["values"] = [each for each in found.get("values", []) if _is_named(args, each)]
+        rows += [(f"{actions[it['operation']]} value", it["namespaceId"], "", it["name"], "") for it in found["values"]]
         print_json(found) if args.json else print_table(("WHAT", "NAMESPACE", "GROUP", "DATA ID", "EVENT"), rows)
         return DONE
     found = await _request(args, "GET", f"{APPLY_PATH}/list", {"namespaceId": args.namespace, "groupName": args.group})
@@ -261,10 +306,13 @@ async def list_applies(args: argparse.Namespace) -> int:
 
 async def undo(args: argparse.Namespace) -> int:
     """Take an apply back."""
-    changes = (await _request(args, "GET", APPLY_PATH, {"id": args.apply}))["changes"]
-    for each in changes:
+    found = await _request(args, "GET", APPLY_PATH, {"id": args.apply})
+    changes = found["changes"]
+    for each in (*changes, *found.get("values", [])):
         if not _is_named(args, each):
-            name = "{namespaceId}/{groupName}/{dataId}".format(**each)
+            name = (
+                "the value {namespaceId}/{name}" if "name" in each else "{namespaceId}/{groupName}/{dataId}"
+            ).format(**each)
             raise ConfigRefused(f"apply {args.apply} also changed {name}, and is only taken back as a whole")
     done = await _request(args, "POST", f"{APPLY_PATH}/undo", {"id": args.apply, "changeMessage": args.message})
     print_json(done) if args.json else print_line(
@@ -277,11 +325,14 @@ async def undo(args: argparse.Namespace) -> int:
 
 
 def _is_named(args: argparse.Namespace, change: dict[str, Any]) -> bool:
-    return args.namespace in (None, change["namespaceId"]) and args.group in (None, change["groupName"])
+    return args.namespace in (None, change["namespaceId"]) and args.group in (None, change.get("groupName"))
 
 
 def _count(summary: dict[str, Any]) -> str:
-    return ", ".join(f"{summary[f'{each}Count']} {each}" for each in ("created", "changed", "removed"))
+    counts = {each: summary[f"{each}Count"] for each in ("created", "changed", "removed")}
+    values_count = summary.get("valuesCount", 0)
+    texts = [f"{count} {name}" for name, count in counts.items() if any(counts.values()) or not values_count]
+    return ", ".join(texts + [f"{values_count} value{'s' if values_count > 1 else ''}"] * bool(values_count))
 
 
 async def _request(args: argparse.Namespace, method: str, path: str, parameters: dict[str, str]) -> Any:

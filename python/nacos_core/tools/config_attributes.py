@@ -30,14 +30,14 @@ async def read_kept(client: "Client", args: argparse.Namespace) -> Kept:
         return Kept()
     try:
         async with remote.administer(args, args.namespace) as admin:
-            found = await _read_details(admin, args)
+            found = await read_details(admin, args)
     except NacosCoreError as error:
         return await _read_type(client, args, error)
     return Kept(found.get("type") or type_of_name(args.data_id), found.get("desc"), found.get("schema"))
 
 
-async def _read_details(admin: "Admin", args: argparse.Namespace) -> dict[str, Any]:
-    """Return the configuration with its attributes; nothing if it does not exist."""
+async def read_details(admin: "Admin", args: argparse.Namespace) -> dict[str, Any]:
+    """Return the stored configuration, which may be a template, with its attributes; nothing if it does not exist."""
     namespace = namespace_of(args.namespace)
     try:
         query = {"namespaceId": namespace, "groupName": args.group, "dataId": args.data_id}

@@ -8,7 +8,9 @@ from typing import Final
 
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.errors import SettingsError
-from nacos_core.testing.seed_folder import SeedFolder, is_file_name, locate_configs
+from nacos_core.features.config.archive import METADATA_V2
+from nacos_core.testing.seed_folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
+from nacos_core.tools.git_ignore import Ignored
 
 _GIT_SECONDS: Final = 60
 _KEEP: Final = ".gitkeep"
@@ -26,7 +28,7 @@ def check_links(folder: SeedFolder) -> None:
     """Raise ``SettingsError`` if a link leaves the repository. A pull request could publish any file of a pipeline."""
     root = folder.path.resolve()
     top = _find_repository(root) or root
-    for path in folder.paths.values():
+    for path in (*folder.paths.values(), *folder.value_paths.values()):
         target = path.resolve()
         if not target.is_relative_to(top) or ".git" in target.relative_to(top).parts:
             raise SettingsError(f"{path} leads to {target}, which is not one of the files of {top}: copy it instead")
@@ -34,9 +36,29 @@ def check_links(folder: SeedFolder) -> None:
 
 def check_no_links(base: Path, root: Path) -> None:
     """Raise ``SettingsError`` for a link to or in ``base``. Writing through it would change another configuration."""
-    for path in (base, *base.glob("*"), *base.glob("*/*")):
+    for path in (base, *base.glob("*"), *base.glob("*/*"), *base.parent.glob("values.y*ml")):
         if not path.name.startswith(".#") and (target := path.resolve()) != root.resolve() / path.relative_to(root):
             raise SettingsError(f"{path} leads to {target}, and an export writes through no links: use another folder")
+
+
+def find_kept(folder: SeedFolder, absent: list[Key]) -> dict[Key, str]:
+    """Return the configurations without a file that ``--prune`` must keep, each with the reason."""
+    ignored, kept = Ignored(folder.path), {}
+    for key in absent:
+        places = _list_places(folder, key)
+        if source := next(filter(None, map(ignored.find_source, places)), None):
+            kept[key] = f"{os.path.relpath(source)} ignores its file. To remove it, use `config remove`"
+        elif key in folder.items:
+            kept[key] = f"{folder.bases[key] / METADATA_V2} lists it. To remove it, delete its item as well"
+    return kept
+
+
+def _list_places(folder: SeedFolder, key: Key) -> list[Path]:
+    """Return the files in which a folder could have a configuration."""
+    namespace, group, data_id = key
+    bases = [locate_configs(folder.path, namespace), *(it for it in folder.common if namespace in folder.common[it])]
+    names = [Path(group, data_id), *([Path(data_id)] if group == DEFAULT_GROUP else [])]
+    return [base / name for base in bases for name in names if name.parts]
 
 
 def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[str]:
@@ -47,14 +69,14 @@ def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[str]:
         if namespace not in filled and not (base / _KEEP).exists():
             yield f"{base} has no configurations. To remove all of {namespace}, create the file {base / _KEEP}"
     left_out = _list_left_out(folder.path) if removed else set()
+    for path in sorted(left_out):
+        if path.is_relative_to(locate_common(folder.path)):  # its namespaces may be unknown
+            yield f"{path} is in Git, but a sparse checkout has left it out"
+            return
     for key in removed:
-        base, (group, data_id) = locate_configs(folder.path, key[0]), key[1:]
-        paths = [base / group / data_id]
-        if group == DEFAULT_GROUP:
-            paths.append(base / data_id)
-        for path in paths:
+        for path in _list_places(folder, key):
             if os.path.isfile(path):
-                is_read = is_file_name(group) and is_file_name(data_id)
+                is_read = is_file_name(key[1]) and is_file_name(key[2]) and not is_notes(key[2])
                 why = "its name differs only in case" if is_read else "files with such names are ignored"
                 yield f"{'/'.join(key)} has the file {path}, but {why}. To remove it, use `config remove`"
             elif path in left_out:

@@ -3,11 +3,20 @@
 import argparse
 import json
 import sys
+from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING, Final
 
-from nacos_core.errors import ConfigRefused, SettingsError
+from nacos_core.client.values import require_values
+from nacos_core.errors import ConfigRefused, NacosCoreError, SettingsError
+from nacos_core.features.config.references import find_reference
 from nacos_core.features.config.rules import TYPE_ALIASES, TYPES
 from nacos_core.tools import remote
+
+if TYPE_CHECKING:
+    from nacos_core.client.admin import Admin
+
+_PAIR_PATH: Final = "/nacos/v3/console/cs/history/pair"
 
 
 def add_arguments(parser: argparse.ArgumentParser, default_type: str) -> None:
@@ -17,6 +26,8 @@ def add_arguments(parser: argparse.ArgumentParser, default_type: str) -> None:
     types = f"{', '.join(sorted(TYPES))} (default: {default_type})"
     parser.add_argument("--type", metavar="TYPE", choices=[*sorted(TYPES), *sorted(TYPE_ALIASES)], help=types)
     parser.add_argument("--encrypted-data-key", metavar="KEY", default="", help="key of encrypted content")
+    template = "the content is a template: fill in its references, such as ${{ db.host }} (default: as before)"
+    parser.add_argument("--values", action=argparse.BooleanOptionalAction, help=template)
 
 
 def read_stdin(args: argparse.Namespace, name: str) -> None:
@@ -45,6 +56,25 @@ def read_content(args: argparse.Namespace, name: str) -> str:
     if not content or content.isspace():
         raise ConfigRefused(f"cannot publish {args.data_id}: its content is blank, which servers refuse")
     return content
+
+
+async def read_template_flag(admin: "Admin", args: argparse.Namespace) -> dict[str, str]:
+    """Return the parameter for ``--values``. Raise ``ServerRefused`` if the server would ignore it for a template."""
+    if args.values:
+        await require_values(admin)
+    return {} if args.values is None else {"values": str(args.values).lower()}
+
+
+async def warn_if_unfilled(admin: "Admin", args: argparse.Namespace, content: str, name: str, gray: str = "") -> None:
+    """Print a warning if a published content has references, but is no template. ``gray`` names its release."""
+    if args.values is not None or not (reference := find_reference(content)):
+        return
+    query = {"namespaceId": args.namespace, "groupName": args.group, "dataId": args.data_id}
+    with suppress(NacosCoreError):  # the publication has succeeded; Nacos has no such route
+        pair = await admin.request("GET", _PAIR_PATH, query | {"new": f"gray:{gray}" if gray else "current"})
+        if pair["new"]["attributes"].get("values") == "":
+            remedy = "--values fills it in, and --no-values confirms the text"
+            remote.print_message(name, f"clients get {reference} as it is written: {remedy}")
 
 
 def read_schema(file: Path, name: str) -> str:

@@ -3,18 +3,24 @@
 import argparse
 import os
 from collections import Counter
+from collections.abc import Collection
 from pathlib import Path
 
 from nacos_core.client.errors import AccessDenied
+from nacos_core.client.values import list_values
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config import archive, hiding, metadata_yaml
 from nacos_core.features.config.attributes import by_api_name
 from nacos_core.migration.model import Config
 from nacos_core.migration.server import Server, open_server
-from nacos_core.testing.seed_folder import SeedFolder, is_file_content, is_file_name, locate_configs
+from nacos_core.testing.seed_folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
+from nacos_core.testing.seed_values import SeedValue, write_values
 from nacos_core.testing.seeds import check_config, check_namespace
 from nacos_core.tools import config_checkout, config_plan, remote
+from nacos_core.tools.config_plan import Current
+from nacos_core.tools.config_values import find_secret_texts, name_some, to_seed
+from nacos_core.tools.git_ignore import Ignored
 from nacos_core.tools.remote import DONE, REFUSED, administer, print_json, print_line
 
 _NAME = "config export"
@@ -30,7 +36,7 @@ async def export(args: argparse.Namespace) -> int:
     async with administer(args, DEFAULT_NAMESPACE) as admin:
         server = await open_server(admin)
         namespaces = await _list_namespaces(server) if args.namespace is None else [namespace_of(args.namespace)]
-        found = {}
+        found, values = {}, dict[str, dict[str, SeedValue]]()
         for each in namespaces:
             try:
                 found[each] = await config_plan.read_configs(server, await config_plan.list_keys(server, each))
@@ -38,27 +44,47 @@ async def export(args: argparse.Namespace) -> int:
                 if not found and each == namespaces[-1]:
                     raise
                 remote.print_message(_NAME, f"{each} is not written: the user may not read all of it")
-    for each in found:
-        config_checkout.check_no_links(locate_configs(root, each), root)
+        with_secrets = set[Key]()
+        with_values = list(found) if await server.has_values() else []
+        for each in with_values:
+            try:
+                listed = await list_values(admin, each)
+            except AccessDenied:
+                remote.print_message(_NAME, f"the values of {each} are not written: the user may not read them")
+                continue
+            values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
+            if any(it.is_secret for it in listed):
+                with_secrets.update(await find_secret_texts(admin, each))
+    common = {base: members for base, members in folder.common.items() if not found.keys().isdisjoint(members)}
+    for base in (*(locate_configs(root, each) for each in found), *common):
+        config_checkout.check_no_links(base, root)
     if (
         args.namespace is not None
-        and not any(found.values())
+        and not any((*found.values(), *values.values()))
         and (missing := await remote.find_missing_namespace(args))
     ):
         remote.print_message(_NAME, missing)
         return REFUSED
-    count, secrets_count, is_complete = 0, 0, True
+    count, is_complete = 0, True
     for namespace, current in found.items():
         configs = {key: each.config for key, each in sorted(current.items()) if _is_valid(key, each.config)}
         is_complete &= len(configs) == len(current)
         if configs or not current:
             _write_namespace(folder, namespace, configs, prunes=args.prune)
+            if namespace in values:
+                _write_values(folder, namespace, values[namespace], prunes=args.prune)
         count += len(configs)
-        secrets_count += sum(
-            hiding.hide(each.content, each.type, each.data_id) != each.content for each in configs.values()
+        with_secrets.update(
+            key for key, it in configs.items() if hiding.hide(it.content, it.type, it.data_id) != it.content
         )
-    if secrets_count:
-        remote.print_message(_NAME, f"{secrets_count} of the files have secrets: check them before you commit them")
+    for base in common:
+        is_complete &= _write_common(server, folder, base, found, prunes=args.prune)
+    if with_secrets:
+        remedy = "run `nacos-core value extract` and export again" if values else "check them"
+        names = name_some(sorted(map("/".join, with_secrets)))
+        remote.print_message(
+            _NAME, f"{len(with_secrets)} of the files have secrets: {remedy} before you commit {names}"
+        )
     done = {"folder": str(root), "namespaces": list(found), "count": count}
     print_json(done) if args.json else print_line(f"{root}: {count} configurations of {', '.join(found)}")
     return DONE if is_complete else REFUSED
@@ -93,13 +119,67 @@ def _write_namespace(folder: SeedFolder, namespace: str, configs: dict[Key, Conf
     if namespace != DEFAULT_NAMESPACE:
         check_namespace(namespace)  # it becomes a path
     base = locate_configs(folder.path, namespace)
+    own = {key: each for key, each in configs.items() if folder.bases.get(key, base) == base}
+    is_described = namespace in folder.value_paths or any(namespace in each for each in folder.common.values())
+    if own or base.is_dir() or not is_described:
+        _write_configs(folder, base, namespace, own, prunes=prunes)
+
+
+def _write_common(
+    server: Server, folder: SeedFolder, base: Path, found: dict[str, dict[Key, Current]], *, prunes: bool
+) -> bool:
+    """Update the common files on which all their namespaces agree. Return whether the others match the server."""
+    members, configs, undecided, is_complete = folder.common[base], {}, set[Key](), True
+    for key in (key for key, each in folder.bases.items() if each == base and key[0] == members[0]):
+        keys = [(each, *key[1:]) for each in members if each in found]
+        versions = {it: found[it[0]][it].config if it in found[it[0]] else None for it in keys}
+        if len(keys) == len(members) and len(set(versions.values())) == 1:
+            if (config := versions[key]) is not None:
+                configs[key] = config
+            continue
+        undecided.add(key)
+        for it, config in versions.items():
+            if config and (
+                it not in folder.seeds.configs or config_plan.complete(server, folder, it, config) != config
+            ):
+                remedy = "put the difference into a value, or give that namespace a file of its own"
+                why = f"it differs from its file in {base}, which serves {', '.join(members)}: {remedy}"
+                remote.print_message(_NAME, f"{'/'.join(it)} is not written: {why}")
+                is_complete = False
+    _write_configs(folder, base, members[0], configs, prunes=prunes, undecided=undecided)
+    return is_complete
+
+
+def _write_values(folder: SeedFolder, namespace: str, values: dict[str, SeedValue], *, prunes: bool) -> None:
+    """Write the file of a namespace, unless it has these values: a new file has no comments."""
+    old = {key[1]: each for key, each in folder.seeds.values.items() if key[0] == namespace}
+    new = values if prunes else old | values
+    for name in sorted(new.keys() - values.keys()):
+        remote.print_message(_NAME, f"the value {namespace}/{name} is only in the folder: --prune deletes it")
+    if new != old:
+        _write(folder.value_paths.get(namespace, locate_values(folder.path, namespace)), "".join(write_values(new)))
+
+
+def _write_configs(
+    folder: SeedFolder,
+    base: Path,
+    namespace: str,
+    configs: dict[Key, Config],
+    *,
+    prunes: bool,
+    undecided: Collection[Key] = (),
+) -> None:
+    """Write a ``configs`` folder. The files and items of ``undecided`` stay as they are."""
     base.mkdir(parents=True, exist_ok=True)
-    metadata = base / archive.METADATA_V2
-    old_paths = {key: path for key, path in folder.paths.items() if key[0] == namespace}
-    kept = [] if prunes else sorted(old_paths.keys() - configs.keys())
-    for key in kept:
-        remote.print_message(_NAME, f"{'/'.join(key)} is only in the folder: --prune deletes it")
-    paths = _choose_paths(base, configs, {key: old_paths[key] for key in old_paths if key in configs or not prunes})
+    metadata, ignored = base / archive.METADATA_V2, Ignored(folder.path)
+    old_paths = {key: path for key, path in folder.paths.items() if key[0] == namespace and folder.bases[key] == base}
+    kept = set(undecided)
+    for key in sorted(old_paths.keys() - configs.keys() - kept):
+        if not prunes or ignored.find_source(old_paths[key]):
+            remedy = "Git ignores its file, so it stays" if prunes else "--prune deletes it"
+            remote.print_message(_NAME, f"{'/'.join(key)} is only in the folder: {remedy}")
+            kept.add(key)
+    paths = _choose_paths(base, configs, {key: old_paths[key] for key in old_paths if key in configs or key in kept})
     for key, path in old_paths.items():
         if path != metadata and key not in kept and paths.get(key) != path:
             path.unlink()
@@ -108,6 +188,8 @@ def _write_namespace(folder: SeedFolder, namespace: str, configs: dict[Key, Conf
     items: dict[Key, dict[str, str | None]] = {key: dict(folder.items[key]) for key in kept if key in folder.items}
     for key, config in configs.items():
         items[key] = {"dataId": key[2], "group": key[1], "type": config.type, **by_api_name(config.attributes())}
+        if not config.values and "values" in folder.items.get(key, {}):
+            items[key]["values"] = "false"  # it confirms a text that looks like a reference
         items[key]["encryptedDataKey"] = config.encrypted_data_key or None
         items[key]["content"] = None if key in paths else config.content
     if items:
@@ -141,6 +223,6 @@ def _choose_paths(base: Path, configs: dict[Key, Config], old_paths: dict[Key, P
 def _write(path: Path, text: str) -> None:
     """Write a file unless it has this content. Only its owner can read a new one."""
     if not path.is_file() or path.read_bytes() != text.encode():
-        path.parent.mkdir(exist_ok=True)
+        path.parent.mkdir(parents=True, exist_ok=True)
         with open(path, "wb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
             file.write(text.encode())

@@ -4,6 +4,7 @@ import argparse
 import hashlib
 import sys
 from collections.abc import Collection
+from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -122,13 +123,19 @@ def _warn(command: str, key: Key, name: str) -> None:
     remote.print_message(command, f"the gray release {name} of {'/'.join(key)} runs, and its clients keep its content")
 
 
+async def list_changes(admin: "Admin", args: argparse.Namespace) -> list[dict[str, Any]] | None:
+    """Return the changes of a configuration. Only this server has that route: return None for Nacos."""
+    try:
+        return list(await admin.request("GET", _CHANGES, key_of(args)))
+    except NotFound:
+        return None
+
+
 async def find_gray_events(admin: "Admin", args: argparse.Namespace) -> dict[str, str]:
     """Return the names of the gray releases by the ids of their events. A name is empty if the server hides it."""
-    try:
-        changes = await admin.request("GET", _CHANGES, key_of(args))
-        return {str(each["id"]): each["grayName"] for each in changes if each["grayName"]}
-    except ServerRefused:  # only this server has that route
-        pass
+    with suppress(ServerRefused):
+        if (changes := await list_changes(admin, args)) is not None:
+            return {str(each["id"]): each["grayName"] for each in changes if each["grayName"]}
     try:
         page = await admin.request("GET", _EVENTS, key_of(args) | {"pageNo": "1", "pageSize": str(args.count)})
     except ServerRefused:
@@ -191,16 +198,20 @@ async def _start(args: argparse.Namespace) -> int:
     if not args.same_content:
         form |= {"content": config_content.read_content(args, "config gray start")}
         form |= {"type": known_type(args.type) if args.type else "", "encryptedDataKey": args.encrypted_data_key}
-    elif args.content is not None or args.file or args.type or args.encrypted_data_key:
-        raise SettingsError("--same-content cannot be combined with a content, its type or its key")
+    elif args.content is not None or args.file or args.type or args.encrypted_data_key or args.values is not None:
+        raise SettingsError("--same-content cannot be combined with a content, its type, its key or --values")
     async with administer(args, args.namespace) as admin:
         releases = await _load(admin, args)
+        form |= await config_content.read_template_flag(admin, args)
         if args.same_content:
             old = _choose(releases, args, terms.name)
+            args.values = bool(old["attributes"].get("values"))
+            form["values"] = str(args.values).lower()
             form |= {name: old[name] for name in ("content", "type", "encryptedDataKey")} | {"casMd5": old["md5"]}
             if args.priority is None and old["kind"] == terms.kind and not (args.ips or args.tag):
                 form["grayPriority"] = str(old["priority"])
         await admin.request("POST", _CONFIG, _change_of(args) | form)
+        await config_content.warn_if_unfilled(admin, args, form["content"], "config gray start", terms.name)
     md5 = hashlib.md5(form["content"].encode(), usedforsecurity=False).hexdigest()
     is_new = all(each["grayName"] != terms.name for each in releases)
     _print_result(args, "started" if is_new else "replaced", terms.name, md5)

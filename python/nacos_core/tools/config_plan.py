@@ -2,7 +2,7 @@
 
 import hashlib
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field
 from importlib.util import find_spec
 from pathlib import Path
@@ -11,19 +11,22 @@ from typing import Any, Final, NamedTuple
 import anyio.to_thread
 import msgspec
 
-from nacos_core.client.errors import AccessDenied, NotFound
+from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
+from nacos_core.client.values import NO_VALUES
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.errors import SettingsError
 from nacos_core.features.ai import index, prompts, rules
 from nacos_core.features.config import hiding, schema
 from nacos_core.features.config.attributes import ATTRIBUTES, by_field
 from nacos_core.features.config.difference import unified
-from nacos_core.features.config.rules import type_of_name
+from nacos_core.features.config.references import find_reference
+from nacos_core.features.config.rules import read_values, type_of_name
 from nacos_core.migration import configs
 from nacos_core.migration.model import Config, DecryptedConfig, split_tags, stored_type
-from nacos_core.migration.server import Server
+from nacos_core.migration.server import Server, run_all
 from nacos_core.testing.seed_folder import SeedFolder, locate_configs
-from nacos_core.tools import config_checkout
+from nacos_core.tools import config_checkout, config_values
+from nacos_core.tools.config_values import ValuePlan
 
 APPLY_PATH: Final = "/nacos/v3/admin/cs/apply"
 VERSION_PATH: Final = "/nacos/v3/console/cs/config/version"
@@ -62,6 +65,8 @@ class Step(NamedTuple):
     key: Key
     old: Current | None
     new: Config | None
+    known: Collection[str] = ()
+    """Texts of named secrets in the old content."""
 
     @property
     def name(self) -> str:
@@ -89,7 +94,7 @@ class Step(NamedTuple):
         old, new = (each or Config("", "", "") for each in (self.old and self.old.config, self.new))
         contents = old.content, new.content
         if not is_revealed:
-            contents = hiding.hide_pair(*contents, new.type or old.type, self.key[2], old.type)
+            contents = hiding.hide_pair(*contents, new.type or old.type, self.key[2], old.type, self.known)
         return unified(*contents, f"server/{self.name}", f"folder/{self.name}")
 
 
@@ -108,6 +113,16 @@ class Plan:
     """Configurations that only the server has, and that stay."""
     blank: dict[Key, bool] = field(default_factory=dict)
     """Configurations whose files are blank, and whether the server has them."""
+    kept: dict[Key, str] = field(default_factory=dict)
+    """Configurations that only the server has, and why they are not pruned."""
+    has_values: bool = False
+    """Whether the server has named values."""
+    values: ValuePlan = field(default_factory=ValuePlan)
+
+    @property
+    def has_changes(self) -> bool:
+        """Whether there is anything to apply."""
+        return bool(self.steps or self.new_namespaces or self.values.steps)
 
 
 def read_folder(path: Path) -> SeedFolder:
@@ -123,13 +138,16 @@ def read_folder(path: Path) -> SeedFolder:
 
 
 def list_namespaces(folder: SeedFolder) -> list[str]:
-    """Return the namespaces whose configurations a folder describes. Those with only services are not among them."""
-    with_services = {key[0] for key in folder.seeds.services}
-    return [
-        each
-        for each in (DEFAULT_NAMESPACE, *folder.seeds.namespaces)
-        if locate_configs(folder.path, each).is_dir() or (each != DEFAULT_NAMESPACE and each not in with_services)
-    ]
+    """Return the namespaces whose configurations or values a folder describes."""
+    every = (DEFAULT_NAMESPACE, *folder.seeds.namespaces)
+    return [each for each in every if each in folder.value_paths or _has_configs(folder, each)]
+
+
+def _has_configs(folder: SeedFolder, namespace: str) -> bool:
+    """Return whether a folder describes the configurations of a namespace. One with only other data does not."""
+    if locate_configs(folder.path, namespace).is_dir() or any(namespace in each for each in folder.common.values()):
+        return True
+    return namespace not in {DEFAULT_NAMESPACE, *folder.value_paths, *(key[0] for key in folder.seeds.services)}
 
 
 async def list_keys(server: Server, namespace: str) -> dict[Key, str]:
@@ -177,7 +195,7 @@ def _read_foreign(config: Config, listed_md5: str) -> Current:
     return Current(Config(**fields), hashlib.md5(config.content.encode(), usedforsecurity=False).hexdigest())
 
 
-async def make_plan(server: Server, folder: SeedFolder, namespaces: Iterable[str], group: str, *, prunes: bool) -> Plan:
+async def make_plan(server: Server, folder: SeedFolder, namespaces: list[str], group: str, *, prunes: bool) -> Plan:
     """Compare these namespaces of a folder with a server. An empty group stands for all."""
     plan = Plan(server.is_own and await _has_applies(server))
     created = {each.id for each in await server.namespaces()} | {DEFAULT_NAMESPACE}
@@ -192,13 +210,18 @@ async def make_plan(server: Server, folder: SeedFolder, namespaces: Iterable[str
             listed = dict.fromkeys([*wanted, *blank], "")  # the user may have rights for only some groups
         if namespace not in created and not listed:
             plan.new_namespaces.append(namespace)
+        if not _has_configs(folder, namespace):
+            continue
         count, listed = len(listed), {key: md5 for key, md5 in listed.items() if group in ("", key[1])}
         others = sorted(key for key in listed.keys() - folder.paths if group or key[1] not in _REGISTRY_GROUPS)
-        current = await read_configs(server, {key: md5 for key, md5 in listed.items() if prunes or key in folder.paths})
+        plan.kept |= config_checkout.find_kept(folder, others)
+        others = [key for key in others if key not in plan.kept]
+        needed = {*folder.paths, *(others if prunes else ())}
+        current = await read_configs(server, {key: md5 for key, md5 in listed.items() if key in needed})
         plan.blank |= {key: key in current for key in blank}
         for key in wanted:
             old = current.get(key)
-            new = _complete(server, folder, key, old and old.config)
+            new = complete(server, folder, key, old and old.config)
             if old is not None and new == old.config:
                 plan.unchanged[key] = old
             else:
@@ -208,7 +231,37 @@ async def make_plan(server: Server, folder: SeedFolder, namespaces: Iterable[str
             plan.counts[namespace] = count
         else:
             plan.unmanaged += others
+    await _add_values(server, folder, plan, namespaces, group, prunes=prunes)
     return plan
+
+
+async def _add_values(
+    server: Server, folder: SeedFolder, plan: Plan, namespaces: list[str], group: str, *, prunes: bool
+) -> None:
+    changed = {each.key: each.new for each in plan.steps}
+    plan.has_values = await server.has_values()
+    if not plan.has_values:
+        templates = [folder.paths[key] for key, each in changed.items() if each and each.values]
+        files = [folder.value_paths[key[0]] for key in folder.seeds.values if key[0] in namespaces and not group]
+        if templates or files:
+            raise ServerRefused(
+                f"{(templates or files)[0]} {'is a template' if templates else 'has values'}, but {NO_VALUES}"
+            )
+        return
+    plan.values = values = await config_values.compare_values(server.admin, folder, namespaces, prunes=prunes)
+    if group:  # a value can fill in configurations of all groups
+        values.warnings += [f"the value {each.name} differs, but --group changes no values" for each in values.steps]
+        values.steps, values.missing_secrets = [], []
+    unchanged = {key: each.config for key, each in plan.unchanged.items()}
+    await config_values.fill_in(server.admin, values, folder, changed, unchanged)
+
+    async def add_known(step: Step) -> Step:
+        if step.old is None or step.key[0] not in values.with_secrets:
+            return step
+        found = await config_values.find_secret_texts(server.admin, *step.key)
+        return step._replace(known=found.get(step.key, ()))
+
+    plan.steps = await run_all(add_known, plan.steps)
 
 
 async def _has_applies(server: Server) -> bool:
@@ -219,7 +272,7 @@ async def _has_applies(server: Server) -> bool:
     return True
 
 
-def _complete(server: Server, folder: SeedFolder, key: Key, old: Config | None) -> Config:
+def complete(server: Server, folder: SeedFolder, key: Key, old: Config | None) -> Config:
     """Return the version that the folder asks for. Attributes that it does not manage are those of the old version."""
     given, item = folder.seeds.configs[key], folder.items.get(key)
     new = old or Config(group=key[1], data_id=key[2], content="", type=type_of_name(key[2]))
@@ -229,10 +282,10 @@ def _complete(server: Server, folder: SeedFolder, key: Key, old: Config | None) 
     if given.type:
         fields["type"] = stored_type(given.type)
     for name in ATTRIBUTES:
-        # A schema is a protection, so only an empty one removes it.
-        if getattr(given, name) or (item is not None and (name != "schema" or name in item)):
-            fields[name] = getattr(given, name)
-    if old is not None and not server.is_own:
+        # A schema and a template are protections, so only an item that names them removes them.
+        if getattr(given, name) or (item is not None and (name not in ("schema", "values") or name in item)):
+            fields[name] = read_values(given.values) if name == "values" else getattr(given, name)
+    if old is not None and not server.is_own and not fields.get("values"):
         unknown = ("type", *ATTRIBUTES) if server.is_rnacos else _NOT_SHOWN_BY_NACOS_3 if server.version == 3 else ()
         has_same_tags = split_tags(fields.get("tags", old.tags)) == split_tags(old.tags)
         known = {
@@ -250,7 +303,8 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
     import trio  # the validation process is driven by it
 
     errors, warnings, subjects = [], [], []
-    for key, old, new in plan.steps:
+    refilled = [Step(key, each, each.config) for key, each in plan.unchanged.items() if key in plan.values.finished]
+    for key, old, new, _ in (*plan.steps, *refilled):
         if new is None or new.encrypted_data_key:
             continue
         for why, pattern in _LEFTOVERS.items():
@@ -258,8 +312,11 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
                 errors.append(f"{'/'.join(key)} {why}")
         if old is None and hiding.writes_mask("", new.content, new.type, key[2]):
             errors.append(f"{'/'.join(key)} {_MASKED}")
+        if new.values and key not in plan.values.finished:  # the plan has the reason
+            continue
         type, text = new.type if new.type in schema.TYPES else "", new.schema.strip()
-        subject = schema.Subject(*key, type=type, schema=text, content=new.content.encode(), sets_schema=True)
+        content, mask = (plan.values.finished[key], hiding.MASK) if new.values else (new.content, "")
+        subject = schema.Subject(*key, type=type, schema=text, content=content.encode(), sets_schema=True, mask=mask)
         if text and type not in schema.DOCUMENT_TYPES and old and old.config.type in schema.DOCUMENT_TYPES:
             errors.append(f"{key[0]}: {schema.build_refusal(subject, schema.ValidationResult.EVADED, new.type)}")
         elif text and find_spec("jsonschema_rs") is None:
@@ -274,9 +331,26 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
     return errors, warnings
 
 
-def find_losses(plan: Plan) -> Iterator[str]:
-    """Yield an error for each change that would destroy a secret or an encryption."""
-    for key, old, new in plan.steps:
+def find_unmarked(plan: Plan, folder: SeedFolder) -> Iterator[str]:
+    """Yield a warning for each file with references whose item does not say whether it is a template."""
+    versions = {key: each.config for key, each in plan.unchanged.items()} | {
+        it.key: it.new for it in plan.steps if it.new
+    }
+    warnings = {}
+    for key, config in sorted(versions.items()):
+        if "values" not in folder.items.get(key, {}) and (reference := find_reference(config.content)):
+            effect = "new namespaces and tests would get" if config.values else "clients get"
+            remedy = "give its item in the metadata `values: true`, or `values: false` if that is meant"
+            warnings[folder.paths[key]] = f"is not marked as a template, so {effect} {reference} as it is: {remedy}"
+    return (f"{path} {text}" for path, text in warnings.items())
+
+
+def find_losses(plan: Plan, folder: SeedFolder) -> Iterator[str]:
+    """Yield an error for each change that would destroy a secret, an encryption or a template."""
+    for key, old, new, _ in plan.steps:
+        if new and new.values and "values" not in folder.items.get(key, {}) and not find_reference(new.content):
+            remedy = "`config export --folder` updates the file, and `values: false` in its item replaces the template"
+            yield f"{'/'.join(key)} is a template on the server, but its file has no references: {remedy}"
         if (
             old
             and new

@@ -46,6 +46,24 @@ def find_source(rules: list[Rule], path: Path, *, is_folder: bool) -> Path | Non
     return rule.source if rule is not None and rule.ignores else None
 
 
+class Ignored:
+    """The rules for the files below a folder, which need not exist. Rules for the folder itself do not count."""
+
+    def __init__(self, root: Path) -> None:
+        self._root, self._absolute = root, root.resolve()
+        self._rules = {Path(): read_outer_rules(self._absolute) + read_rules(self._absolute)}
+
+    def find_source(self, file: Path) -> Path | None:
+        """Return the file whose rule ignores a file or one of its folders; None if Git does not ignore it."""
+        inner = file.relative_to(self._root)
+        for path in (*reversed(inner.parents[:-1]), inner):
+            if source := find_source(self._rules[path.parent], self._absolute / path, is_folder=path != inner):
+                return source
+            if path != inner and path not in self._rules:
+                self._rules[path] = self._rules[path.parent] + read_rules(self._absolute / path)
+        return None
+
+
 def read_rules(folder: Path, source: Path | None = None) -> list[Rule]:
     """Return the rules of a file for the paths below an absolute folder, by default those of its ``.gitignore``."""
     source = source or folder / ".gitignore"

@@ -84,6 +84,10 @@ def build_parser() -> Parser:
         help=f"also copy up to this number of earlier contents of new configurations ({_HISTORY_COUNT})",
     )
     add("--follow", action="store_true", help="then keep both servers in step, with all instances, until interrupted")
+    templates = parser.add_mutually_exclusive_group().add_argument
+    finished = "copy templates as clients get them, with their secrets (default: refuse them)"
+    templates("--finished", action="store_true", help=finished)
+    templates("--templates", action="store_true", help="copy templates to a nacos-core that has their named values")
     add("--no-gray", action="store_true", help="skip gray releases, which Nacos tells only one by one")
     add("--no-ldap", action="store_true", help="accept that the roles of LDAP users are not copied")
     add(
@@ -132,6 +136,7 @@ async def _migrate(args: argparse.Namespace) -> int:
         source = await _open_source(args, stack, report)
         admin = await stack.enter_async_context(remote.administer(args, DEFAULT_NAMESPACE))
         target = await open_server(admin)
+        await _prepare_templates(args, source, target)
         ids = await source.server.cluster_id() if isinstance(source, RunningServer) else "", await target.cluster_id()
         if ids[0] == ids[1] != "":
             raise SettingsError(
@@ -150,6 +155,7 @@ async def _migrate(args: argparse.Namespace) -> int:
                 overwrites=args.overwrite,
                 history_count=args.history,
                 missing=args.missing or "",
+                copies_templates=args.templates,
             ),
             random_bytes=os.urandom,
             namespaces=args.namespace,
@@ -173,6 +179,19 @@ async def _migrate(args: argparse.Namespace) -> int:
     return remote.REFUSED if report.has_refusals() else remote.DONE
 
 
+async def _prepare_templates(args: argparse.Namespace, source: "Source", target: "Server") -> None:
+    from nacos_core.migration.source import RunningServer
+
+    if not (args.finished or args.templates):
+        return
+    if not isinstance(source, RunningServer):
+        raise SettingsError("--finished and --templates need a running server as the source")
+    for name, server in (("source", source.server), ("target", target)):
+        server.gives_finished = args.finished
+        if args.templates and not await server.has_values():
+            raise SettingsError(f"--templates needs named values, which the {name} lacks: use --finished")
+
+
 async def _follow(
     args: argparse.Namespace, source: "Server", target: "Server", state: "State", skipped: set[tuple[str, str, str]]
 ) -> None:
@@ -187,7 +206,9 @@ async def _follow(
             remote.print_line(f"{event.change} {event.kind} {event.name}".rstrip() + place + reason)
 
     remote.print_message("migrate", "following both servers; Ctrl-C ends, and copied instances stay for 5 minutes")
-    follower = Follower(source, target, state, wanted=args.namespace, notify=notify, skipped=skipped)
+    follower = Follower(
+        source, target, state, wanted=args.namespace, notify=notify, skipped=skipped, copies_templates=args.templates
+    )
     await follower.run()
 
 

@@ -1,18 +1,26 @@
 """An argument parser that reports an error in two lines and suggests the correct word."""
 
 import argparse
+import re
 from collections.abc import Sequence
-from typing import Any, NoReturn
+from typing import Any, Final, NoReturn
 
 from nacos_core.common.spelling import guess_of
 from nacos_core.errors import SettingsError
+
+_QUOTED: Final = re.compile(r""":? ['"].*['"]""", re.DOTALL)
 
 
 class Parser(argparse.ArgumentParser):
     """Parser of a command. Its subcommands use the same class."""
 
+    quotes_arguments = True
+    """False if a misplaced argument may be a secret, which no error may repeat."""
+
     def error(self, message: str) -> NoReturn:
         """Print the error and a reference to ``--help``, and exit with code 2."""
+        if not self.quotes_arguments:
+            message = _QUOTED.sub("", message)
         self.exit(2, f"{self.prog}: {message}\n`{self.prog} --help` lists the arguments.\n")
 
     def parse_args(self, args: Sequence[str], namespace: Any = None) -> Any:  # type: ignore[override]
@@ -28,8 +36,8 @@ class Parser(argparse.ArgumentParser):
         parser = commands.get(getattr(chosen, "command", ""), self)
         if rest:
             unknown = next((text for text in rest if text.startswith("-")), None)
-            if unknown is None:
-                parser.error(f"too many arguments: {' '.join(rest)}")
+            if unknown is None or not (parser.quotes_arguments or unknown.startswith("--")):
+                parser.error(f"too many arguments: {' '.join(rest) if parser.quotes_arguments else len(rest)}")
             name = unknown.partition("=")[0]
             parser.error(f"unknown option {name}{guess_of(name, parser.options())}")
         if complete := getattr(chosen, "complete", None):
@@ -38,6 +46,14 @@ class Parser(argparse.ArgumentParser):
             except SettingsError as error:
                 parser.error(str(error))
         return chosen
+
+    def _match_arguments_partial(self, actions: Sequence[argparse.Action], arg_strings_pattern: str) -> list[int]:
+        """Let an optional argument follow options, as in ``set NAME --values CONTENT``. Python 3.13 does so itself."""
+        counts = super()._match_arguments_partial(actions, arg_strings_pattern)
+        if arg_strings_pattern[sum(counts) :].startswith("O"):
+            while counts and not counts[-1]:
+                counts.pop()
+        return counts
 
     def subcommands(self) -> "dict[str, Parser]":
         """Return the parsers of the subcommands by name."""

@@ -29,8 +29,11 @@ def build_parser() -> Parser:
         below.add_argument(
             "resource", metavar="RESOURCE", help="namespace:group:type/name, with * for any text, as in 'dev:*:*'"
         )
-        actions = "r: read; w: write; rw: both; v: view configurations in the console, with secrets hidden"
-        below.add_argument("action", metavar="ACTION", choices=("r", "w", "rw", "v"), help=actions)
+        actions = (
+            "r: read; w: write; rw: both; v: view configurations in the console, with secrets hidden; "
+            "u: use named secrets in templates, as with 'prod:*:value/db.*'"
+        )
+        below.add_argument("action", metavar="ACTION", choices=("r", "w", "rw", "v", "u"), help=actions)
     return parser
 
 

@@ -341,6 +341,12 @@ def write(text: str) -> None:
     print(text, end="", flush=True)
 
 
+def write_content(content: str) -> None:
+    """Write the content unchanged. In a terminal, add a missing newline so that the prompt starts on its own line."""
+    needs_end = sys.stdout.isatty() and content and not content.endswith("\n")
+    write(f"{content}\n" if needs_end else content)
+
+
 def print_json(value: Any, *, is_line: bool = False) -> None:
     """Print the result as JSON. ``is_line`` prints it on one line, for commands that print several results."""
     print(escape_json(json.dumps(value, ensure_ascii=False, indent=None if is_line else 2)), flush=True)

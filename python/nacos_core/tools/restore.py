@@ -138,6 +138,8 @@ def _print_config(args: argparse.Namespace, content: BackupContent) -> int:
     if config is None:
         print_message("restore", f"the backup has no configuration {args.config}: --inspect --match lists names")
         return REFUSED
+    if config.values:
+        print_message("restore", f"{args.config} is a template: publish it with `config set --values`")
     if args.json:
         attributes = {name: value for name, value in config.attributes().items() if value is not None}
         print_json({"content": config.text, "type": config.type, "md5": config.md5, **attributes})

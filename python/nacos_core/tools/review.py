@@ -140,7 +140,10 @@ def _describe_change(change: dict[str, Any]) -> str:
     if kind := change.get("resourceType"):
         return f"{kind} {change['namespaceId']}/{change['dataId']}"
     release = change["grayName"] and f", release {change['grayName']}"
-    return f"{change['action']} {change['namespaceId']}/{change['groupName']}/{change['dataId']}{release}"
+    name = "/".join(
+        filter(None, (change["namespaceId"], change["groupName"], change["dataId"]))
+    )  # a value has no group
+    return f"{change['action']} {name}{release}"
 
 
 def _print(shown: dict[str, Any]) -> None:

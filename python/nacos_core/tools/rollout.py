@@ -9,7 +9,7 @@ import anyio
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config.rules import known_type
-from nacos_core.features.rollouts import plan
+from nacos_core.features.rollouts import plan, survey
 from nacos_core.tools import config_content, remote, review_options
 from nacos_core.tools.config_gray import format_time, key_of
 from nacos_core.tools.parser import Parser
@@ -106,8 +106,11 @@ async def _run(args: argparse.Namespace) -> int:
         if args.command == "list":
             _print_list(args, found)
             return DONE
-        if args.command not in ("status", "wait"):
-            rollout = await admin.request("POST", _PATH if args.command == "start" else f"{_PATH}/{args.command}", form)
+        if args.command == "start":
+            rollout = await admin.request("POST", _PATH, form | await config_content.read_template_flag(admin, args))
+            await config_content.warn_if_unfilled(admin, args, form["content"], "rollout start", survey.RELEASE)
+        elif args.command not in ("status", "wait"):
+            rollout = await admin.request("POST", f"{_PATH}/{args.command}", form)
         elif found:
             rollout = found[0]
         else:

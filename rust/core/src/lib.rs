@@ -15,4 +15,5 @@ pub mod reactor;
 pub mod registry;
 pub mod replication;
 pub mod serve;
+pub mod templates;
 pub mod tls;

@@ -13,13 +13,14 @@ pub fn check_grant(action: &str, resource: &str) -> PyResult<()> {
 }
 
 fn action_of(letter: &str) -> PyResult<Action> {
-    let found = [Action::Read, Action::Write, Action::View].into_iter().find(|action| action.letter() == letter);
-    found.ok_or_else(|| PyValueError::new_err(format!("action {letter:?} must be r, w or v")))
+    let found =
+        [Action::Read, Action::Write, Action::View, Action::Use].into_iter().find(|action| action.letter() == letter);
+    found.ok_or_else(|| PyValueError::new_err(format!("action {letter:?} must be r, w, v or u")))
 }
 
 fn kind_of(name: &str) -> PyResult<Kind> {
-    let found = [Kind::Config, Kind::Naming].into_iter().find(|kind| kind.name() == name);
-    found.ok_or_else(|| PyValueError::new_err(format!("kind {name:?} must be config or naming")))
+    let found = Kind::ALL.into_iter().find(|kind| kind.name() == name);
+    found.ok_or_else(|| PyValueError::new_err(format!("kind {name:?} must be config, naming or value")))
 }
 
 #[pymethods]

@@ -14,6 +14,7 @@ use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
 use pyo3::types::{PyBytes, PyDict, PyFrozenSet, PyList, PyString};
 
+use crate::finished::GivenFilling;
 use crate::grays::{Outcome, SpecParts, spec_parts};
 use crate::hub::Configs;
 use crate::quotas;
@@ -111,9 +112,15 @@ impl ConfigView {
         &self.config.app_name
     }
 
+    /// Return the attribute as the API has it: "true" for a template.
+    #[getter]
+    fn values(&self) -> Option<&'static str> {
+        self.config.is_template.then_some("true")
+    }
+
     fn attributes(&self) -> BTreeMap<&'static str, Option<&str>> {
         let texts = ATTRIBUTES.iter().map(|attribute| (attribute.name, (attribute.get)(&self.config)));
-        texts.chain([("application", Some(&*self.config.app_name))]).collect()
+        texts.chain([("application", Some(&*self.config.app_name)), ("values", self.values())]).collect()
     }
 }
 
@@ -275,17 +282,31 @@ impl Configs {
         Some((kind.to_owned(), schema.to_owned()))
     }
 
-    /// Apply the publication of a command. Return its outcome, and whether it changed the content.
-    fn publish<'py>(&self, py: Python<'py>, now_ms: u64, command: &[u8]) -> PyResult<(Bound<'py, PyAny>, bool)> {
-        let publication =
+    /// Apply the publication of a command. Return its outcome, and whether it changed the content. With a filling, its
+    /// content is a template.
+    #[pyo3(signature = (now_ms, command, filling = None))]
+    fn publish<'py>(
+        &self,
+        py: Python<'py>,
+        now_ms: u64,
+        command: &[u8],
+        filling: Option<GivenFilling>,
+    ) -> PyResult<(Bound<'py, PyAny>, bool)> {
+        let mut publication =
             read_publication(command, now_ms).ok_or_else(|| PyValueError::new_err("not a publication"))?;
-        let published = self.lock().configs_mut().publish(publication);
-        Ok((outcome(py, &published)?, has_changed(&published)))
+        publication.config.is_template = filling.is_some();
+        let key = publication.key;
+        let mut hub = self.lock();
+        let published = hub.configs_mut().publish(publication);
+        let filling = filling.filter(|_| published.stored().is_some());
+        let is_filled = filling.is_some_and(|filling| filling.store(hub.configs_mut(), key, "", now_ms));
+        drop(hub);
+        Ok((outcome(py, &published)?, is_filled || has_changed(&published)))
     }
 
     /// Apply the publications from a position of a run up to the next other command. Return the outcome of each, and
-    /// the keys of those that changed a content. A publication into a namespace of `stop_at` ends the run too.
-    /// `shift_ms` is added to the stamps.
+    /// the keys of those that changed a content. A publication into a namespace of `stop_at` ends the run too, and so
+    /// does one that would replace a template. `shift_ms` is added to the stamps.
     #[pyo3(signature = (run, first, *, group = None, stop_at = None, shift_ms = 0))]
     fn publish_run<'py>(
         &self,
@@ -304,7 +325,8 @@ impl Configs {
             let now_ms = write.stamped_ms.saturating_add_signed(shift_ms);
             let Some(publication) = read_publication(run.command(at).1, now_ms) else { break };
             let key = publication.key;
-            if stop_at.is_some_and(|namespaces| namespaces.contains(key.0).unwrap_or(true)) {
+            let is_protected = stop_at.is_some_and(|namespaces| namespaces.contains(key.0).unwrap_or(true));
+            if is_protected || hub.configs().get(key).is_some_and(|stored| stored.is_template) {
                 break;
             }
             let one = hub.configs_mut().publish(publication);
@@ -444,7 +466,7 @@ impl Configs {
         self.lock().configs_mut().describe((namespace, group, data_id), description, tags, by)
     }
 
-    #[pyo3(signature = (namespace, group, data_id, event_id, *, now_ms, source_user = None, source_ip = None))]
+    #[pyo3(signature = (namespace, group, data_id, event_id, *, now_ms, source_user = None, source_ip = None, filling = None))]
     #[expect(clippy::too_many_arguments, reason = "the event, and user, ip and time of the change")]
     fn roll_back(
         &self,
@@ -455,11 +477,16 @@ impl Configs {
         now_ms: u64,
         source_user: Option<String>,
         source_ip: Option<String>,
+        filling: Option<GivenFilling>,
     ) -> PyResult<(Option<Outcome>, bool)> {
         let (source_user, source_ip) = (source_user.map(Into::into), source_ip.map(Into::into));
         let by = Removal { source_user, source_ip, stamped_ms: now_ms };
-        match self.lock().configs_mut().roll_back((namespace, group, data_id), event_id, by) {
-            Ok(RolledBack::Stored { md5, changed }) => Ok((Some(Outcome::Md5(md5.as_str().to_owned())), changed)),
+        let (key, mut hub) = ((namespace, group, data_id), self.lock());
+        match hub.configs_mut().roll_back(key, event_id, by) {
+            Ok(RolledBack::Stored { md5, changed }) => {
+                let is_filled = filling.is_some_and(|filling| filling.store(hub.configs_mut(), key, "", now_ms));
+                Ok((Some(Outcome::Md5(md5.as_str().to_owned())), is_filled || changed))
+            }
             Ok(RolledBack::Removed { changed }) => Ok((None, changed)),
             Err(RollbackRefused::OverQuota(over)) => {
                 Ok((Some(Outcome::Refused(vec![quotas::kind_of(&over).to_owned(), over.to_string()])), false))

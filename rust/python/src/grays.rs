@@ -7,6 +7,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
 use crate::configs::ConfigView;
+use crate::finished::GivenFilling;
 use crate::hub::Configs;
 use crate::quotas;
 
@@ -96,7 +97,7 @@ fn outcome(result: Result<Md5, GrayRefused>) -> Outcome {
 #[pymethods]
 impl Configs {
     #[pyo3(signature = (namespace, group, data_id, name, priority, kind, rule, content, r#type, *, now_ms, cas_md5 = "",
-        encrypted_data_key = "", application = None, source_user = None, source_ip = None))]
+        encrypted_data_key = "", application = None, source_user = None, source_ip = None, filling = None))]
     #[expect(clippy::too_many_arguments, reason = "the release, and user, ip and time of the change")]
     fn publish_gray(
         &self,
@@ -115,6 +116,7 @@ impl Configs {
         application: Option<&str>,
         source_user: Option<&str>,
         source_ip: Option<&str>,
+        filling: Option<GivenFilling>,
     ) -> PyResult<Outcome> {
         let config = Config {
             content: Bytes::copy_from_slice(content),
@@ -125,11 +127,17 @@ impl Configs {
             create_ip: source_ip.map(Into::into),
             created_ms: now_ms,
             modified_ms: now_ms,
+            is_template: filling.is_some(),
             ..Config::default()
         };
         let spec = GraySpec { name: name.into(), priority, rule: self::rule(kind, rule)? };
-        let publication = GrayPublication { key: (namespace, group, data_id), spec, config, cas_md5 };
-        Ok(outcome(self.lock().configs_mut().publish_gray(publication)))
+        let (key, mut hub) = ((namespace, group, data_id), self.lock());
+        let published = hub.configs_mut().publish_gray(GrayPublication { key, spec, config, cas_md5 });
+        if let Some(filling) = filling.filter(|_| published.is_ok()) {
+            filling.store(hub.configs_mut(), key, name, now_ms);
+        }
+        drop(hub);
+        Ok(outcome(published))
     }
 
     #[pyo3(signature = (namespace, group, data_id, name, *, now_ms, source_user = None, source_ip = None))]

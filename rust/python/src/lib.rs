@@ -9,6 +9,7 @@ mod connections;
 mod distro;
 mod errors;
 mod events;
+mod finished;
 mod frozen;
 mod grays;
 mod grpc_client;
@@ -23,6 +24,7 @@ mod runs;
 mod search;
 mod simulated_disk;
 mod streams;
+mod templates;
 mod tls;
 
 use nacos_core::limits;
@@ -76,6 +78,8 @@ mod _core {
     use super::simulated_disk::SimulatedDisk;
     #[pymodule_export]
     use super::streams::find_whole_values;
+    #[pymodule_export]
+    use super::templates::Template;
     #[pymodule_export]
     use super::tls::{MemberTls, TlsSession};
 

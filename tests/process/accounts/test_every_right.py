@@ -19,6 +19,9 @@ from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+CONSOLE_SEARCHES = {("POST", f"/nacos/v3/console/cs/config/{name}") for name in ("search", "contents")}
+SEARCHES = {*CONSOLE_SEARCHES, ("POST", "/nacos/v3/admin/cs/config/list")}
+"""Reads that take their filters in the body, because the text to find may be a secret."""
 FOR_ALL_USERS = {
     ("GET", "/nacos/actuator/prometheus"),
     *(("GET", f"/nacos/{path}/metrics") for path in ("v1/ns/ops", "v2/ns/operator", "v2/ns/ops")),
@@ -42,6 +45,7 @@ FOR_ALL_USERS = {
         for kind in ("review/protection", "review/request", "cs/rollout")
     ),
     ("GET", "/nacos/v3/console/session/contents"),
+    *CONSOLE_SEARCHES,
     *(
         ("GET", f"/nacos/v3/console/cs/{path}")
         for path in ("config/search", "config/contents", "config/delivery/list", "config/gray/all", "history/changes")
@@ -55,6 +59,7 @@ BY_IDS = {
     ),
     ("POST", "/nacos/v3/console/cs/config/import/preview"),
     *(("POST", f"/nacos/v3/{api}/cs/apply{end}") for api in ("admin", "console") for end in ("", "/undo")),
+    *(("POST", f"/nacos/v3/{api}/cs/value/preview") for api in ("admin", "console")),
     ("DELETE", "/nacos/v3/admin/cs/config/batch"),
     ("DELETE", "/nacos/v3/console/cs/config/batchDelete"),
 }
@@ -63,8 +68,8 @@ NEED_BOTH = {
     ("POST", f"/nacos/v3/{api}/cs/rollout{end}")
     for api in ("admin", "console")
     for end in ("", "/pause", "/continue", "/abort")
-}
-"""Routes that need the rights to read and to write."""
+} | {("POST", f"/nacos/v3/{api}/cs/value/reveal") for api in ("admin", "console")}
+"""Routes that need two rights: to read, and to write or use."""
 NOT_FOR_READERS = {
     ("GET", "/nacos/v3/admin/core/backup"),  # has the key of the tokens
     ("GET", "/nacos/v3/console/ai/mcp/importToolsFromMcp"),  # sends requests to other servers
@@ -138,7 +143,7 @@ def test_user_without_permissions_is_refused_by_all_routes(node: NodeProcess, ac
 def test_read_and_write_permissions_are_separate(node: NodeProcess, accounts: Accounts, action: str) -> None:
     answers = request_all(node, accounts.add(f"all-{action}", all=action))
     for (method, path), answer in answers.items():
-        is_read = method == "GET" or path == phrases.V1_LISTEN
+        is_read = method == "GET" or path == phrases.V1_LISTEN or (method, path) in SEARCHES
         is_for_users = api.ACCESS[method, path] == "permission" and is_read == (action == "r")
         is_for_users &= (method, path) not in NEED_BOTH
         is_of_namespaces = method == "GET" and "/namespace" in path and "prometheus" not in path
@@ -154,7 +159,7 @@ def test_reader_role_reads_everything_and_changes_nothing(node: NodeProcess, acc
     refused = {route for route, answer in answers.items() if answer.status == 403}
     changes = {(method, path) for method, path in answers if method != "GET" and path != phrases.V1_LISTEN}
     assert refused - changes == NOT_FOR_READERS
-    assert changes - refused - BY_IDS == set()
+    assert changes - refused - BY_IDS == SEARCHES
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         lock = {"key": "of-support", "lockType": "NACOS_LOCK", "expiredTime": 1000}

@@ -182,6 +182,10 @@ def test_any_change_since_the_read_refuses_the_whole_apply(
         ({"configs/cipher-a": "plain"}, 1, "is encrypted"),
         ({"configs/a.yaml": " "}, 1, "is blank, but the server has a content"),
         ({"configs/.metadata.yml": "metadata: [{dataId: ok.txt, group: DEFAULT_GROUP, descr: x}]"}, 2, "'descr'"),
+        ({"configs/.metadata.yaml": "metadata: []"}, 2, "is not read as metadata"),
+        ({"configs/.metadata.YML": "metadata: []"}, 2, "is not read as metadata"),
+        ({"configs/pay/.metadata.yml": "metadata: []"}, 2, "is not read as metadata"),
+        ({"configs/.metadata.yml": "metadata:" + "\n- {dataId: ok.txt, group: DEFAULT_GROUP}" * 2}, 2, "two items"),
     ],
 )
 def test_one_mistake_stops_plan_and_apply(
@@ -218,13 +222,55 @@ def test_incomplete_folder_prunes_nothing(
     assert (folder.run("plan", "--prune"), read_all(server.url)) == (1, before)
 
 
+@pytest.mark.parametrize(
+    ("files", "reason"),
+    [
+        ({"../.git/HEAD": "", "../.gitignore": "old.*"}, ".gitignore ignores its file"),
+        ({"../.git/info/exclude": "/nacos/configs/pay/"}, "exclude ignores its file"),
+        ({"configs/pay/.gitignore": "*"}, ".gitignore ignores its file"),
+        ({"configs/.metadata.yml": "metadata: [{dataId: old.txt, group: pay}]"}, ".metadata.yml lists it"),
+    ],
+)
+def test_prune_keeps_ignored_and_listed_configurations(
+    server: nacos_core.testing.Server, folder: Folder, files: dict[str, str], reason: str
+) -> None:
+    folder.write({"configs/new.txt": "new", **files})
+    assert folder.run("apply", "--prune", "--yes") == 0
+    assert ("--prune keeps public/pay/old.txt" in folder.errors, reason in folder.errors) == (True, True)
+    assert sorted(read_all(server.url))[1:] == ["public/DEFAULT_GROUP/new.txt", "public/pay/old.txt"]
+    assert folder.run("plan", "--prune", "--exit-code") == 0
+
+
+def test_prune_works_in_a_generated_folder_and_after_a_negation(
+    server: nacos_core.testing.Server, folder: Folder
+) -> None:
+    folder.write({"../.git/HEAD": "", "../.gitignore": "nacos/\n*.txt\n!old.txt", "configs/new.json": "{}"})
+    assert (folder.run("plan", "--prune"), "2 to remove" in folder.output) == (0, True)
+
+
+def test_export_does_not_prune_a_file_that_git_ignores(server: nacos_core.testing.Server, folder: Folder) -> None:
+    folder.write({".gitignore": "keys.*", "configs/keys.properties": "key=1", "configs/gone.txt": "gone"})
+    assert (folder.run("export", "--prune"), "Git ignores its file" in folder.errors) == (0, True)
+    assert sorted(os.listdir(folder.path / "configs")) == [".metadata.yml", "a.yaml", "keys.properties", "pay"]
+
+
+def test_readme_is_a_configuration_only_if_it_is_listed(server: nacos_core.testing.Server, folder: Folder) -> None:
+    folder.write({"configs/README.md": "notes", "configs/pay/readme": "notes"})
+    assert (folder.run("plan", "--exit-code"), folder.errors) == (0, "")
+    folder.write({"configs/.metadata.yml": "metadata: [{dataId: README.md, group: DEFAULT_GROUP}]"})
+    assert (folder.run("apply"), "1 to create" in folder.output) == (0, True)
+    folder.write({"configs/.metadata.yml": "metadata: [{dataId: a, group: G, content: a}]"})
+    assert (folder.run("plan", "--prune"), "README.md has the file" in folder.errors) == (1, True)
+
+
 @pytest.mark.external
 def test_sparse_checkout_prunes_nothing(server: nacos_core.testing.Server, folder: Folder) -> None:
     need("git")
     assert folder.run("export") == 0
     for arguments in ("init", "add .", "update-index --skip-worktree nacos/configs/pay/old.txt"):
         subprocess.run(["git", *arguments.split()], cwd=folder.path.parent, env=clean_environment(), check=True)
-    (folder.path / "configs/a.yaml").unlink()
+    for name in ("a.yaml", ".metadata.yml"):
+        (folder.path / "configs" / name).unlink()
     assert folder.run("plan", "--prune") == 0, "a file that was deleted"
     (folder.path / "configs/pay/old.txt").unlink()
     folder.write({"configs/new.txt": "new"})

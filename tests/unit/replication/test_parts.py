@@ -28,7 +28,8 @@ if TYPE_CHECKING:
 COMMANDS = {each for feature in FEATURES for each in feature.commands}
 PIECES = {
     "service": "persistent_instances service_metadata",
-    "apply": "applies",
+    "apply": "applies applied_values",
+    "value": "values",
     "history": "history_setbacks",
     "quota": "quotas quota_defaults",
     "switch": "switches",
@@ -60,6 +61,9 @@ def observe(state: StateMachine) -> dict[ResourceKey, object]:
     found |= {ResourceKey(AI_RESOURCE, *each.key): each for each in frozen.pieces.get("ai_resources", ())}
     for event in configs.events_before(configs.last_event_id + 1, 1000)[::-1]:
         found[ResourceKey(CONFIGURATION, event.namespace, event.group, event.data_id)] = event.id
+    for key in [each for each in found if each.kind == CONFIGURATION]:  # a changed value leaves no event
+        served = configs.served(key.namespace, key.group, key.name)
+        found[key] = found[key], served and served.md5
     return found
 
 

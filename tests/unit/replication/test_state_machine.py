@@ -167,7 +167,7 @@ def test_publication_keeps_all_its_attributes(machine: StateMachine, hub: _core.
     apply(machine, publication(encrypted_data_key="key", source_user="u", source_ip="i", **attributes))
     view = hub.configs.get(*KEY)
     assert view is not None
-    assert view.attributes() == attributes
+    assert view.attributes() == attributes | {"values": None}
     assert (view.encrypted_data_key, view.source_user, view.source_ip) == ("key", "u", "i")
 
 

@@ -26,7 +26,10 @@ def usage_error(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> str
     [
         (["confg"], "nacos-core: unknown command 'confg'; did you mean nacos-core config?"),
         (["config", "gte"], "nacos-core config: unknown command 'gte'; did you mean nacos-core config get?"),
-        (["get", "a"], "nacos-core: unknown command 'get'; did you mean nacos-core ai get or nacos-core config get?"),
+        (
+            ["watch", "a"],
+            "nacos-core: unknown command 'watch'; did you mean nacos-core config watch or nacos-core naming watch?",
+        ),
         (["help"], "nacos-core: unknown command 'help'; did you mean nacos-core --help?"),
         (["version"], "nacos-core: unknown command 'version'; did you mean nacos-core --version?"),
         (["xyzzy"], "nacos-core: unknown command 'xyzzy'"),

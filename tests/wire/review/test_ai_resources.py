@@ -252,7 +252,7 @@ def test_difference_names_binary_empty_and_executable_files(team: Team) -> None:
     ]
     id = id_of(Subject(team.ann, "skill", "s").add("1.0.0", "", files=json.dumps(files), **OPEN))
     (change,) = team.admin.show(id)["changes"]
-    assert "+++ 1.0.0/a.bin\n@@ -0,0 +1 @@\n+binary file of 2 bytes with SHA-256 " in change["difference"]
+    assert "+++ 1.0.0/a.bin\n@@ -0,0 +1 @@\n+binary file with SHA-256 ****** (new)\n" in change["difference"]
     assert change["difference"].endswith("--- /dev/null\n+++ 1.0.0/empty\n")
     assert fields_of(change)["version 1.0.0 modes"] == ("", '{"a.bin":true}')
 

@@ -33,9 +33,9 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 WAYS = {
-    "request": "review traces faults protections validation orphans memory version audit timing log",
-    "client": "traces faults protections validation memory version timing log",
-    "embedded": "protections validation orphans memory version log",
+    "request": "secrets review traces faults protections validation orphans memory version audit timing log",
+    "client": "secrets traces faults protections validation memory version timing log",
+    "embedded": "secrets protections validation orphans memory version log",
     "node": "orphans memory version log",
     "consequence": "review memory version log",
     "forwarded": "memory",

@@ -29,6 +29,7 @@ NEW = [
     ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "1"}),
     ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "2", "betaIps": "10.0.0.1"}),
     ("POST", f"{V3}/cs/config", PLACE | {"dataId": "a", "content": "3", "grayPercent": "10", "grayName": "own"}),
+    ("POST", f"{V3}/cs/value", {"namespaceId": NAMESPACE, "name": "host", "value": "db1"}),
     ("POST", f"{V3}/ns/instance", PLACE | {"serviceName": "orders", "ip": "10.0.0.1", "port": "80"}),
     (
         "POST",
@@ -98,6 +99,7 @@ def event_id(node: NodeProcess) -> str:
 def test_response_has_the_described_schema(node: NodeProcess, event_id: str, method: str, path: str) -> None:
     values = VALUES | dict.fromkeys(("nid", "id", "from"), event_id)
     values |= AI | {"resourceType": "prompt"} if "/ai/" in path else {}
+    values |= {"name": "host"} if path.endswith("/cs/value") else {}
     if path.endswith("/cs/apply"):
         changes = json.dumps({"publish": [{"dataId": path.split("/")[3], "revision": "", "content": "1"}]}).encode()
         applied = call_http(node.port, "POST", path, form=changes, headers={"Content-Type": "application/json"})

@@ -121,17 +121,23 @@ export function Grant({ username, role, isNewRole, others, onClose, onDone }: Gr
         <SelectField
           label={t("action")}
           value={action}
-          onInput={setAction}
+          onInput={(value) => {
+            setAction(value);
+            if (value === "u") setKind("value");
+          }}
+          help={action === "u" ? t("useHelp") : undefined}
           options={Object.entries(ACTIONS).map(([value, text]) => ({ value, text: t(text) }))}
         />
         <SelectField
           label={t("what")}
           value={kind}
           onInput={(value) => setKind(value as Kind)}
+          isDisabled={action === "u"}
           options={[
             { value: "*", text: t("all") },
             { value: "config", text: t("allConfigs") },
             { value: "naming", text: t("allServices") },
+            { value: "value", text: t("allValues") },
           ]}
         />
         <SelectField
@@ -140,7 +146,7 @@ export function Grant({ username, role, isNewRole, others, onClose, onDone }: Gr
           onInput={setNamespace}
           options={[...namespaces, { value: ALL_NAMESPACES, text: t("allNamespaces") }]}
         />
-        <TextField label={t("group")} help={t("groupHelp")} value={group} onInput={setGroup} isCode />
+        {kind !== "value" && <TextField label={t("group")} help={t("groupHelp")} value={group} onInput={setGroup} isCode />}
         {kind !== "*" && <TextField label={t("name")} help={t("nameHelp")} value={name} onInput={setName} isCode />}
       </div>
       {others.length > 0 && <p class="notice">{t("grantShared", { users: others.join(", ") })}</p>}

@@ -9,26 +9,29 @@ export type Accounts = Data<"/nacos/v3/console/accounts">;
 export type User = Accounts["users"][number];
 export type Role = Accounts["roles"][number];
 export type Permission = Role["permissions"][number];
-export type Kind = "*" | "config" | "naming";
+export type Kind = "*" | "config" | "naming" | "value";
 
-export const ACTIONS = { r: "read", w: "write", rw: "readWrite", v: "view" } as const;
+export const ACTIONS = { r: "read", w: "write", rw: "readWrite", v: "view", u: "use" } as const;
 
 /** Return a permission such as "read all configurations in dev". */
 export function describe({ resource, action }: Permission): string {
   const [namespace = "", group = "*", what = "*", ...more] = resource.split(":");
   const [given = "*", name = "*"] = what.split("/");
-  const kind = action === "v" && given === "*" ? "config" : given; // services have nothing to hide
+  const kind = given === "*" ? (COVERED[action] ?? given) : given;
   const doing = action in ACTIONS ? t(ACTIONS[action as keyof typeof ACTIONS]) : action;
   if (more.length || !(kind in WHOLE)) return `${doing} ${resource}`;
   const place = namespaceName(namespace || DEFAULT_NAMESPACE);
   return t("permission", {
     action: doing,
-    what: name === "*" ? t(WHOLE[kind as Kind]) : t(kind === "config" ? "configs" : "services", { name }),
+    what: name === "*" ? t(WHOLE[kind as keyof typeof WHOLE]) : t(NAMED[kind] ?? "services", { name }),
     where: group === "*" || !group ? place : t("place", { namespace: place, group }),
   });
 }
 
-const WHOLE = { "*": "all", config: "allConfigs", naming: "allServices" } as const;
+const WHOLE = { "*": "all", config: "allConfigs", naming: "allServices", value: "allValues", viewed: "allViewed" } as const;
+const NAMED: Record<string, "configs" | "values"> = { config: "configs", value: "values" };
+/** Actions that have no effect on some kinds, with the kinds that remain. */
+const COVERED: Record<string, keyof typeof WHOLE> = { v: "viewed", u: "value" };
 
 function namespaceName(id: string): string {
   if (id === "*") return t("allNamespaces");
@@ -41,10 +44,10 @@ export function summarize(permissions: readonly Permission[]): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** Return the resource for the values of a form. Empty ones stand for all. */
+/** Return the resource for the values of a form. Empty ones stand for all. Named values have no group. */
 export function resourceOf(namespace: string, group: string, kind: Kind, name: string): string {
   const what = kind === "*" ? "*" : `${kind}/${name.trim() || "*"}`;
-  return `${namespace === DEFAULT_NAMESPACE ? "" : namespace}:${group.trim() || "*"}:${what}`;
+  return `${namespace === DEFAULT_NAMESPACE ? "" : namespace}:${(kind !== "value" && group.trim()) || "*"}:${what}`;
 }
 
 /** Return all permissions of a user. */

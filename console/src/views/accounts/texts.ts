@@ -7,6 +7,8 @@ export const t = textsOf({
   allConfigs: ["all configurations", "所有配置"],
   allNamespaces: ["all namespaces", "所有命名空间"],
   allServices: ["all services", "所有服务"],
+  allValues: ["all values", "所有变量"],
+  allViewed: ["all configurations and values", "所有配置和变量"],
   authOff: [
     "Authentication is off, so everyone who can reach this node may do everything. Start it with --auth on to apply these permissions.",
     "认证已关闭，任何能访问该节点的人都拥有全部权限。使用 --auth on 启动后，这些权限才会生效。",
@@ -66,7 +68,13 @@ export const t = textsOf({
   shared: ["Also has it: {users}", "其他拥有者：{users}"],
   takeRole: ["Take role back", "收回角色"],
   title: ["Users and permissions", "用户与权限"],
+  use: ["use (also secrets)", "引用（含敏感值）"],
+  useHelp: [
+    "Allows references to secrets, and so reading them through a configuration. Read and write do not include it.",
+    "允许引用敏感变量，因而可以通过配置读取它们。读写权限不包含此权限。",
+  ],
   user: ["User", "用户"],
+  values: ["values {name}", "变量 {name}"],
   view: ["view (secrets hidden)", "查看（隐藏敏感值）"],
   what: ["What", "内容"],
   write: ["write", "写入"],

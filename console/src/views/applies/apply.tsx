@@ -2,7 +2,6 @@
 
 import { href, open, queryValue } from "../../address";
 import { api, type Data } from "../../api/client";
-import { keyText } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
 import { confirm, toast } from "../../components/dialog";
@@ -16,17 +15,38 @@ import { countsOf, TakenBack } from "./list";
 import { t } from "./texts";
 
 type Details = Data<"/nacos/v3/console/cs/apply">;
-type Change = Details["changes"][number];
+
+/** A changed configuration or value. */
+interface Change {
+  namespaceId: string;
+  name: string;
+  /** Undefined for a value. */
+  groupName?: string;
+  operation: string;
+  link: string;
+}
+
+function listChanges({ changes, values }: Details): Change[] {
+  return [
+    ...values.map((each) => ({ ...each, link: href("value", { namespace: each.namespaceId, name: each.name }) })),
+    ...changes.map(({ dataId: name, eventId: change, ...each }) => ({
+      ...each,
+      name,
+      link: href("versions", { namespace: each.namespaceId, group: each.groupName, name, change }),
+    })),
+  ];
+}
 
 export default function ApplyPage() {
   const id = Number(queryValue("id"));
   const found = useData((signal) => api.get("/nacos/v3/console/cs/apply", { id }, signal), [id]);
-  return <Show of={found}>{(details) => <OneApply {...details} />}</Show>;
+  return <Show of={found}>{(details) => <OneApply details={details} />}</Show>;
 }
 
-function OneApply({ summary, changes }: Details) {
+function OneApply({ details }: { details: Details }) {
+  const { summary, changes, values } = details;
   const { id, namespaces } = summary;
-  const rows = useLocalRows(changes, (row) => row.dataId);
+  const rows = useLocalRows(listChanges(details), (row) => row.name);
   const takeBack = async () => {
     const text = (
       <>
@@ -42,12 +62,25 @@ function OneApply({ summary, changes }: Details) {
     open("applies");
   };
   const columns: Column<Change>[] = [
-    { name: "name", title: t("name"), width: "minmax(130px, 3fr)", cell: (row) => row.dataId, isSortable: true },
+    {
+      name: "name",
+      title: t("name"),
+      width: "minmax(130px, 3fr)",
+      cell: (row) => (
+        <>
+          {row.groupName === undefined && <span class="tag">{t("value")}</span>} {row.name}
+        </>
+      ),
+      isSortable: true,
+    },
     { name: "change", title: t("changes"), width: "100px", cell: (row) => <Operation change={{ ...row, grayName: null }} /> },
     { name: "group", title: t("group"), width: "minmax(90px, 1fr)", cell: (row) => row.groupName, isOptional: true },
     { name: "namespace", title: t("namespace"), width: "minmax(84px, 1fr)", cell: (row) => row.namespaceId },
   ];
-  const mayTakeBack = changes.length > 0 && namespaces.every((each) => may("w", "config", each) && may("r", "config", each));
+  const mayTakeBack =
+    changes.length + values.length > 0 &&
+    changes.every((each) => may("w", "config", each.namespaceId) && may("r", "config", each.namespaceId)) &&
+    values.every((each) => may("w", "value", each.namespaceId));
   return (
     <div class="view">
       <header>
@@ -65,10 +98,8 @@ function OneApply({ summary, changes }: Details) {
         label={t("changes")}
         columns={columns}
         rows={rows}
-        rowKey={keyText}
-        rowHref={(row) =>
-          href("versions", { namespace: row.namespaceId, group: row.groupName, name: row.dataId, change: row.eventId })
-        }
+        rowKey={(row) => row.link}
+        rowHref={(row) => row.link}
         empty={null}
       />
     </div>

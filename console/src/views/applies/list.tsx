@@ -1,4 +1,4 @@
-/** The latest sets of changes that `nacos-core config apply` has made. */
+/** The latest sets of changes that took effect together: folders from Git, replacements, changes of values. */
 
 import { href, namespace } from "../../address";
 import { api, type Data } from "../../api/client";
@@ -11,7 +11,9 @@ import { t } from "./texts";
 type Apply = Data<"/nacos/v3/console/cs/apply/list">[number];
 
 export function countsOf(apply: Apply): string {
-  return t("counts", { created: apply.createdCount, changed: apply.changedCount, removed: apply.removedCount });
+  const { createdCount: created, changedCount: changed, removedCount: removed, valuesCount: count } = apply;
+  const ofConfigs = (!count || created + changed + removed > 0) && t("counts", { created, changed, removed });
+  return [count && t("valuesCount", { count }), ofConfigs].filter(Boolean).join(" · ");
 }
 
 export function TakenBack({ apply }: { apply: Apply }) {

@@ -16,6 +16,9 @@ export const ACTIONS: Record<string, Name> = {
   "config.describe": "configDescribe",
   "config.apply": "configApply",
   "config.reveal": "configReveal",
+  "value.set": "valueSet",
+  "value.remove": "valueRemove",
+  "value.reveal": "valueReveal",
   transaction: "transaction",
   "ai.change": "aiChange",
   "gray.publish": "grayPublish",
@@ -131,9 +134,9 @@ export function actionOf({ action, detail = "" }: Entry): { action: string; deta
   return { action: wordOf(ACTIONS, action) ?? action, detail: hasKind ? withKind(detail) : detail };
 }
 
-/** Return the name of the object, and for configurations and services their namespace and group. */
+/** Return the name of the object, and for configurations, services and values their place. */
 export function objectOf({ object }: Entry): { name: string; place: string } {
-  const [, namespace, group, name] = /^([^:\s]*):(.*?):(?:config|naming)\/(.*)$/s.exec(object) ?? [];
+  const [, namespace = "", group, kind, name] = /^([^:\s]*):(.*?):(config|naming|value)\/(.*)$/s.exec(object) ?? [];
   if (name === undefined) return { name: withKind(object), place: "" };
-  return { name, place: `${namespaceName(namespace ?? "")} / ${group}` };
+  return { name, place: `${namespaceName(namespace)} / ${kind === "value" ? t("values") : group}` };
 }

@@ -2,21 +2,14 @@
 
 import { useState } from "preact/hooks";
 import { address, href, namespace, queryValue, setQuery } from "../../address";
-import {
-  ChangedByOthers,
-  changedAttributes,
-  currentVersion,
-  forEachConfig,
-  publishContent,
-  type Refusal,
-} from "../../api/configs";
+import { api } from "../../api/client";
+import { changedAttributes, currentVersion, isTemplate } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { Icon } from "../../components/icons";
-import { Refusals } from "../../components/refusals";
 import { useLocalRows } from "../../components/rows";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { may, readsAll, session } from "../../session";
@@ -74,7 +67,6 @@ const keyOfPair = (pair: Pair) => `${pair.groupName}\n${pair.dataId}`;
 function Pairs({ here, there }: Sides) {
   const pairs = useData((signal) => loadPairs(here, there, signal), [here, there]);
   const [state, name] = [queryValue("show", "changes"), queryValue("name")];
-  const [refused, setRefused] = useState<readonly Refusal[]>([]);
   const selection = useSelection<Pair>();
   const shown = pairs.data?.filter(
     (each) => (state === "changes" ? each.state !== "equal" : state === "all" || each.state === state) && each.dataId.includes(name),
@@ -100,16 +92,7 @@ function Pairs({ here, there }: Sides) {
           ]}
         />
       </Filters>
-      <CopyBar
-        here={here}
-        there={there}
-        selection={selection}
-        onEnd={(failed) => {
-          setRefused(failed);
-          pairs.reload();
-        }}
-      />
-      <Refusals refused={refused} />
+      <CopyBar here={here} there={there} selection={selection} onEnd={pairs.reload} />
       <Table
         label={t("title")}
         columns={columnsOf(here, there)}
@@ -172,28 +155,38 @@ function PairDialog({ here, there, pair }: Sides & { pair: Pair }) {
 
 interface CopyProps extends Sides {
   selection: Selection<Pair>;
-  onEnd: (refused: readonly Refusal[]) => void;
+  onEnd: () => void;
 }
 
-/** Copy the selected configurations from here to there. What happens to each is shown first. */
+/** Return the part of an apply that copies a configuration, unless it has changed since the comparison. */
+async function loadCopy({ here, there }: Sides, pair: Pair) {
+  const { groupName, dataId } = pair;
+  const [source, target] = await Promise.all([here, there].map((namespaceId) => currentVersion({ namespaceId, groupName, dataId }, "plain")));
+  if (source?.md5 !== pair.here || (target?.md5 ?? "") !== pair.there) throw new Error(t("changedMeanwhile", { name: dataId }));
+  // Attributes that the source lacks stay: a copy must not remove the schema of the target.
+  const { type = source.type, ...attributes } = changedAttributes(null, source);
+  attributes.values = String(isTemplate(source));
+  const { content, encryptedDataKey } = source;
+  return { namespaceId: there, groupName, dataId, content, encryptedDataKey, type, attributes, revision: target?.revision ?? "" };
+}
+
+/** Copy the selected configurations from here to there, in one apply. What happens to each is shown first. */
 function CopyBar({ here, there, selection, onEnd }: CopyProps) {
   const [releases, setReleases] = useState<GrayReleases>();
   const selected = [...selection.value.values()];
   const copied = selected.filter((pair) => pair.here && pair.state !== "equal");
   if (!selected.length) return null;
-  const items = copied.map((pair) => ({ pair, key: { namespaceId: there, groupName: pair.groupName, dataId: pair.dataId } }));
-  const review = async () => setReleases(await findGrayReleases(items.map((each) => each.key)));
+  const flattened = copied.filter((pair) => pair.isTemplate.there && !pair.isTemplate.here);
+  const review = async () =>
+    setReleases(await findGrayReleases(copied.map(({ groupName, dataId }) => ({ namespaceId: there, groupName, dataId }))));
   const copy = async () => {
-    const refused = await forEachConfig(items, async ({ pair, key }) => {
-      const version = await currentVersion({ ...key, namespaceId: here }, "plain");
-      if (version?.md5 !== pair.here) throw new ChangedByOthers();
-      // Attributes that the source lacks stay: a copy must not remove the schema of the target.
-      await publishContent(key, version, pair.there, changedAttributes(null, version));
-    });
-    if (refused.length < items.length) toast(t("copied", { count: items.length - refused.length }));
+    const publish = [];
+    for (const pair of copied) publish.push(await loadCopy({ here, there }, pair));
+    await api.postJson("/nacos/v3/console/cs/apply", { publish }, { changeMessage: t("copyMessage", { here }) });
+    toast(t("copied", { count: copied.length }));
     selection.value = new Map();
     setReleases(undefined);
-    onEnd(refused);
+    onEnd();
   };
   return (
     <div class="selection-bar" role="status">
@@ -210,10 +203,16 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
           title={t("copyTitle", { count: copied.length, here, there })}
           namespace={there}
           onClose={() => setReleases(undefined)}
-          actions={<ActionButton text={t("copy")} kind="primary" onClick={copy} />}
+          actions={<ActionButton text={t("copy")} kind={flattened.length ? "danger" : "primary"} onClick={copy} />}
         >
           <GrayNotice of={releases} />
+          {flattened.length > 0 && (
+            <p class="notice" role="alert">
+              {t("flattens", { count: flattened.length, names: flattened.map((pair) => pair.dataId).join(", ") })}
+            </p>
+          )}
           <p class="muted">{t("copyText")}</p>
+          {copied.some((pair) => pair.isTemplate.here) && <p class="muted">{t("templatesText", { name: there })}</p>}
           <ul class="copied">
             {copied.map((pair) => (
               <li key={keyOfPair(pair)}>

@@ -11,6 +11,8 @@ export interface Pair {
   /** MD5 in each namespace; empty if it does not exist there. */
   here: string;
   there: string;
+  /** Whether it is a template in each namespace. */
+  isTemplate: { here: boolean; there: boolean };
   state: State;
 }
 
@@ -25,10 +27,10 @@ async function loadAll(namespaceId: string, signal: AbortSignal): Promise<Summar
   }
 }
 
-function stateOf(here: string, there: string): State {
+function stateOf({ here, there, isTemplate }: Pair): State {
   if (!there) return "here";
   if (!here) return "there";
-  return here === there ? "equal" : "different";
+  return here === there && isTemplate.here === isTemplate.there ? "equal" : "different";
 }
 
 /** Return all configurations of both namespaces in the order of group and name. */
@@ -36,12 +38,12 @@ export async function loadPairs(here: string, there: string, signal: AbortSignal
   const [own, others] = await Promise.all([loadAll(here, signal), loadAll(there, signal)]);
   const pairs = new Map<string, Pair>();
   for (const [name, configs] of [["here", own], ["there", others]] as const) {
-    for (const { groupName, dataId, md5 } of configs) {
+    for (const { groupName, dataId, md5, isTemplate } of configs) {
       const key = `${groupName}\n${dataId}`;
-      const pair = pairs.get(key) ?? { groupName, dataId, here: "", there: "", state: "equal" };
-      pairs.set(key, { ...pair, [name]: md5 });
+      const pair = pairs.get(key) ?? { groupName, dataId, here: "", there: "", isTemplate: { here: false, there: false }, state: "equal" };
+      pairs.set(key, { ...pair, [name]: md5, isTemplate: { ...pair.isTemplate, [name]: isTemplate } });
     }
   }
   const found = [...pairs.entries()].sort(([a], [b]) => (a < b ? -1 : 1));
-  return found.map(([, pair]) => ({ ...pair, state: stateOf(pair.here, pair.there) }));
+  return found.map(([, pair]) => ({ ...pair, state: stateOf(pair) }));
 }

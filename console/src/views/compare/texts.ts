@@ -3,15 +3,20 @@ import { textsOf } from "../../texts";
 export const t = textsOf({
   all: ["All", "全部"],
   allEqual: ["Both namespaces have the same contents", "两个命名空间的配置内容相同"],
+  changedMeanwhile: [
+    "Nothing was copied, because {name} has changed. Load the page again to compare the new versions.",
+    "{name} 已发生变化，未复制任何配置。请重新加载页面以比较新版本。",
+  ],
   changes: ["All differences", "所有差异"],
   choose: ["Choose a namespace", "选择命名空间"],
   chooseText: ["Choose a namespace to compare with", "请选择要比较的命名空间"],
   clear: ["Clear selection", "取消选择"],
   copied: ["Copied: {count}", "已复制：{count}"],
   copy: ["Copy", "复制"],
+  copyMessage: ["Copy from {here}", "从 {here} 复制"],
   copyText: [
-    "Contents and attributes are copied. Attributes that only the target has, such as a schema, stay.",
-    "将复制内容和属性。仅目标配置具有的属性（例如 Schema）保持不变。",
+    "Contents and attributes are copied, all or nothing. Attributes that only the target has, such as a schema, stay.",
+    "将复制内容和属性，要么全部成功，要么都不复制。仅目标配置具有的属性（例如 Schema）保持不变。",
   ],
   copyTitle: [
     "Copy {count} {configuration|configurations} from {here} to {there}",
@@ -20,13 +25,20 @@ export const t = textsOf({
   copyTo: ["Copy to {name}", "复制到 {name}"],
   different: ["Different", "不同"],
   equal: ["Equal", "相同"],
+  flattens: [
+    "Plain contents replace {count} {template|templates}, so changes of values will not reach {it|them}: {names}",
+    "{count} 个模板将被普通内容替换，之后变量的修改不会再影响它们：{names}",
+  ],
   forbidden: ["You lack the permission to read the configurations of {name}.", "您没有读取 {name} 中配置的权限。"],
   group: ["Group", "分组"],
   isNew: ["New", "新建"],
   name: ["Name", "名称"],
   nameWith: ["{name} with", "{name} 与"],
   none: ["No configuration matches these filters", "没有符合筛选条件的配置"],
-  notCompared: ["Attributes and gray releases are not compared.", "不比较属性和灰度发布。"],
+  notCompared: [
+    "Attributes, gray releases and the values in templates are not compared.",
+    "不比较属性、灰度发布和模板中变量的值。",
+  ],
   onlyIn: ["Only in {name}", "仅在 {name}"],
   onlyReadable: ["Only configurations that you may read are compared.", "仅比较您有权读取的配置。"],
   other: ["Other namespace", "另一个命名空间"],
@@ -35,5 +47,6 @@ export const t = textsOf({
   show: ["Show", "显示"],
   state: ["State", "状态"],
   swap: ["Swap", "交换"],
+  templatesText: ["Templates stay templates, and get the values of {name}.", "模板仍是模板，将填入 {name} 中的变量。"],
   title: ["Compare", "比较"],
 });

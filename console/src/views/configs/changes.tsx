@@ -61,6 +61,6 @@ function textOf(change: Change, lines: readonly string[]): string {
 
 function NewText({ change, side }: { change: Change; side: Side }) {
   const lines = change[side];
-  if (lines.some(Boolean)) return <ins>{textOf(change, lines)}</ins>;
+  if (lines.some(Boolean) || change.attribute === "values") return <ins>{textOf(change, lines)}</ins>;
   return <span class="muted">{lines.length && !change.attribute ? t("emptyLines") : t("attributeRemoved")}</span>;
 }

@@ -16,6 +16,7 @@ const ATTRIBUTES = {
   use: "use",
   effect: "effect",
   schema: "schema",
+  values: "fillIn",
 } as const;
 
 /** Return the title of an attribute by the name of its parameter. */
@@ -24,6 +25,7 @@ export function attributeName(name: string): string {
 }
 
 export function attributeText(name: string, value: string): string {
+  if (name === "values") return value ? t("yes") : t("no");
   return name === "type" ? typeName(value) : value;
 }
 
@@ -48,22 +50,23 @@ export function Comparison({ labels, before, after, onChange }: ComparisonProps)
     old[t("encrypted")] = before.encryptedDataKey ? t("yes") : t("no");
     changed.push([t("encrypted"), after.encryptedDataKey ? t("yes") : t("no")]);
   }
+  const texts = changed.map(([name, value]) => [name, attributeText(name, old[name] ?? ""), attributeText(name, value)] as const);
   const names = [before ? labels[0] : t("absent"), after ? labels[1] : t("absent")] as const;
   return (
     <>
       {changed.length > 0 && (
         <dl class="details changed-attributes">
-          {changed.map(([name, value]) => (
+          {texts.map(([name, oldText, newText]) => (
             <Fragment key={name}>
               <dt>{attributeName(name)}</dt>
               <dd>
                 {before && (
                   <>
-                    {old[name] ? <del>{attributeText(name, old[name])}</del> : <span class="muted">{t("empty")}</span>}
+                    {oldText ? <del>{oldText}</del> : <span class="muted">{t("empty")}</span>}
                     {" → "}
                   </>
                 )}
-                {value ? <ins>{attributeText(name, value)}</ins> : <span class="tag bad">{t("attributeRemoved")}</span>}
+                {newText ? <ins>{newText}</ins> : <span class="tag bad">{t("attributeRemoved")}</span>}
               </dd>
             </Fragment>
           ))}

@@ -3,17 +3,17 @@
 import { useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
 import { api } from "../../api/client";
-import { changedAttributes, type ConfigKey, type ConfigVersion, isSameVersion, keyText } from "../../api/configs";
+import { changedAttributes, type ConfigKey, type ConfigVersion, isSameVersion, isTemplate, keyText } from "../../api/configs";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
 import { Show, useData } from "../../components/data";
 import { toast, toastError } from "../../components/dialog";
-import { Editor } from "../../components/editor";
 import { SelectField, TextField } from "../../components/fields";
 import { useShortcut } from "../../components/shortcuts";
 import { Time } from "../../components/time";
 import { useUnsaved } from "../../components/unsaved";
 import { may } from "../../session";
+import { TemplateEditor } from "../values/template_editor";
 import { languageOf } from "./comparison";
 import { Encryption } from "./notices";
 import { loadPublished, UNPUBLISHED } from "./published";
@@ -153,9 +153,14 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
       {base.attributes.schema && mayReveal(base) && <Schema name={name} version={base} />}
       <Encryption dataId={name.dataId} encryptedDataKey={draft.encryptedDataKey} />
       {base.isHidden && <Hidden onReveal={mayReveal(base) ? reveal : undefined} isEditable={mayWrite} />}
-      <Editor
+      <TemplateEditor
         label={t("content")}
-        key={round}
+        editorKey={round}
+        namespaceId={name.namespaceId}
+        content={draft.content}
+        isTemplate={isTemplate(draft)}
+        onTemplate={(isOn) => attribute("values").onInput(isOn ? "true" : "")}
+        isHidden={base.isHidden}
         initialValue={draft.content}
         type={languageOf(draft)}
         onChange={(content) => change(() => ({ content }))}

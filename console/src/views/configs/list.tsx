@@ -1,9 +1,8 @@
 /** The list of configurations, over one namespace or all. It shows how a list with filters is built. */
 
-import { useState } from "preact/hooks";
-import { ALL_NAMESPACES, href, namespace, queryValue, setQuery } from "../../address";
+import { ALL_NAMESPACES, href, namespace, privateValue, queryValue, setQuery, ticketFor } from "../../address";
 import { api, type Data } from "../../api/client";
-import { forEachConfig, keyOf, type Refusal } from "../../api/configs";
+import { keyOf } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
 import { toast } from "../../components/dialog";
@@ -11,7 +10,6 @@ import { EmptyNamespace } from "../../components/elsewhere";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { Icon } from "../../components/icons";
-import { Refusals } from "../../components/refusals";
 import { currentOrder, useRemoteRows } from "../../components/rows";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { Time } from "../../components/time";
@@ -39,7 +37,7 @@ export default function ConfigList() {
   const filters = {
     dataId: queryValue("name"),
     groupName: queryValue("group"),
-    content: queryValue("content"),
+    content: privateValue("content"),
     tag: queryValue("tag"),
     appName: queryValue("application"),
     type: queryValue("type"),
@@ -49,13 +47,12 @@ export default function ConfigList() {
   const rows = useRemoteRows(
     async (page, signal) => {
       const query = { namespaceId: where, ...filters, ...page, orderBy: order.name, descending: order.isDescending, withViewed: true };
-      const found = await api.get("/nacos/v3/console/cs/config/search", query, signal);
+      const found = await api.search("/nacos/v3/console/cs/config/search", query, signal);
       return { count: found.totalCount, rows: found.pageItems };
     },
     [where, filters, order],
   );
   const selection = useSelection<Config>();
-  const [refused, setRefused] = useState<readonly Refusal[]>([]);
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
 
   return (
@@ -64,7 +61,7 @@ export default function ConfigList() {
         <h1>{t("title")}</h1>
         <span class="space" />
         {where !== ALL_NAMESPACES && may("r", "config") && (
-          <a class="button" href={href("transfer", { ...more, name, group, application })}>
+          <a class="button" href={href("transfer", { ...more, name, group, application, content: queryValue("content") })}>
             <Icon name="download" />
             {t("export")}
           </a>
@@ -79,7 +76,9 @@ export default function ConfigList() {
       <Filters count={rows.count}>
         <SearchField label={t("name")} value={filters.dataId} onSearch={filter("name")} isMain />
         <SearchField label={t("group")} value={filters.groupName} onSearch={filter("group")} />
-        {may("r", "config") && <SearchField label={t("contentSearch")} value={filters.content} onSearch={filter("content")} />}
+        {may("r", "config") && (
+          <SearchField label={t("contentSearch")} value={filters.content} onSearch={(text) => filter("content")(ticketFor(text))} />
+        )}
         <SearchField label={t("tag")} value={filters.tag} onSearch={filter("tag")} />
         <SearchField label={t("application")} value={filters.appName} onSearch={filter("application")} />
         <Choice
@@ -92,14 +91,7 @@ export default function ConfigList() {
           ]}
         />
       </Filters>
-      <SelectionBar
-        selection={selection}
-        onRemoved={(kept) => {
-          setRefused(kept);
-          rows.reload?.();
-        }}
-      />
-      <Refusals refused={refused} />
+      <SelectionBar selection={selection} onRemoved={() => rows.reload?.()} />
       <Table
         label={t("title")}
         columns={columnsOf(where === ALL_NAMESPACES)}
@@ -137,6 +129,7 @@ function columnsOf(hasNamespace: boolean): Column<Config>[] {
       cell: (row) => (
         <span class="config-name">
           <span>{row.dataId}</span>
+          {row.isTemplate && <span class="tag">{t("template")}</span>}
           {row.grayCount > 0 && (
             <span class="tag warn" title={t("grayTitle", { count: row.grayCount })}>
               {t("gray")}
@@ -184,7 +177,7 @@ function columnsOf(hasNamespace: boolean): Column<Config>[] {
   ];
 }
 
-function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; onRemoved: (kept: Refusal[]) => void }) {
+function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; onRemoved: () => void }) {
   const count = selection.value.size;
   if (!count) return null;
   const ids = [...selection.value.values()].map((each) => each.id);
@@ -193,13 +186,13 @@ function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; 
     const keys = [...selection.value.values()].map(keyOf);
     const reason = await confirmRemoval(keys);
     if (!reason) return;
-    const refused = await forEachConfig(
-      keys.map((key) => ({ key })),
-      async ({ key }) => void (await api.delete("/nacos/v3/console/cs/config", { ...key, ...reason })),
-    );
-    if (refused.length < count) toast(t("removed", { count: count - refused.length }));
+    try {
+      await api.delete("/nacos/v3/console/cs/config/batchDelete", { ids: ids.join(), ...reason });
+    } finally {
+      onRemoved(); // a failure may have come after the first removals
+    }
+    toast(t("removed", { count }));
     clear();
-    onRemoved(refused);
   };
   return (
     <div class="selection-bar" role="status">

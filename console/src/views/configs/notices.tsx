@@ -2,23 +2,33 @@
 
 import { ActionButton } from "../../components/buttons";
 import { findProblems, lineAt } from "../../components/checks";
+import { hasReferences } from "../../components/references";
 import { t } from "./texts";
 import { typeName } from "./types";
 
 /** Describe the first syntax error of a content. */
-export function findSyntaxError(type: string, content: string): string | undefined {
-  const [problem] = findProblems(type, content);
+export function findSyntaxError(type: string, content: string, isTemplate: boolean): string | undefined {
+  const [problem] = findProblems(type, content, isTemplate);
   return problem && t("invalid", { type: typeName(type), line: lineAt(content, problem.from), problem: problem.message });
 }
 
+/** The masks of differences. Nobody types them as a value. */
+const MARKED_MASKS = ["****** (changed)", "****** (new)"];
+
 /** Return an error if a key has a mask instead of its value: the content was pasted from a hidden view. */
 export function findPastedMask(before: string, after: string): string | undefined {
+  if (MARKED_MASKS.some((mask) => after.includes(mask) && !before.includes(mask))) return t("writesMask");
   const keys = after.split(/(?<!\*)\*{6}(?!\*)/).slice(0, -1);
   const isPasted = keys.some((text) => {
     const key = text.slice(-40).split("\n").at(-1) ?? "";
     return before.includes(key.replace(/[\s"']+$/, "")) && !before.includes(`${key}******`);
   });
   return before && isPasted ? t("writesMask") : undefined;
+}
+
+/** Return a warning if a template becomes a plain content that still has references. */
+export function findUnfilled(wasTemplate: boolean, isTemplate: boolean, content: string): string | undefined {
+  return wasTemplate && !isTemplate && hasReferences(content) ? t("unfilled") : undefined;
 }
 
 export function SyntaxNotice({ error }: { error: string | undefined }) {

@@ -4,7 +4,7 @@ import { api } from "../../api/client";
 import { type ConfigKey, type ConfigVersion, currentVersion, type Secrets } from "../../api/configs";
 
 /** The editor never sends the other attributes, so they stay. */
-const SHOWN = ["desc", "configTags", "appName", "schema"] as const;
+const SHOWN = ["desc", "configTags", "appName", "schema", "values"] as const;
 
 /** The start of a new configuration. Without an md5, it does not exist. */
 export const UNPUBLISHED: ConfigVersion = {

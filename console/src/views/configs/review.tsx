@@ -7,6 +7,7 @@ import {
   type ConfigVersion,
   isChangedByOthers,
   isSameVersion,
+  isTemplate,
   publishContent,
 } from "../../api/configs";
 import { Dialog } from "../../components/dialog";
@@ -15,7 +16,7 @@ import { Changes } from "./changes";
 import { Comparison, languageOf } from "./comparison";
 import { type Change, merge, type Side } from "./merge";
 import { MessageField } from "./message";
-import { findPastedMask, findSyntaxError, PublishButton, SyntaxNotice } from "./notices";
+import { findPastedMask, findSyntaxError, findUnfilled, PublishButton, SyntaxNotice } from "./notices";
 import { findPublished } from "./published";
 import { t } from "./texts";
 
@@ -75,7 +76,9 @@ export function Review(props: ReviewProps) {
     return undefined;
   };
   const obstacle = findObstacle();
-  const syntaxError = findSyntaxError(languageOf(version), version.content);
+  const warning =
+    findUnfilled(isTemplate(current), isTemplate(version), version.content) ??
+    findSyntaxError(languageOf(version), version.content, isTemplate(version));
   const pastedMask = findPastedMask(current?.content ?? "", version.content);
   const isRemoved = !isNew && !current;
 
@@ -115,7 +118,7 @@ export function Review(props: ReviewProps) {
         <>
           <MessageField value={message} onInput={onMessage} />
           <PublishButton
-            isRisky={isDecided && (Boolean(syntaxError) || isRemoved)}
+            isRisky={isDecided && (Boolean(warning) || isRemoved)}
             isDisabled={Boolean(obstacle ?? pastedMask) || !isDecided || isSameVersion(current, version)}
             onClick={publish}
             onCancel={() => onClose(editing())}
@@ -134,7 +137,7 @@ export function Review(props: ReviewProps) {
           {merged && <Changes changes={merged.changes} author={author} choices={choices} onChoose={choose} />}
           {isDecided && (
             <>
-              <SyntaxNotice error={pastedMask ?? syntaxError} />
+              <SyntaxNotice error={pastedMask ?? warning} />
               <Comparison
                 key={round}
                 labels={[t("current"), t("afterPublishing")]}

@@ -37,6 +37,7 @@ export const t = textsOf({
     "已存在相同名称和分组的配置。请使用其他名称，或编辑现有配置。",
   ],
   export: ["Export", "导出"],
+  fillIn: ["Fill in values", "填入变量"],
   gray: ["Gray", "灰度"],
   grayTitle: ["{count} gray {release is|releases are} running", "有 {count} 个灰度发布正在进行"],
   group: ["Group", "分组"],
@@ -111,8 +112,13 @@ export const t = textsOf({
   tag: ["Tag", "标签"],
   tags: ["Tags", "标签"],
   tagsHelp: ["Separated by commas", "用逗号分隔"],
+  template: ["Template", "模板"],
   title: ["Configurations", "配置列表"],
   type: ["Type", "类型"],
+  unfilled: [
+    "Values are no longer filled in. Clients get the references as they are written.",
+    "将不再填入变量。客户端将原样获得这些引用。",
+  ],
   use: ["Purpose", "用途"],
   writesMask: [
     "This content has ****** where the published one does not. If you copied it while secrets were hidden, it would replace a secret.",

@@ -2,15 +2,16 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { api } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, currentVersion } from "../../api/configs";
+import { type ConfigKey, type ConfigVersion, currentVersion, isTemplate } from "../../api/configs";
 import { useData } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
-import { Difference, Editor } from "../../components/editor";
+import { Difference } from "../../components/editor";
 import { SelectField, TextField } from "../../components/fields";
 import { useUnsaved } from "../../components/unsaved";
-import { Encryption, findPastedMask, findSyntaxError, PublishButton, SyntaxNotice } from "../configs/notices";
+import { Encryption, findPastedMask, findSyntaxError, findUnfilled, PublishButton, SyntaxNotice } from "../configs/notices";
 import { Hidden, HiddenDifference, mayReveal } from "../configs/secrets";
 import { SilentMembers } from "../delivery/silent";
+import { TemplateEditor } from "../values/template_editor";
 import { describe, fixedName, type GrayVersion, type Kind, loadReleases, parameterOf, type Rule, ruleOf } from "./rules";
 import { t } from "./texts";
 
@@ -46,6 +47,7 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
   const before = start?.content ?? "";
   const encryptedDataKey = start?.encryptedDataKey ?? "";
   const [content, setContent] = useState(before);
+  const [hasValues, setHasValues] = useState(isTemplate(start));
   useUnsaved(content !== before);
   const [isReviewing, setIsReviewing] = useState(false);
   const type = release?.version.type ?? formal?.type ?? "text";
@@ -53,7 +55,8 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
   const hasName = fixedName(rule) === undefined;
   const grayName = release?.release.grayName ?? fixedName(rule) ?? (ownName || freeName(rule.kind, names));
   const isReplacing = !release && names.includes(grayName);
-  const syntaxError = isReviewing ? findSyntaxError(shownType, content) : undefined;
+  const findWarning = () => findUnfilled(isTemplate(start), hasValues, content) ?? findSyntaxError(shownType, content, hasValues);
+  const warning = isReviewing ? findWarning() : undefined;
   const pastedMask = findPastedMask(before, content);
 
   const load = async (secrets: "reveal" | "plain") => {
@@ -64,7 +67,9 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
   const reveal = async () => {
     const plain = await load("reveal");
     setSeen(plain);
-    setContent((plain.release?.version ?? plain.formal)?.content ?? "");
+    const version = plain.release?.version ?? plain.formal;
+    setContent(version?.content ?? "");
+    setHasValues(isTemplate(version));
   };
   /** While secrets are hidden, only the rule has changed. */
   const loadContent = async () => {
@@ -77,7 +82,7 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
   const publish = async () => {
     const custom = hasName ? { grayName, ...(release && { grayPriority: release.release.priority }) } : {};
     const condition = release ? { casMd5: release.release.md5 } : {};
-    const form = { ...name, ...(await loadContent()), type, ...parameterOf(rule), ...custom, ...condition };
+    const form = { ...name, ...(await loadContent()), type, values: String(hasValues), ...parameterOf(rule), ...custom, ...condition };
     const { grayRuleExp, grayVersion } = parameterOf(rule);
     if (grayRuleExp && grayVersion) {
       await api.post("/nacos/v3/console/cs/config/gray", { ...form, grayName, grayRuleExp, grayVersion });
@@ -111,8 +116,13 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
       <Preview name={name} rule={rule} />
       <Encryption dataId={name.dataId} encryptedDataKey={encryptedDataKey} />
       {isHidden && <Hidden onReveal={mayReveal(start) ? reveal : undefined} isEditable />}
-      <Editor
-        key={isHidden}
+      <TemplateEditor
+        editorKey={isHidden}
+        namespaceId={name.namespaceId}
+        content={content}
+        isTemplate={hasValues}
+        onTemplate={setHasValues}
+        isHidden={isHidden}
         label={t("content")}
         initialValue={before}
         type={shownType}
@@ -135,7 +145,7 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
           onClose={() => setIsReviewing(false)}
           actions={
             <PublishButton
-              isRisky={isReplacing || Boolean(syntaxError)}
+              isRisky={isReplacing || Boolean(warning)}
               isDisabled={Boolean(pastedMask)}
               onClick={publish}
               onCancel={() => setIsReviewing(false)}
@@ -147,7 +157,7 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
               {t("replacesRelease", { name: grayName })}
             </p>
           )}
-          <SyntaxNotice error={pastedMask ?? syntaxError} />
+          <SyntaxNotice error={pastedMask ?? warning} />
           {isHidden ? (
             <HiddenDifference labels={[t("formal"), grayName]} before={formal} after={start} />
           ) : (

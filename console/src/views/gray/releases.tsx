@@ -16,7 +16,7 @@ import { PublishButton } from "../configs/notices";
 import { SilentMembers } from "../delivery/silent";
 import { ReleaseForm } from "./form";
 import { findGrayReleases, GrayNotice, type GrayReleases } from "./notice";
-import { describe, type GrayVersion, loadReleases, ruleOf } from "./rules";
+import { describe, type GrayVersion, loadReleases, ruleOf, withFormalAttributes } from "./rules";
 import { t } from "./texts";
 import "./releases.css";
 
@@ -143,16 +143,11 @@ function OneRelease({ name, of, formal, clients, reload }: OneProps) {
       </div>
       {isComparing && (
         <Dialog title={release.grayName} isWide onClose={() => setIsComparing(false)}>
-          <Comparison labels={[t("formal"), release.grayName]} before={formal} after={promoted(version, formal)} />
+          <Comparison labels={[t("formal"), release.grayName]} before={formal} after={withFormalAttributes(version, formal)} />
         </Dialog>
       )}
     </section>
   );
-}
-
-/** Return the formal version after a promotion, which keeps its attributes. */
-function promoted(version: ConfigVersion, formal: ConfigVersion | null): ConfigVersion {
-  return { ...version, attributes: formal?.attributes ?? {} };
 }
 
 interface Review {
@@ -221,7 +216,7 @@ function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: stri
           <Comparison
             labels={[t("formal"), grayName]}
             before={shown.formal}
-            after={promoted(shown.of.version, shown.formal)}
+            after={withFormalAttributes(shown.of.version, shown.formal)}
           />
         </Dialog>
       )}

@@ -21,6 +21,11 @@ export async function loadReleases(key: ConfigKey, secrets: Secrets, signal?: Ab
   return found.map((each) => ({ ...each, version: { ...each.version, source: { key, name: `gray:${each.release.grayName}` } } }));
 }
 
+/** Return the version of a release with the attributes of the formal one. Only its switch for values is its own. */
+export function withFormalAttributes(version: ConfigVersion, formal: ConfigVersion | null): ConfigVersion {
+  return { ...version, attributes: { ...formal?.attributes, values: version.attributes.values ?? "" } };
+}
+
 export function ruleOf(release: Release): Rule {
   return { kind: checked(oneOf(KINDS), release.kind), text: release.rule };
 }

@@ -15,6 +15,10 @@ export const t = textsOf({
   created: ["Created", "已创建"],
   current: ["Current", "当前"],
   difference: ["Difference", "差异"],
+  endsTemplate: [
+    "This version is no template. Changes of values will not reach it.",
+    "此版本不是模板，之后变量的修改不会再影响它。",
+  ],
   grayRelease: ["Gray release {name}", "灰度发布 {name}"],
   group: ["Group", "分组"],
   latest: ["The latest {count} changes", "最近 {count} 次更改"],
@@ -34,6 +38,11 @@ export const t = textsOf({
   show: ["Show", "显示"],
   time: ["Time", "时间"],
   title: ["History", "历史版本"],
+  todaysValues: ["This version is a template. It gets the values of today.", "此版本是模板，将填入变量当前的值。"],
+  unknownVersion: [
+    "The history does not have the content of these clients. It is too old, or it is a template with values filled in.",
+    "历史记录中没有这些客户端的内容：它可能已过期，或是填入变量后的模板。",
+  ],
   versions: ["Versions", "版本"],
   withBefore: ["The version before it", "上一个版本"],
   withCurrent: ["The current version", "当前版本"],

@@ -10,6 +10,7 @@ import {
   currentVersion,
   isChangedByOthers,
   isSameVersion,
+  isTemplate,
   publishContent,
   type Secrets,
   secretsQuery,
@@ -25,6 +26,7 @@ import { Comparison, languageOf } from "../configs/comparison";
 import { MessageField } from "../configs/message";
 import { findSyntaxError, PublishButton, SyntaxNotice } from "../configs/notices";
 import { findGrayReleases, GrayNotice, type GrayReleases, hasNewRelease } from "../gray/notice";
+import { withFormalAttributes } from "../gray/rules";
 import { type Change, Operation } from "./operation";
 import { t } from "./texts";
 import "./versions.css";
@@ -71,6 +73,7 @@ function History({ name, changes, reload }: HistoryProps) {
         <span class="space" />
         <ConfigTabs group={name.groupName} name={name.dataId} current="versions" />
       </header>
+      {md5 && !changes.some((each) => [each.oldMd5, each.newMd5].includes(md5)) && <p class="notice">{t("unknownVersion")}</p>}
       {change ? (
         <div class="versions">
           <nav aria-label={t("versions")}>
@@ -127,9 +130,9 @@ async function loadSides(name: ConfigKey, change: Change, other: string, signal:
   if (other === BEFORE) {
     const { before, after } = await loadChange(name, change.id, "hide", signal);
     if (before || !change.grayName) return { before, after };
-    // A new gray release replaces the version for all clients, at least for some of them. It has no attributes.
+    // A new gray release replaces the version for all clients, at least for some of them.
     const formal = await currentVersion(name, "hide", signal);
-    return { before: formal, after: after && { ...after, attributes: formal?.attributes ?? {} } };
+    return { before: formal, after: after && withFormalAttributes(after, formal) };
   }
   const version = await versionOf(name, change.id, "hide", signal);
   if (other === CURRENT) return { before: version, after: await currentVersion(name, "hide", signal) };
@@ -209,7 +212,7 @@ function Restore({ name, change, reload }: { name: ConfigKey; change: Change; re
     reload();
     open("versions", { group: name.groupName, name: name.dataId });
   };
-  const syntaxError = shown && findSyntaxError(languageOf(shown.restored), shown.restored.content);
+  const syntaxError = shown && findSyntaxError(languageOf(shown.restored), shown.restored.content, isTemplate(shown.restored));
   return (
     <>
       <ActionButton text={t("restore")} icon="history" onClick={review} />
@@ -233,6 +236,8 @@ function Restore({ name, change, reload }: { name: ConfigKey; change: Change; re
           )}
           <GrayNotice of={shown.releases} />
           <SyntaxNotice error={syntaxError} />
+          {isTemplate(shown.restored) && <p class="muted">{t("todaysValues")}</p>}
+          {isTemplate(shown.current) && !isTemplate(shown.restored) && <p class="notice">{t("endsTemplate")}</p>}
           <Comparison
             labels={[t("publishedNow"), t("afterRestore")]}
             before={shown.current}

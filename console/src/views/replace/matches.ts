@@ -44,20 +44,33 @@ function hide(content: string, from: number, to: number, secrets: Secrets): stri
   return shown + content.slice(from, to);
 }
 
-/** Return the matches outside of secrets. A group of a pattern could copy a secret, so that is left out, too. */
-export function findMatches(content: string, pattern: RegExp, replacement: string, mode: Mode, secrets: Secrets): Match[] {
-  const found: Match[] = [];
-  let [line, counted] = [1, 0];
+/**
+ * Return the matches outside of secrets, and the number of the others. A group of a pattern could copy a secret, so
+ * such a match counts as hidden, too.
+ */
+export function findMatches(
+  content: string,
+  pattern: RegExp,
+  replacement: string,
+  mode: Mode,
+  secrets: Secrets,
+): { matches: Match[]; hiddenCount: number } {
+  const matches: Match[] = [];
+  let [line, counted, hiddenCount] = [1, 0, 0];
   for (const match of content.matchAll(pattern)) {
+    if (!match[0]) continue;
     const end = match.index + match[0].length;
-    if (!match[0] || secrets.some(([from = 0, to = 0]) => from < end && match.index < to)) continue;
-    if (mode === "pattern" && secrets.length && match.slice(1).some((group) => group && !match[0].includes(group))) continue;
+    const mayCopySecret = secrets.length > 0 && match.slice(1).some((group) => group && !match[0].includes(group));
+    if (mayCopySecret || secrets.some(([from = 0, to = 0]) => from < end && match.index < to)) {
+      hiddenCount++;
+      continue;
+    }
     for (let at = content.indexOf("\n", counted); at >= 0 && at < match.index; at = content.indexOf("\n", at + 1)) {
       line++;
       counted = at + 1;
     }
     const lineEnd = content.indexOf("\n", end);
-    found.push({
+    matches.push({
       start: match.index,
       found: match[0],
       replacement: mode === "pattern" ? expand(replacement, match) : replacement,
@@ -66,7 +79,7 @@ export function findMatches(content: string, pattern: RegExp, replacement: strin
       after: hide(content, end, lineEnd < 0 ? content.length : lineEnd, secrets).slice(0, SHOWN_LENGTH),
     });
   }
-  return found;
+  return { matches, hiddenCount };
 }
 
 /** Return the text with these matches replaced. */

@@ -1,25 +1,23 @@
-/** Replace a text in many configurations: each match is shown first, and the whole batch can be taken back. */
+/** Replace a text in many configurations. Both texts may be passwords, so they stay in the memory of the page. */
 
 import { useState } from "preact/hooks";
 import { href, namespace, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
-import { type ConfigKey, keyOf, keyText, namespacesOf, type Refusal } from "../../api/configs";
+import { keyOf, keyText } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
-import { confirm, toast } from "../../components/dialog";
 import { Checkbox, SelectField, TextField } from "../../components/fields";
-import { Refusals } from "../../components/refusals";
-import { Time } from "../../components/time";
 import { may } from "../../session";
-import { findSyntaxError, SyntaxNotice } from "../configs/notices";
 import { Hidden } from "../configs/secrets";
-import { findGrayReleases, GrayNotice } from "../gray/notice";
-import { lastBatch, publishBatch, takeBack } from "./batch";
+import { findGrayReleases } from "../gray/notice";
 import { findMatches, type Match, type Mode, patternOf, replaceMatches } from "./matches";
+import { type Applied, type Batch, PublishDialog } from "./publish";
 import { t } from "./texts";
 import "./replace.css";
 
-type Config = Data<"/nacos/v3/console/cs/config/contents">["configs"][number];
+const CONTENTS = "/nacos/v3/console/cs/config/contents";
+
+type Config = Data<typeof CONTENTS>["configs"][number];
 
 interface Found {
   config: Config;
@@ -27,13 +25,13 @@ interface Found {
 }
 
 interface Results {
-  find: string;
-  replacement: string;
-  found: readonly Found[];
+  found: Found[];
   /** There are more matches than can be shown. */
   isCut: boolean;
-  /** Some of the searched configurations have hidden secrets, in which nothing is replaced. */
+  /** Some of the shown configurations have hidden secrets. */
   hasSecrets: boolean;
+  /** The matches inside hidden secrets, and their configurations. They are not replaced. */
+  hidden: { count: number; configs: number };
 }
 
 const CONFIGS_MAX = 1000;
@@ -48,60 +46,37 @@ async function search(find: string, replacement: string, mode: Mode, secrets: "h
     ...(mode !== "pattern" && { content: find }),
     secrets,
   };
-  const found: Found[] = [];
-  let [matchCount, hasSecrets] = [0, false];
+  const results: Results = { found: [], isCut: false, hasSecrets: false, hidden: { count: 0, configs: 0 } };
+  let matchCount = 0;
   for (let first: number | null = 0; first !== null; ) {
-    const page: Data<"/nacos/v3/console/cs/config/contents"> = await api.get("/nacos/v3/console/cs/config/contents", {
-      ...filters,
-      first,
-    });
+    const page: Data<typeof CONTENTS> = await api.search(CONTENTS, { ...filters, first });
     for (const config of page.configs) {
       if (config.version.encryptedDataKey) continue; // clients have encrypted the content
-      hasSecrets ||= Boolean(config.secrets?.length);
-      const matches = findMatches(config.version.content, pattern, replacement, mode, config.secrets ?? []);
+      const { matches, hiddenCount } = findMatches(config.version.content, pattern, replacement, mode, config.secrets ?? []);
+      results.hidden.count += hiddenCount;
+      if (hiddenCount) results.hidden.configs += 1;
       if (!matches.length) continue;
-      if (found.length >= CONFIGS_MAX || matchCount + matches.length > MATCHES_MAX) {
-        return { find, replacement, found, isCut: true, hasSecrets };
-      }
       matchCount += matches.length;
-      found.push({ config, matches });
+      if (results.found.length >= CONFIGS_MAX || matchCount > MATCHES_MAX) return { ...results, isCut: true };
+      results.hasSecrets ||= Boolean(config.secrets?.length);
+      results.found.push({ config, matches });
     }
     first = page.next;
   }
-  return { find, replacement, found, isCut: false, hasSecrets };
-}
-
-/** Ask before a change of many configurations. `syntaxErrors` are those that the change would cause. */
-async function confirmBatch(
-  keys: readonly ConfigKey[],
-  title: string,
-  action: string,
-  syntaxErrors: readonly string[] = [],
-): Promise<boolean> {
-  const releases = await findGrayReleases(keys);
-  const isDangerous = syntaxErrors.length > 0;
-  const text = (
-    <>
-      <p>{t("publishText")}</p>
-      <GrayNotice of={releases} />
-      <SyntaxNotice error={syntaxErrors[0] && t("becomeInvalid", { count: syntaxErrors.length, first: syntaxErrors[0] })} />
-    </>
-  );
-  return confirm({ title, namespace: namespacesOf(keys), text, action: isDangerous ? t("publishAnyway") : action, isDangerous });
+  return results;
 }
 
 export default function Replace() {
-  const [find, setFind] = useState(queryValue("find"));
-  const [replacement, setReplacement] = useState(queryValue("with"));
+  const [find, setFind] = useState("");
+  const [replacement, setReplacement] = useState("");
   const mode = queryValue("mode", "text") as Mode;
   const [results, setResults] = useState<Results>();
   const [excluded, setExcluded] = useState<ReadonlySet<string>>(new Set());
-  const [refused, setRefused] = useState<readonly Refusal[]>([]);
+  const [batch, setBatch] = useState<Batch>();
+  const [applied, setApplied] = useState<Applied>();
 
   const show = async (secrets: "hide" | "reveal") => {
-    setQuery({ find, with: replacement });
     setExcluded(new Set());
-    setRefused([]);
     setResults(undefined); // after a failure, the matches of another search must not stay
     setResults(await search(find, replacement, mode, secrets));
   };
@@ -109,34 +84,18 @@ export default function Replace() {
     const kept = matches.filter((match) => !excluded.has(idOf(config, match)));
     return kept.length ? [{ config, matches: kept }] : [];
   });
-  const publish = async () => {
-    if (!results) return;
+  const review = async () => {
     const changes = chosen.map(({ config, matches }) => ({
       key: keyOf(config),
-      version: { ...config.version, content: replaceMatches(config.version.content, matches) },
-      md5: config.version.md5,
-      before: config.version.content,
+      before: config.version,
+      content: replaceMatches(config.version.content, matches),
     }));
-    const syntaxErrors = changes.flatMap(({ key, version: { type, content }, before }) => {
-      const error = findSyntaxError(type, content);
-      return error && !findSyntaxError(type, before) ? [`${key.dataId}: ${error}`] : [];
-    });
-    const keys = changes.map((each) => each.key);
-    if (!(await confirmBatch(keys, t("publishTitle", { count: keys.length }), t("publish"), syntaxErrors))) return;
-    const notPublished = await publishBatch(results.find, results.replacement, changes);
-    setRefused(notPublished);
-    setResults(undefined);
-    if (notPublished.length < changes.length) toast(t("published", { count: changes.length - notPublished.length }));
+    setBatch({ changes, releases: await findGrayReleases(changes.map((each) => each.key)) });
   };
-  const undo = async () => {
-    const batch = lastBatch.value;
-    if (!batch) return;
-    const keys = batch.published.map((each) => each.key);
-    if (!(await confirmBatch(keys, t("takeBackTitle", { count: keys.length }), t("takeBack")))) return;
-    const kept = await takeBack(batch);
-    setRefused(kept);
+  const showApplied = (summary: Applied) => {
+    setApplied(summary);
+    setBatch(undefined);
     setResults(undefined);
-    if (kept.length < keys.length) toast(t("takenBack", { count: keys.length - kept.length }));
   };
   const exclude = (ids: readonly string[], isIncluded: boolean) => {
     const next = new Set(excluded);
@@ -180,23 +139,23 @@ export default function Replace() {
           <ActionButton text={t("preview")} kind="primary" isDisabled={!find} onClick={() => show("hide")} />
         </div>
       </form>
-      {lastBatch.value && (
-        <div class="selection-bar">
-          <span>
-            {t("lastBatch", {
-              find: lastBatch.value.find,
-              replacement: lastBatch.value.replacement,
-              count: lastBatch.value.published.length,
-            })}{" "}
-            <Time ms={lastBatch.value.time} />
-          </span>
+      {applied && (
+        <div class="selection-bar" role="status">
+          {t("published", { count: applied.changedCount })}
           <span class="space" />
-          <ActionButton text={t("takeBack")} icon="history" onClick={undo} />
+          <a class="button" href={href("apply", { id: applied.id })}>
+            {t("showApply")}
+          </a>
         </div>
       )}
-      <Refusals refused={refused} />
-      {results?.hasSecrets && <Hidden text={t("secretsLeftOut")} onReveal={() => show("reveal")} />}
-      {results && !results.found.length && !results.isCut && (
+      {results?.hidden.count ? (
+        <div class="notice" role="alert">
+          <Hidden text={t("hiddenMatches", results.hidden)} onReveal={() => show("reveal")} />
+        </div>
+      ) : (
+        results?.hasSecrets && <Hidden onReveal={() => show("reveal")} />
+      )}
+      {results && !results.found.length && !results.isCut && !results.hidden.count && (
         <Empty title={t("none")}>
           <p>{t("notSearched")}</p>
         </Empty>
@@ -212,7 +171,7 @@ export default function Replace() {
             {results.isCut && <span class="muted">{t("cut")}</span>}
             <span class="space" />
             {may("w", "config") && (
-              <ActionButton text={t("publish")} kind="primary" isDisabled={!chosen.length} onClick={publish} />
+              <ActionButton text={t("publish")} kind="primary" isDisabled={!chosen.length} onClick={review} />
             )}
           </div>
           <div class="replacements">
@@ -222,6 +181,7 @@ export default function Replace() {
           </div>
         </>
       )}
+      {batch && <PublishDialog {...batch} onClose={() => setBatch(undefined)} onApplied={showApplied} />}
     </div>
   );
 }

@@ -11,38 +11,22 @@ import { TimeField } from "./time_field";
 
 type Terms = Record<string, string>;
 
-/** Writes that follow each other within this time belong to one action of the user, and share one request. */
-const IDLE_MS = 700;
-
-let action: { terms: Promise<Terms | undefined>; last: Promise<unknown>; count: number; timer?: number; id?: number } | undefined;
-
-/** Ask the user, and repeat the write with the answer. A stored request raises an error with `isSubmitted`, and opens. */
-export function offerReview(refusal: ApiError, message: string, repeat: (terms: Terms) => Promise<Response>): Promise<Response> {
-  const own = (action ??= { terms: ask(message), last: Promise.resolve(), count: 0 });
-  clearTimeout(own.timer);
-  own.count += 1;
-  const result = own.last.then(async () => {
-    try {
-      const terms = await own.terms;
-      if (!terms) throw refusal;
-      return await repeat(own.id ? { ...terms, reviewId: String(own.id) } : terms);
-    } catch (error) {
-      if (error instanceof ApiError && error.requestId) own.id = error.requestId;
-      throw error;
-    } finally {
-      own.count -= 1;
-      if (!own.count) own.timer = window.setTimeout(() => finish(own.id), IDLE_MS);
+/**
+ * Ask the user, and repeat the write with the answer. A stored request raises an error with `isSubmitted`, and opens.
+ * Each action of the user must be one write, so that a closed tab cannot leave a request with a part of it.
+ */
+export async function offerReview(refusal: ApiError, message: string, repeat: (terms: Terms) => Promise<Response>): Promise<Response> {
+  const terms = await ask(message);
+  if (!terms) throw refusal;
+  try {
+    return await repeat(terms);
+  } catch (error) {
+    if (error instanceof ApiError && error.isSubmitted) {
+      guardLeaving(async () => true)(); // the changes of the editor are saved in the request
+      open("review", { id: error.requestId });
     }
-  });
-  own.last = result.catch(() => undefined);
-  return result;
-}
-
-function finish(id: number | undefined): void {
-  action = undefined;
-  if (!id) return;
-  guardLeaving(async () => true)(); // the changes of the editor are saved in the request
-  open("review", { id });
+    throw error;
+  }
 }
 
 function ask(message: string): Promise<Terms | undefined> {

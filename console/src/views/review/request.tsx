@@ -31,6 +31,9 @@ const ACTIONS = {
   "gray.remove": "grayRemove",
   "gray.promote": "grayPromote",
   "ai.change": "resource",
+  "value.set": "valueSet",
+  "value.remove": "valueRemove",
+  "value.fill": "valueFill",
 } as const;
 /** Characters that are invisible, or change the direction of the text around them. */
 const UNSEEN = /[^\P{C}\t]|[\u2028\u2029]/gu;
@@ -145,7 +148,8 @@ function Change({ change }: { change: Shown["changes"][number] }) {
     ...change.difference.split("\n").slice(change.resourceType ? 0 : 2), // a resource has several files, so their names stay
   ].filter(Boolean);
   const kind = (line: string) => ({ "+": "added", "-": "removed", " ": "" })[line.charAt(0)] ?? "muted";
-  const name = `${change.resourceType ? kindName(change.resourceType) : change.groupName} / ${change.dataId}`;
+  const place = change.resourceType ? kindName(change.resourceType) : change.groupName;
+  const name = place ? `${place} / ${change.dataId}` : change.dataId; // values have no group
   return (
     <section class="review-change">
       <header>

@@ -3,15 +3,16 @@
 import { useState } from "preact/hooks";
 import { namespace, queryValue } from "../../address";
 import { api } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, keyOf } from "../../api/configs";
+import { type ConfigKey, type ConfigVersion, isTemplate, keyOf } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Dialog } from "../../components/dialog";
 import { Difference, Editor } from "../../components/editor";
 import { TextField } from "../../components/fields";
 import { useUnsaved } from "../../components/unsaved";
 import { languageOf } from "../configs/comparison";
-import { Encryption, findPastedMask, findSyntaxError, PublishButton, SyntaxNotice } from "../configs/notices";
+import { Encryption, findPastedMask, findSyntaxError, findUnfilled, PublishButton, SyntaxNotice } from "../configs/notices";
 import { Hidden, mayReveal } from "../configs/secrets";
+import { TemplateEditor } from "../values/template_editor";
 import { t } from "./texts";
 
 export function NewRollout({ onEnd }: { onEnd: () => void }) {
@@ -47,19 +48,22 @@ export function NewRollout({ onEnd }: { onEnd: () => void }) {
 
 function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersion; onEnd: () => void }) {
   const [content, setContent] = useState(formal.content);
+  const [hasValues, setHasValues] = useState(isTemplate(formal));
   const [steps, setSteps] = useState("5, 25, 100");
   const [seconds, setSeconds] = useState("60");
   const [tolerance, setTolerance] = useState("1");
   const [changeMessage, setChangeMessage] = useState("");
   const [isReviewing, setIsReviewing] = useState(false);
-  const isChanged = content !== formal.content;
+  const isChanged = content !== formal.content || hasValues !== isTemplate(formal);
   const markSaved = useUnsaved(isChanged);
   const type = languageOf(formal);
-  const syntaxError = isReviewing ? findSyntaxError(type, content) : undefined;
+  const findWarning = () => findUnfilled(isTemplate(formal), hasValues, content) ?? findSyntaxError(type, content, hasValues);
+  const warning = isReviewing ? findWarning() : undefined;
   const pastedMask = findPastedMask(formal.content, content);
   const start = async () => {
     const plan = { steps, pauseSeconds: Number(seconds), tolerancePercent: Number(tolerance) };
-    await api.post("/nacos/v3/console/cs/rollout", { ...keyOf(name), ...plan, content, changeMessage, casMd5: formal.md5 });
+    const version = { content, values: String(hasValues) };
+    await api.post("/nacos/v3/console/cs/rollout", { ...keyOf(name), ...plan, ...version, changeMessage, casMd5: formal.md5 });
     markSaved();
     onEnd();
   };
@@ -73,7 +77,12 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
         <TextField label={t("message")} value={changeMessage} onInput={setChangeMessage} />
       </div>
       <Encryption dataId={name.dataId} encryptedDataKey={formal.encryptedDataKey} />
-      <Editor
+      <TemplateEditor
+        namespaceId={name.namespaceId}
+        content={content}
+        isTemplate={hasValues}
+        onTemplate={setHasValues}
+        isHidden={false}
         label={t("content")}
         initialValue={formal.content}
         type={type}
@@ -93,7 +102,7 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
           onClose={close}
           actions={
             <PublishButton
-              isRisky={Boolean(syntaxError)}
+              isRisky={Boolean(warning)}
               isDisabled={Boolean(pastedMask)}
               texts={[t("start"), t("startAnyway")]}
               onClick={start}
@@ -102,7 +111,7 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
           }
         >
           <p>{t("plan", { steps, seconds })}</p>
-          <SyntaxNotice error={pastedMask ?? syntaxError} />
+          <SyntaxNotice error={pastedMask ?? warning} />
           <Difference labels={[t("formal"), t("newVersion")]} before={formal.content} after={content} type={type} />
         </Dialog>
       )}

@@ -32,14 +32,15 @@ export interface Filters {
 export async function findIds(filters: Filters): Promise<string[]> {
   const ids: string[] = [];
   for (let pageNo = 1; ; pageNo++) {
-    const page = await api.get("/nacos/v3/console/cs/config/search", { ...filters, pageNo, pageSize: PAGE_SIZE });
+    const page = await api.search("/nacos/v3/console/cs/config/search", { ...filters, pageNo, pageSize: PAGE_SIZE });
     ids.push(...page.pageItems.map((each) => each.id));
     if (!page.pageItems.length || ids.length >= Math.min(page.totalCount, EXPORTED_MAX)) return ids;
   }
 }
 
-/** Download an archive of configurations: those with these ids, or all of a namespace. */
-export async function exportConfigs(query: { ids: string } | { namespaceId: string }): Promise<void> {
+/** Download an archive of configurations: those with these ids, or all of a namespace. `isFinished` fills in templates. */
+export async function exportConfigs(selection: { ids: string } | { namespaceId: string }, isFinished = false): Promise<void> {
+  const query = { ...selection, ...(isFinished && { finished: "true" }) };
   const response = await send("GET", `/nacos/v3/console/cs/config/export?${new URLSearchParams(query)}`);
   const name = /filename=([\w.-]+)/.exec(response.headers.get("content-disposition") ?? "")?.[1];
   const link = document.createElement("a");

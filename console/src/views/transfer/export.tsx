@@ -1,8 +1,9 @@
-import { namespace, queryValue, setQuery } from "../../address";
+import { useState } from "preact/hooks";
+import { namespace, privateValue, queryValue, setQuery, ticketFor } from "../../address";
 import { api } from "../../api/client";
 import { ActionButton } from "../../components/buttons";
 import { Failure, useData } from "../../components/data";
-import { SearchField } from "../../components/fields";
+import { Checkbox, SearchField } from "../../components/fields";
 import { EXPORTED_MAX, exportConfigs, findIds } from "./archives";
 import { t } from "./texts";
 
@@ -12,7 +13,7 @@ export function Export() {
     namespaceId: namespace(),
     dataId: queryValue("name"),
     groupName: queryValue("group"),
-    content: queryValue("content"),
+    content: privateValue("content"),
     tag: queryValue("tag"),
     appName: queryValue("application"),
     type: queryValue("type"),
@@ -20,12 +21,13 @@ export function Export() {
   const { namespaceId, ...narrowing } = filters;
   const isAll = !Object.values(narrowing).some(Boolean);
   const found = useData(
-    (signal) => api.get("/nacos/v3/console/cs/config/search", { ...filters, pageSize: 1 }, signal),
+    (signal) => api.search("/nacos/v3/console/cs/config/search", { ...filters, pageSize: 1 }, signal),
     Object.values(filters),
   );
   const count = found.error ? undefined : found.data?.totalCount;
   const isTooMany = !isAll && count !== undefined && count > EXPORTED_MAX;
-  const download = async () => exportConfigs(isAll ? { namespaceId } : { ids: (await findIds(filters)).join() });
+  const [isFinished, setIsFinished] = useState(false);
+  const download = async () => exportConfigs(isAll ? { namespaceId } : { ids: (await findIds(filters)).join() }, isFinished);
   const filter = (name: string) => (value: string) => setQuery({ [name]: value });
   return (
     <section class="transfer" aria-labelledby="export">
@@ -33,7 +35,7 @@ export function Export() {
       <div class="filters">
         <SearchField label={t("name")} value={filters.dataId} onSearch={filter("name")} />
         <SearchField label={t("group")} value={filters.groupName} onSearch={filter("group")} />
-        <SearchField label={t("content")} value={filters.content} onSearch={filter("content")} />
+        <SearchField label={t("content")} value={filters.content} onSearch={(text) => filter("content")(ticketFor(text))} />
         <SearchField label={t("tag")} value={filters.tag} onSearch={filter("tag")} />
         <SearchField label={t("application")} value={filters.appName} onSearch={filter("application")} />
         <ActionButton
@@ -43,6 +45,8 @@ export function Export() {
           onClick={download}
         />
       </div>
+      <Checkbox label={t("finished")} isChecked={isFinished} onChange={setIsFinished} />
+      {isFinished && <p class="notice">{t("finishedText")}</p>}
       {found.error && <Failure error={found.error} retry={found.reload} />}
       {isTooMany && <p class="notice">{t("tooMany", { count: EXPORTED_MAX })}</p>}
     </section>

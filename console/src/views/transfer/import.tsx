@@ -1,13 +1,13 @@
 import { useRef, useState } from "preact/hooks";
 import { namespace } from "../../address";
-import { currentVersion, type Refusal } from "../../api/configs";
+import { currentVersion } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { confirm, Dialog, toast, toastError } from "../../components/dialog";
 import { Difference } from "../../components/editor";
 import { Choice } from "../../components/fields";
 import { Icon } from "../../components/icons";
-import { Refusals } from "../../components/refusals";
+import { type Refusal, Refusals } from "../../components/refusals";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Hidden } from "../configs/secrets";

@@ -14,6 +14,11 @@ export const t = textsOf({
   exportMany: ["Export {count} configurations", "导出 {count} 个配置"],
   exportOne: ["Export 1 configuration", "导出 1 个配置"],
   file: ["Choose an archive", "选择压缩包"],
+  finished: ["Fill in the values of templates, for example for Nacos", "填入模板中的变量，例如用于 Nacos"],
+  finishedText: [
+    "The archive then contains secrets, and no templates. The audit log records this export.",
+    "压缩包将包含敏感值，且不再包含模板。此次导出会记入审计日志。",
+  ],
   group: ["Group", "分组"],
   import: ["Import", "导入"],
   imported: ["Imported: {count}, kept: {skipped}", "已导入：{count}，已保留：{skipped}"],

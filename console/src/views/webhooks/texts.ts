@@ -13,7 +13,10 @@ export const t = textsOf({
   delivered: ["{name} has accepted the test event", "{name} 已接收测试事件"],
   done: ["Done", "完成"],
   events: ["Events", "事件"],
-  eventsHelp: ["Empty: all. Or some of config, review, rollout, service, cluster", "留空表示全部，或填写 config、review、rollout、service、cluster"],
+  eventsHelp: [
+    "Empty: all. Or some of config, value, review, rollout, service, cluster",
+    "留空表示全部，或填写 config、value、review、rollout、service、cluster",
+  ],
   failing: ["failing", "失败"],
   format: ["Format", "格式"],
   isAdded: ["{name} is added", "{name} 已添加"],

@@ -166,6 +166,8 @@ class PermitRole(_OfPermission, frozen=True, tag="permission.add"):
         return None
 
     def needed_version(self) -> int:
+        if self.action == "u" or ":value/" in self.resource:
+            return 3
         return 2 if self.action == "v" else 1 if self.creates_role else 0
 
 

@@ -27,7 +27,7 @@ class Attribute(msgspec.Struct, frozen=True):
     event_name: str = ""
     """Name in the ``extInfo`` of history events. If it is empty, the catalog of version 1 does not show it either."""
     shown: Literal["always", "if set", "never"] = "if set"
-    """When versions 2 and 3 show it with a configuration. Version 1 always does."""
+    """When versions 2 and 3 show it with a configuration. Version 1 also shows those of "never"."""
     omitted: int = 0
     """Flag of publications that omit it. Without one, the attribute is omitted if it is None."""
     column: str = ""
@@ -96,6 +96,16 @@ class Attributes(msgspec.Struct, frozen=True, kw_only=True, gc=False):
             event_name="c_schema",
             shown="always",
             column="c_schema",
+        ),
+    ] = ""
+
+    values: Annotated[
+        str,
+        Attribute(
+            "values",
+            "true: the content is a template, and clients get it with named values filled in. false: it is plain. "
+            "By default a template stays one, and a content without references cannot replace it.",
+            len("false"),
         ),
     ] = ""
 

@@ -1,7 +1,7 @@
 """Sets of publications and removals that take effect all or nothing, and their records (docs/git.md)."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Final
 
@@ -10,10 +10,24 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig, report_part
+from nacos_core.features.config.commands import (
+    FINISHED_BYTES_MAX,
+    ConfigEdit,
+    PublishConfig,
+    PublishWithValues,
+    Refill,
+    RemoveConfig,
+    fill_all,
+    report_part,
+)
 from nacos_core.features.namespaces.commands import CreateNamespace
+from nacos_core.features.values.changes import AppliedValue, ValueChange, check_together
+from nacos_core.features.values.filling import Filler, Filling
+from nacos_core.features.values.state import VALUES_VERSION, Values
 from nacos_core.replication.commands import (
+    ITEM_BYTES,
     Command,
+    Growth,
     Parts,
     Problem,
     RawOutcome,
@@ -22,6 +36,7 @@ from nacos_core.replication.commands import (
     encode,
     md5,
     refuse_invalid,
+    walk,
 )
 
 if TYPE_CHECKING:
@@ -54,7 +69,7 @@ def revision_of(config: "ConfigView | None") -> str:
 class Change(msgspec.Struct, frozen=True, array_like=True):
     """A publication or a removal."""
 
-    command: PublishConfig | RemoveConfig
+    command: PublishConfig | PublishWithValues | RemoveConfig
     """Its own conditions, ``cas_md5`` and ``create_only``, must not be set."""
     base: str
     """The revision that the caller has read."""
@@ -87,6 +102,7 @@ class SavedApplies(msgspec.Struct):
     """The pieces of a snapshot."""
 
     applies: list[Applied] = []
+    applied_values: dict[int, list[AppliedValue]] = {}
 
 
 class Applies:
@@ -96,6 +112,13 @@ class Applies:
 
     def __init__(self) -> None:
         self.records: list[Applied] = []
+        self.values: dict[int, list[AppliedValue]] = {}
+        """The changes of values, by the id of their record."""
+
+    @property
+    def next_id(self) -> int:
+        """The id of the next record."""
+        return self.records[-1].id + 1 if self.records else 1
 
     def get(self, id: int) -> Applied | None:
         """Return the record with this id, or None."""
@@ -103,7 +126,9 @@ class Applies:
 
     def add(self, now_ms: int, command: "ApplyChanges", changes: list[AppliedChange]) -> int:
         """Add a record, forget the oldest ones beyond the limits, and return the new id."""
-        id = self.records[-1].id + 1 if self.records else 1
+        id = self.next_id
+        if command.values:
+            self.values[id] = [AppliedValue(it.namespace, it.name, it.operation, it.base) for it in command.values]
         self.records.append(
             Applied(
                 id,
@@ -114,18 +139,19 @@ class Applies:
                 undoes=command.undoes,
             )
         )
-        count = sum(len(each.changes) for each in self.records)
+        count = sum(len(each.changes) for each in self.records) + sum(map(len, self.values.values()))
         while len(self.records) > APPLIES_KEPT_COUNT or (count > APPLIED_CHANGES_KEPT_COUNT and len(self.records) > 1):
-            count -= len(self.records.pop(0).changes)
+            oldest = self.records.pop(0)
+            count -= len(oldest.changes) + len(self.values.pop(oldest.id, ()))
         return id
 
     def save(self) -> SavedApplies:
         """See ``snapshot.Stored``."""
-        return SavedApplies(list(self.records))
+        return SavedApplies(list(self.records), dict(self.values))
 
     def restore(self, saved: SavedApplies) -> None:
         """See ``snapshot.Stored``."""
-        self.records = list(saved.applies)
+        self.records, self.values = list(saved.applies), dict(saved.applied_values)
 
 
 class ApplyChanges(Command, frozen=True, tag="config.apply"):
@@ -150,8 +176,27 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
     compared_event_id: int | None = None
     """The last event of the history at a time after which the proposer has found all revisions to be right."""
 
+    @property
+    def values(self) -> Sequence[ValueChange]:
+        """The changes of named values, which only ``ApplyWithValues`` has."""
+        return ()
+
     def parts(self, state: "StateMachine") -> Parts:
-        return *self._creations(), *self.edits(), ResourceKey("apply")
+        return *self._creations(), *self.edits(), *self._find_refills(state), ResourceKey("apply")
+
+    def _find_refills(self, state: "StateMachine") -> list[Refill]:
+        """Return the stored templates that its values change, except those that it replaces or removes."""
+        references = {each.reference for each in self.values if each.concerns_users(state[Values])}
+        if not references:
+            return []
+        replaced = {(*each.key, "") for each in self.edits()}
+        return [Refill(*user) for user in state.hub.configs.find_users(references) if user not in replaced]
+
+    def fill_all(self, state: "StateMachine") -> Iterator[tuple[ConfigEdit, Filling | None]]:
+        """Yield its edits and the other users of its values, with their finished contents. See ``fill_all``."""
+        check_together(state[Values], self.values)
+        filler = Filler(state[Values], (each.build_value(state[Values]) for each in self.values))
+        return fill_all((*self.edits(), *self._find_refills(state)), state.hub.configs, filler)
 
     def edits(self) -> list[PublishConfig | RemoveConfig]:
         """Return the publications and removals."""
@@ -162,7 +207,9 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
 
     def namespaces(self) -> list[str]:
         """Return the namespaces that it changes, sorted."""
-        return sorted({each.command.namespace for each in self.changes}.union(self.new_namespaces))
+        return sorted(
+            {each.namespace for each in self.edits()}.union(self.new_namespaces, (it.namespace for it in self.values))
+        )
 
     def check_counts(
         self, changes_count: int, guards_count: int, bytes_count: int = 0, of_bytes: str = "bytes"
@@ -180,8 +227,9 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
     def check_limits(self) -> None:
         """Raise ``ConfigRefused`` for a set that is empty or too large, or names a configuration twice."""
         sizes = (len(each.content) + len(each.schema or "") for each in self.edits() if isinstance(each, PublishConfig))
-        self.check_counts(len(self.changes), len(self.guards), sum(sizes))
-        if not self.changes and not self.new_namespaces:
+        values_bytes = sum(len(each.text or "") for each in self.values)
+        self.check_counts(len(self.changes) + len(self.values), len(self.guards), sum(sizes) + values_bytes)
+        if not (self.changes or self.new_namespaces or self.values):
             raise ConfigRefused("this apply has no changes")
         for key, count in Counter(each.key for each in self.edits()).most_common(1):
             if count > 1:
@@ -194,6 +242,10 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
                 yield "" if revision_of(hub.configs.get(*key)) == revision else "/".join(key)
         for name, count in self.counts.items():
             yield "" if hub.configs.count(name) == count else f"the number of configurations in {name}"
+
+    def find_outdated_values(self, state: "StateMachine") -> list[str]:
+        """Return the names of the values that have changed since the caller read them."""
+        return [f"the value {each.reference}" for each in self.values if each.is_outdated(state[Values])]
 
     def _find_touched(self, hub: "Hub") -> set[Key] | None:
         """Return the configurations that have changed since the proposer compared them; None if that is unknown.
@@ -232,8 +284,12 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
             raise CommandRefused("the publications of a set cannot have conditions of their own")
         if refusal := self.find_refusal(state.hub):
             return refusal
+        if outdated := self.find_outdated_values(state):
+            return Refusal("cas", outdated[0])
+        refills = [(each, filling) for each, filling in self.fill_all(state) if isinstance(each, Refill) and filling]
         for creation in self._creations():
             creation.apply(state, index, now_ms)  # its outcome is whether the namespace is new
+        self._change_values(state, now_ms, refills)
         configs, applied, incomplete = state.hub.configs, [], None
         first_id = configs.last_event_id
         for each in sorted(self.changes, key=lambda each: isinstance(each.command, PublishConfig)):
@@ -249,18 +305,79 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         id = state[Applies].add(now_ms, self, applied)
         return incomplete or id
 
+    def _change_values(self, state: "StateMachine", now_ms: int, refills: list[tuple[Refill, Filling]]) -> None:
+        """Store the values, and the finished contents of the templates that stay."""
+        if not self.values:
+            return
+        values, revision = state[Values], state[Applies].next_id
+        changed = [each.build_value(values, revision, now_ms, self.source_user, self.message) for each in self.values]
+        values.put(changed)
+        users_counts = {each.reference: Counter[str]() for each in changed}
+        for refill, filling in refills:
+            state.hub.configs.finish(*refill.key, refill.release, filling, now_ms=now_ms)
+            (state.note_gray if refill.release else state.note_config)(refill.key)
+            for reference in filter(users_counts.__contains__, filling.references):
+                users_counts[reference][refill.namespace] += 1
+        for each in changed:
+            values.announce(each, users_counts[each.reference])
+
     def describe(self) -> tuple[str, str]:
         undone = f", takes back apply {self.undoes}" if self.undoes else ""
-        detail = f"{len(self.changes)} changed{undone}" + (f": {self.message}" if self.message else "")
+        detail = f"{len(self.changes) + len(self.values)} changed{undone}" + (
+            f": {self.message}" if self.message else ""
+        )
         return f"namespace {', '.join(self.namespaces()[:10])}", detail
 
 
-def republish(key: Key, config: "ConfigView", user: str | None, ip: str | None) -> PublishConfig:
+class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
+    """An apply that also changes named values, and fills in all templates that refer to them (docs/values.md)."""
+
+    min_version = VALUES_VERSION
+
+    values: list[ValueChange] = msgspec.field(default_factory=list)
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return *super().parts(state), *(ResourceKey("value", each.namespace, name=each.name) for each in self.values)
+
+    def growth(self, state: "StateMachine") -> Growth:
+        """Count each text once for each user. Values may use the reserve: a password must be changeable."""
+        edits, users_counts = super().growth(state), state.hub.configs.count_users()
+        sizes = (
+            ITEM_BYTES + len(each.text) * (1 + users_counts.get(each.reference, 0))
+            for each in self.values
+            if each.text is not None
+        )
+        # Its own templates could not be filled in yet.
+        places_count = sum(it.content.count(b"${{") for it in self.edits() if isinstance(it, PublishWithValues))
+        longest_bytes = max((len(each.text or "") for each in self.values), default=0)
+        places_bytes = min(places_count * longest_bytes, FINISHED_BYTES_MAX)
+        return Growth(edits.bytes_count + sum(sizes) + places_bytes, may_use_reserve=not edits.bytes_count)
+
+
+def add_values(command: ApplyChanges, values: list[ValueChange]) -> ApplyChanges:
+    """Return an apply that also changes these values. Without any it keeps its tag, which older members know."""
+    return ApplyWithValues(**msgspec.structs.asdict(command), values=values) if values else command
+
+
+def find_filler(command: Command, state: "StateMachine") -> Filler:
+    """Return a filler with the values as they will be after a command."""
+    values = state[Values]
+    if isinstance(command, ConfigEdit):  # the frequent case
+        return Filler(values)
+    applies = walk(command, state, stop=lambda each: isinstance(each, ApplyChanges))
+    changes = (change for each in applies if isinstance(each, ApplyChanges) for change in each.values)
+    return Filler(values, (each.build_value(values) for each in changes))
+
+
+def republish(
+    key: Key, config: "ConfigView", current: "ConfigView | None", user: str | None, ip: str | None
+) -> PublishConfig:
     """Return the publication that restores a version with exactly its attributes."""
     values = config.attributes()
     fields: dict[str, Any] = {name: values[name] or (None if each.omitted else "") for name, each in ATTRIBUTES.items()}
     fields |= {"encrypted_data_key": config.encrypted_data_key, "source_user": user, "source_ip": ip}
-    return PublishConfig(*key, config.content, config.type, **fields)
+    is_template = fields.pop("values")
+    return PublishConfig(*key, config.content, config.type, **fields).with_values(is_template, current)
 
 
 def build_undo(hub: "Hub", record: Applied, message: str, user: str | None, ip: str | None) -> ApplyChanges:
@@ -276,6 +393,6 @@ def build_undo(hub: "Hub", record: Applied, message: str, user: str | None, ip: 
             if (event := hub.configs.history_event(each.event_id)) is None:
                 name = "/".join(each.key)
                 raise ConfigRefused(f"apply {record.id} cannot be taken back: the history of {name} has expired")
-            command = republish(each.key, event.config, user, ip)
+            command = republish(each.key, event.config, hub.configs.get(*each.key), user, ip)
         changes.append(Change(command, each.revision))
     return ApplyChanges(changes, message, user, undoes=record.id)

@@ -1,6 +1,7 @@
 """Commands of the log for configurations, gray releases, their history and quotas."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from enum import IntEnum
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
@@ -11,6 +12,8 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.config.quotas import QuotaDefaults, Quotas
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
+from nacos_core.features.values.filling import Filler, Filling
+from nacos_core.features.values.state import VALUES_VERSION, Values
 from nacos_core.replication.commands import (
     ITEM_BYTES,
     Command,
@@ -36,6 +39,11 @@ if TYPE_CHECKING:
 CONFIGURATION: Final = "configuration"
 """The kind of resource of a configuration with its gray releases and its history."""
 
+IS_TEMPLATE: Final = "true"
+"""The attribute ``values`` of a template."""
+FINISHED_BYTES_MAX: Final = 32 * 1024 * 1024
+"""Finished contents of one command. A member does nothing else while it fills them in."""
+
 _MESSAGES_VERSION: Final = 2
 _KIND_VERSIONS: Final = {"tagv2": 2, "tagv2-multi": 2}
 """The first version that knows a kind of gray rule."""
@@ -60,6 +68,7 @@ class NewVersion(NamedTuple):
     encrypted_data_key: str
     schema: str | None
     schema_source: Literal["command", "formal version", "history"]
+    is_template: bool = False
 
 
 class _OfConfig(Command, frozen=True):
@@ -82,7 +91,7 @@ class _OfConfig(Command, frozen=True):
 
 
 class ConfigEdit(_OfConfig, frozen=True):
-    """A plain change of one configuration. Its last field is ``message``: the reason that its author gave."""
+    """A plain change of one configuration. Each has a field ``message``: the reason that its author gave."""
 
     @property
     def _message(self) -> str:
@@ -100,8 +109,42 @@ class ConfigEdit(_OfConfig, frozen=True):
         formal = configs.get(*self.key)
         return [] if formal is None else [formal]
 
+    def fill(self, configs: "Configs", filler: Filler) -> Filling | None:
+        """Return the finished content of the new version, if that is a template.
+
+        Raises:
+            CommandRefused: it cannot be filled in, or a plain content would replace a template by accident.
+        """
+        new = self.new_version(configs)
+        if new is None:
+            return None
+        if new.is_template:
+            if new.encrypted_data_key or self.data_id.startswith("cipher-"):
+                raise CommandRefused(f"{'/'.join(self.key)} is encrypted by its clients, so it cannot refer to values")
+            return filler.fill(self.key, new.content, new.type)
+        if (remedy := self._flattening_remedy) and any(each.values for each in self.replaced_versions(configs)):
+            raise CommandRefused(
+                f"{'/'.join(self.key)} is a template, and this content has no references to values. Clients get the "
+                f"finished content, so do not write that back: edit `nacos-core config get --template`, or {remedy}"
+            )
+        return None
+
+    @property
+    def _flattening_remedy(self) -> str:
+        """How to replace a template on purpose; empty if this command may do that."""
+        return "publish it with --no-values (parameter values=false) to end the filling in"
+
+    def _fill(self, state: "StateMachine") -> Filling | None:
+        return self.fill(state.hub.configs, Filler(state[Values]))
+
+    def _finished_bytes(self, state: "StateMachine") -> int:
+        with suppress(CommandRefused):  # its values may come with the same apply, whose size is limited
+            if (filling := self._fill(state)) is not None:
+                return len(filling.content)
+        return 0
+
     def needed_version(self) -> int:
-        return _MESSAGES_VERSION if self._message else 0
+        return max(self.min_version, _MESSAGES_VERSION if self._message else 0)
 
     def for_older_members(self) -> Command | None:
         return msgspec.structs.replace(self, message="") if self._message else None
@@ -128,6 +171,10 @@ class _OfGray(ConfigEdit, frozen=True):
 
     def describe(self) -> tuple[str, str]:
         return super().describe()[0], f"release {self.name}: {self._message}".removesuffix(": ")
+
+    @property
+    def _flattening_remedy(self) -> str:
+        return "publish the gray release with --values (parameter values=true)"
 
     def digest(self, state: "StateMachine", now_ms: int) -> str | None:
         release = find_release(state.hub.configs, self.key, self.name)
@@ -160,12 +207,23 @@ class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
     """
     message: str = ""
 
+    @property
+    def values(self) -> str | None:
+        """The attribute of ``PublishWithValues``, which this command omits."""
+        return None
+
+    def with_values(self, values: str | None, current: "ConfigView | None") -> "PublishConfig":
+        """Return this publication with the attribute ``values``. It gets the newer tag only if that is needed."""
+        if values == IS_TEMPLATE or (values == "" and current is not None and current.values):
+            return PublishWithValues(**msgspec.structs.asdict(self), values=values)
+        return self
+
     def new_version(self, configs: "Configs") -> NewVersion:
-        is_kept = self.schema is None and not self.create_only
+        is_kept, is_template = self.schema is None and not self.create_only, bool(self.values)
         if is_kept and (kept := configs.kept_schema(*self.key, self.type)):
             type, schema = kept
-            return NewVersion(self.content, type, self.encrypted_data_key, schema, "formal version")
-        return NewVersion(self.content, self.type, self.encrypted_data_key, self.schema, "command")
+            return NewVersion(self.content, type, self.encrypted_data_key, schema, "formal version", is_template)
+        return NewVersion(self.content, self.type, self.encrypted_data_key, self.schema, "command", is_template)
 
     def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
         return [] if self.create_only else super().replaced_versions(configs)
@@ -179,14 +237,43 @@ class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
         return encoded if self.message else _WITHOUT_MESSAGE + encoded[len(_WITHOUT_MESSAGE) : -1]
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
-        plain = msgspec.structs.replace(self, message="") if self.message else self  # the core takes no other
-        outcome, has_changed = state.hub.configs.publish(now_ms, encode(plain))
+        outcome, has_changed = state.hub.configs.publish(now_ms, encode(self._for_core()), self._fill(state))
         if has_changed:
             state.note_config(self.key)
         return outcome if isinstance(outcome, str) else Refusal(*outcome)
 
+    def _for_core(self) -> "PublishConfig":
+        return msgspec.structs.replace(self, message="") if self.message else self  # the core takes no message
+
     def digest_after(self, state: "StateMachine", now_ms: int) -> str | None:
         return md5(self.content)  # the store may already hold a later publication
+
+
+class PublishWithValues(PublishConfig, frozen=True, tag="config.publish.values"):
+    """Publish a template, or replace one with a plain content (docs/values.md).
+
+    This is no field of ``PublishConfig``: requests for review store that, and members compare its bytes.
+    """
+
+    min_version = VALUES_VERSION
+
+    values: str = IS_TEMPLATE
+    """Empty: the content is plain."""
+
+    @property
+    def _flattening_remedy(self) -> str:
+        return ""
+
+    def growth(self, state: "StateMachine") -> Growth:
+        return Growth(super().growth(state).bytes_count + self._finished_bytes(state))
+
+    def encode_for_older_members(self) -> bytes:
+        return encode(self)
+
+    def _for_core(self) -> PublishConfig:
+        """Return it with its own type, which the finished content is quoted for."""
+        plain = PublishConfig(*msgspec.structs.astuple(self)[:-1])
+        return msgspec.structs.replace(plain, omitted=self.omitted & ~Omitted.TYPE, message="")
 
 
 class RemoveConfig(ConfigEdit, frozen=True, tag="config.remove"):
@@ -232,6 +319,11 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
     def new_version(self, configs: "Configs") -> NewVersion:
         return _new_release(self, configs.get(*self.key))
 
+    @property
+    def values(self) -> str | None:
+        """The attribute of the release: ``IS_TEMPLATE`` or None."""
+        return None
+
     def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
         release = find_release(configs, self.key, self.name)
         return super().replaced_versions(configs) + ([] if release is None else [release.config])
@@ -240,6 +332,7 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
         return max(super().needed_version(), _KIND_VERSIONS.get(self.kind, 0))
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+        filling = self._fill(state)
         with refuse_invalid():  # the rule
             outcome = state.hub.configs.publish_gray(
                 *self.key,
@@ -255,23 +348,56 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
                 application=self.application,
                 source_user=self.source_user,
                 source_ip=self.source_ip,
+                filling=filling,
             )
         if isinstance(outcome, str):
             state.note_gray(self.key)
         return from_core(outcome)
 
 
+class PublishGrayTemplate(PublishGray, frozen=True, tag="gray.publish.values"):
+    """Create or replace a gray release whose content is a template."""
+
+    min_version = VALUES_VERSION
+
+    @property
+    def values(self) -> str:
+        return IS_TEMPLATE
+
+    def growth(self, state: "StateMachine") -> Growth:
+        return Growth(super().growth(state).bytes_count + self._finished_bytes(state))
+
+
+class Refill(ConfigEdit, frozen=True, tag="value.fill"):
+    """Fill in a stored template again. It is never in the log: an apply that changes values finds these parts."""
+
+    need = "nothing"
+
+    release: str
+    """Name of the gray release; empty for the formal version."""
+    message: str = ""
+
+    def new_version(self, configs: "Configs") -> NewVersion | None:
+        version = formal = configs.get(*self.key)
+        if self.release:
+            release = find_release(configs, self.key, self.release)
+            version = None if release is None else release.config
+        return None if version is None or not version.values else _new_release(version, formal)
+
+
 class WithGray(Command, frozen=True):
     """Base of the commands of other features that publish a gray release, and promote it later by themselves."""
 
-    release: PublishGray
+    release: PublishGray | PublishGrayTemplate
 
     def final_publication(self, configs: "Configs") -> PublishConfig:
         """Return the publication that the promotion will amount to."""
         release, formal = self.release, configs.get(*self.release.key)
         type = release.type or (formal.type if formal else "text")
         kept: dict[str, Any] = formal.attributes() if formal else {}
-        return PublishConfig(*release.key, release.content, type, encrypted_data_key=release.encrypted_data_key, **kept)
+        kept |= {"encrypted_data_key": release.encrypted_data_key}
+        kept.pop("values", None)
+        return PublishConfig(*release.key, release.content, type, **kept).with_values(release.values, formal)
 
 
 class RemoveGray(_OfGray, frozen=True, tag="gray.remove"):
@@ -310,6 +436,7 @@ class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
         return None if release is None else _new_release(release.config, configs.get(*self.key))
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+        self._fill(state)  # only to refuse a plain release of a template: the core moves the finished content
         outcome = state.hub.configs.promote_gray(
             *self.key,
             self.name,
@@ -362,16 +489,26 @@ class RollbackConfig(ConfigEdit, frozen=True, tag="config.rollback"):
         if event is None or event.operation == "I":
             return None  # it will be refused, or removes the configuration
         old = event.config
-        return NewVersion(old.content, old.type, old.encrypted_data_key, old.schema, "history")
+        return NewVersion(old.content, old.type, old.encrypted_data_key, old.schema, "history", bool(old.values))
+
+    @property
+    def _flattening_remedy(self) -> str:
+        return ""
 
     def growth(self, state: "StateMachine") -> Growth:
         event = state.hub.configs.history_event(self.event_id)
-        return Growth(ITEM_BYTES + (0 if event is None else len(event.config.content)))
+        return Growth(ITEM_BYTES + (0 if event is None else len(event.config.content)) + self._finished_bytes(state))
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+        filling = self._fill(state)
         with refuse_invalid():
             outcome, is_changed = state.hub.configs.roll_back(
-                *self.key, self.event_id, now_ms=now_ms, source_user=self.source_user, source_ip=self.source_ip
+                *self.key,
+                self.event_id,
+                now_ms=now_ms,
+                source_user=self.source_user,
+                source_ip=self.source_ip,
+                filling=filling,
             )
         if is_changed:
             state.note_config(self.key)
@@ -478,6 +615,7 @@ class Transaction(_OfConfig, frozen=True, tag="transaction"):
             return Refusal("cas")
         if refusal := state.hub.configs.check_quotas([(*each.key, each.content) for each in self.publications]):
             return Refusal(*refusal)
+        check_fillings(self.publications, state)
         incomplete = None
         for each in (*self.publications, *self.others):
             outcome = state.apply_command(each, index, now_ms)
@@ -509,15 +647,39 @@ def find_config_edits(command: Command, state: "StateMachine") -> Sequence[Confi
     return [each for each in inside if isinstance(each, ConfigEdit)]
 
 
+def fill_all(
+    edits: Iterable[ConfigEdit], configs: "Configs", filler: Filler
+) -> Iterator[tuple[ConfigEdit, Filling | None]]:
+    """Yield each edit with the result of its ``fill``. Raise ``CommandRefused`` if they are too large together."""
+    room_bytes = FINISHED_BYTES_MAX
+    for edit in edits:
+        filling = edit.fill(configs, filler)
+        room_bytes -= 0 if filling is None else len(filling.content)
+        if room_bytes < 0:
+            remedy = "change fewer at once, or let a part of the configurations refer to a second value"
+            raise CommandRefused(
+                f"the finished contents of this change exceed {FINISHED_BYTES_MAX >> 20} MiB: {remedy}"
+            )
+        yield edit, filling
+
+
+def check_fillings(edits: Iterable[ConfigEdit], state: "StateMachine") -> None:
+    """Raise ``CommandRefused`` if one of several edits would, for its values or for replacing a template."""
+    for _ in fill_all(edits, state.hub.configs, Filler(state[Values])):
+        pass
+
+
 def _new_release(release: "PublishGray | ConfigView", formal: "ConfigView | None") -> NewVersion:
     type, schema = (release.type, None) if formal is None else (release.type or formal.type, formal.schema)
-    return NewVersion(release.content, type, release.encrypted_data_key, schema, "formal version")
+    return NewVersion(release.content, type, release.encrypted_data_key, schema, "formal version", bool(release.values))
 
 
 COMMANDS: Final = (
     PublishConfig,
+    PublishWithValues,
     RemoveConfig,
     PublishGray,
+    PublishGrayTemplate,
     RemoveGray,
     PromoteGray,
     TrimHistory,

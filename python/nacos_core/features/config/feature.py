@@ -25,14 +25,16 @@ from nacos_core.features.config.api import (
     schemas,
     search,
 )
-from nacos_core.features.config.change_sets import Applies, ApplyChanges
+from nacos_core.features.config.change_sets import Applies, ApplyChanges, ApplyWithValues
 from nacos_core.features.config.history import Retention, Setbacks, free_history
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
+from nacos_core.features.config.tasks.masks import MaskGuard
 from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
+from nacos_core.features.config.tasks.references import ReferenceGuard
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.options import Strictness
 from nacos_core.server.feature import Feature, Host
@@ -42,18 +44,21 @@ from nacos_core.server.writes import Step
 def _open(host: Host) -> None:
     host.keep(ConfigCommands(host.hub.configs.get))
     strictness = host.settings.config_validation
-    if strictness is not Strictness.OFF:
-        validator = ContentValidator(strictness, host.context.state, host.process_events, host.open_process)
-        host.keep_running("schemas", host.keep(validator).run)
+    validator = ContentValidator(strictness, host.context.state, host.process_events, host.open_process)
+    host.keep_running("schemas", host.keep(validator).run)
 
 
 def _steps(host: Host) -> Iterator[Step]:
     context = host.context
+    if context.authenticator is not None:
+        references = ReferenceGuard(context)
+        yield Step("secrets", references.check, references.check_all)
+    masks = MaskGuard(context)
+    yield Step("secrets", masks.check, masks.check_all)
     protections = Protections(context.state, context.background)
     yield Step("protections", protections.check, protections.check_all)
-    if host.settings.config_validation is not Strictness.OFF:
-        validator = context.own(ContentValidator)
-        yield Step("validation", validator.check, validator.check_all)
+    validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF
+    yield Step("validation", None if is_off else validator.check, validator.check_all)
     yield Step("orphans", OrphanRemover(context).watch)
 
 
@@ -75,7 +80,7 @@ async def _start(host: Host) -> None:
 
 FEATURE: Final = Feature(
     state=[lambda state: Quotas(state.hub), lambda state: Applies(), lambda state: Setbacks(state.hub)],
-    commands=(*commands.COMMANDS, ApplyChanges),
+    commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues),
     endpoints=[
         console_search,
         console_quotas,
@@ -96,7 +101,7 @@ FEATURE: Final = Feature(
         schemas,
         grpc,
     ],
-    rare_endpoints=[f"{__package__}.api.applies"],
+    rare_endpoints=[f"{__package__}.api.applies", f"{__package__}.api.values"],
     open=_open,
     steps=_steps,
     start=_start,

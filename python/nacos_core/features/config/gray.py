@@ -10,7 +10,7 @@ import msgspec
 
 from nacos_core import _core
 from nacos_core.errors import Coded, InvalidParameter
-from nacos_core.features.config.commands import Omitted, PublishConfig, PublishGray
+from nacos_core.features.config.commands import Omitted, PublishConfig, PublishGray, PublishGrayTemplate
 from nacos_core.features.config.rules import DEFAULT_TYPE
 
 if TYPE_CHECKING:
@@ -165,7 +165,8 @@ def build_publish_gray(command: PublishConfig, terms: Terms) -> PublishGray:
     """
     if command.create_only:
         raise GrayRefused("createOnly is not supported for gray releases.")
-    return PublishGray(
+    kind = PublishGrayTemplate if command.values else PublishGray
+    return kind(
         command.namespace,
         command.group,
         command.data_id,

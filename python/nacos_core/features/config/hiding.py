@@ -1,117 +1,135 @@
 """Contents and differences with their secrets hidden (docs/secrets.md).
 
-The functions take linear time, but seconds for the longest contents: servers call them in a worker thread.
+The functions take linear time, but seconds for the longest contents: servers call them in a worker thread. Their
+argument ``known`` has the texts of named secrets, which are hidden wherever they stand.
 """
 
-from collections import defaultdict, deque
-from collections.abc import Iterator
-from itertools import chain
-from typing import Final, TypeAlias
+import json
+import re
+from collections import Counter, defaultdict, deque
+from collections.abc import Collection, Iterable
+from itertools import repeat
+from typing import Final
 
-from nacos_core.features.config.secret_values import find_secrets, is_json
+from nacos_core.features.config.secret_values import REFERENCE, Secret, read_secrets
 
 MASK: Final = "******"
-"""Stands for a secret of any length."""
+"""Stands for a secret of any length. In the new one of two versions: the old one has the same value at this path."""
 CHANGED_MASK: Final = "****** (changed)"
-"""Stands for a secret that differs from the one in the old content."""
+"""Stands for a secret that differs from the one at the same path of the old content."""
+NEW_MASK: Final = "****** (new)"
+"""Stands for a secret at a path where the old content has none."""
 HIDING_CHARACTERS_MAX: Final = 1024 * 1024
 """Longer contents are hidden as a whole."""
 
-_LABEL_CHARACTERS: Final = 64
-_Label: TypeAlias = tuple[int, str]
-"""A hash of the lines that a secret is nested in, and the text before it."""
+# A bare mask is invalid in YAML and JSON. These stand-ins are valid wherever a value may stand.
+_PASTED: Final = "1_pasted_mask"
+_REFERRED: Final = "1_named_value"
+
+_mask = re.compile(r"\*{6}(?<!\*{7})(?!\*)(?: \((?:changed|new)\))?")
 
 
-def hide(content: str, type: str, data_id: str) -> str:
+def hide(content: str, type: str, data_id: str, known: Collection[str] = ()) -> str:
     """Return the content with ``MASK`` instead of each secret."""
-    return MASK.join(_split(content, type, data_id)[0])
+    return _replace(content, _find(content, type, data_id, known), repeat(MASK))
 
 
-def hide_pair(old: str, new: str, type: str, data_id: str, old_type: str = "") -> tuple[str, str]:
-    """Hide the secrets of two versions. The results differ if the versions do: see ``CHANGED_MASK``.
+def hide_value(name: str, text: str, known: Collection[str] = ()) -> str:
+    """Return a plain named value, or ``MASK`` if a setting with its name and text would have something hidden."""
+    setting = json.dumps({name: text}, ensure_ascii=False)
+    return text if hide(setting, "json", "", known) == setting else MASK
+
+
+def hide_pair(
+    old: str, new: str, type: str, data_id: str, old_type: str = "", known: Collection[str] = ()
+) -> tuple[str, str]:
+    """Hide the secrets of two versions. In the new one, each mask says whether its secret is the same as before.
 
     Args:
         old_type: the type of the old version, if it is another one.
     """
-    old_texts, old_secrets = _split(old, old_type or type, data_id)
-    new_texts, new_secrets = _split(new, type, data_id)
-    by_label: dict[_Label, deque[str]] = defaultdict(deque)
-    for label, secret in zip(_labels(old_texts), old_secrets, strict=True):
-        by_label[label].append(secret)
-    labels = list(_labels(new_texts))
-    before = [by_label[label].popleft() if by_label.get(label) else None for label in labels]
-    moved: dict[str, deque[str]] = defaultdict(deque)  # secrets whose surrounding lines have changed
-    for (_, name), secrets in by_label.items():
-        moved[name] += secrets
-    parts = [new_texts[0]]
-    for (_, name), was, secret, text in zip(labels, before, new_secrets, new_texts[1:], strict=True):
-        if was is None and moved.get(name):
-            was = moved[name].popleft()
-        parts += (MASK if was in (None, secret) else CHANGED_MASK, text)
-    return MASK.join(old_texts), "".join(parts)
+    old_secrets, new_secrets = _find(old, old_type or type, data_id, known), _find(new, type, data_id, known)
+    by_place: dict[int, deque[Secret]] = defaultdict(deque)
+    for each in old_secrets:
+        by_place[each.place].append(each)
+
+    def choose_mask(secret: Secret) -> str:
+        if not by_place[secret.place]:
+            return NEW_MASK
+        before = by_place[secret.place].popleft()
+        return MASK if (before.value, before.kind) == (secret.value, secret.kind) else CHANGED_MASK
+
+    return _replace(old, old_secrets, repeat(MASK)), _replace(new, new_secrets, map(choose_mask, new_secrets))
 
 
 def hidden_difference(
-    old: str, new: str, type: str, data_id: str, old_name: str, new_name: str, old_type: str = ""
+    old: str,
+    new: str,
+    type: str,
+    data_id: str,
+    old_name: str,
+    new_name: str,
+    old_type: str = "",
+    known: Collection[str] = (),
 ) -> str:
     """Return the differences as ``diff -u`` prints them, without secrets; empty if the contents are equal."""
     from nacos_core.features.config.difference import unified
 
-    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type), old_name, new_name)
+    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known), old_name, new_name)
 
 
-def locate(content: str, type: str, data_id: str) -> list[tuple[int, int]]:
+def locate(content: str, type: str, data_id: str, known: Collection[str] = ()) -> list[tuple[int, int]]:
     """Return start and end of each secret in UTF-16 units, as JavaScript counts."""
     units, at, count = [], 0, 0
-    for place in chain.from_iterable(_find(content, type, data_id)):
-        count += len(content[at:place].encode("utf-16-le")) // 2
-        at = place
-        units.append(count)
+    for secret in _find(content, type, data_id, known):
+        for place in (secret.start, secret.end):
+            count += len(content[at:place].encode("utf-16-le")) // 2
+            at = place
+            units.append(count)
     return list(zip(units[::2], units[1::2], strict=True))
 
 
-def writes_mask(old: str, new: str, type: str, data_id: str) -> bool:
-    """Return whether a new content has more masks as secrets than the old one, as after a copy from a hidden view."""
+def writes_mask(old: str, new: str, type: str, data_id: str, old_type: str = "", known: Collection[str] = ()) -> bool:
+    """Return whether a mask would replace a secret or a reference, as after a copy from a hidden view.
 
-    def count(content: str) -> int:
-        secrets = [content] if content.strip() in (MASK, CHANGED_MASK) else _split(content, type, data_id)[1]
-        return sum(each.startswith(MASK) and not each.startswith(f"{MASK}*") for each in secrets)
+    Without an old content, each mask in the place of a secret counts.
+    """
+    if not _mask.search(new) or old == new:
+        return False
+    if _mask.fullmatch(new.strip()):
+        return not old or (not _mask.fullmatch(old.strip()) and bool(_find(old, old_type or type, data_id, known)))
 
-    return MASK in new and count(new) > count(old)
+    def split(content: str, type: str, *known: str) -> tuple[list[Secret], list[Secret]]:
+        marked = REFERENCE.sub(_REFERRED, _mask.sub(_PASTED, content))
+        secrets = _find(marked, type, data_id, (*known, _PASTED, _REFERRED))
+        masks = [each for each in secrets if each.value.lstrip().startswith(_PASTED)]
+        return masks, [each for each in secrets if not each.value.lstrip().startswith(_PASTED)]
+
+    # A refusal must confirm no guess. So no values are compared, and the new content is not searched for known texts.
+    (old_masks, old_secrets), (new_masks, new_secrets) = split(old, old_type or type, *known), split(new, type)
+    added = Counter(each.place for each in new_masks) - Counter(each.place for each in old_masks)
+    lost = Counter(each.place for each in old_secrets) - Counter(each.place for each in new_secrets)
+    if added & lost:
+        return True
+    # The key of a secret may have been renamed or moved.
+    is_at_secret_key = any(each.kind != "known" and each.place in added for each in new_masks)
+    return is_at_secret_key and len(new_masks) > len(old_masks) and (bool(lost) or not old)
 
 
-def _find(content: str, type: str, data_id: str) -> list[tuple[int, int]]:
+def _find(content: str, type: str, data_id: str, known: Collection[str]) -> list[Secret]:
     if content and (data_id.startswith("cipher-") or len(content) > HIDING_CHARACTERS_MAX):
-        return [(0, len(content))]
-    return find_secrets(content, type)
+        return [Secret(0, len(content), 0, content)]
+    return read_secrets(content, type, known)
 
 
-def _split(content: str, type: str, data_id: str) -> tuple[list[str], list[str]]:
-    """Return the texts around the secrets, and the secrets between them."""
-    texts, secrets, at, quote = [], [], 0, ""
-    spans = _find(content, type, data_id)
-    keeps_json = bool(spans) and is_json(content)
-    for start, end in spans:
-        text = quote + content[at:start]
-        before = text.rstrip()
-        quote = '"' if keeps_json and before.endswith(":") and before[:-1].rstrip().endswith('"') else ""
-        if content[start:end] in ('""', "''"):
-            quote = content[start]
-        texts.append(text + quote + (" " if content[start] in "\r\n" and text.endswith(":") else ""))
-        secrets.append(content[start:end])
-        at = end
-    return [*texts, quote + content[at:]], secrets
-
-
-def _labels(texts: list[str]) -> Iterator[_Label]:
-    parents = [(-2, 0)]
-    for number, text in enumerate(texts[:-1]):
-        *lines, last = text.split("\n")
-        first = 1 if number else 0
-        for line in (*lines, last)[first:]:
-            if name := line.lstrip():
-                indent = -1 if name.startswith("[") and name.rstrip().endswith("]") else len(line) - len(name)
-                while parents[-1][0] >= indent:
-                    parents.pop()
-                parents.append((indent, hash((parents[-1][1], name))))
-        yield parents[-1][1], last[-_LABEL_CHARACTERS:].strip()
+def _replace(content: str, secrets: list[Secret], masks: Iterable[str]) -> str:
+    parts, at = [], 0
+    for secret, mask in zip(secrets, masks, strict=False):
+        before = content[at : secret.start]
+        if secret.kind == "bare":  # JSON stays valid
+            mask = f'"{mask}"'
+        elif content[secret.start] in "\r\n" and before.endswith(":"):
+            mask = f" {mask}"
+        parts += (before, mask)
+        at = secret.end
+    return "".join((*parts, content[at:]))

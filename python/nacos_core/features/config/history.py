@@ -51,6 +51,7 @@ def build_rollback(
             attributes[name] = attributes[name] or ""  # None would keep the current value
     if keeps_schema:
         attributes["schema"] = None
+    values = attributes.pop("values")
     return PublishConfig(
         *key,
         config.content,
@@ -60,7 +61,7 @@ def build_rollback(
         source_ip=source_ip,
         message=message,
         **attributes,
-    )
+    ).with_values(values, current)
 
 
 class SavedSetbacks(msgspec.Struct):

@@ -27,7 +27,7 @@ def write(items: Iterable[dict[str, str | None]], *, quotes_words: bool = False)
     """Yield the text, one item at a time. Values that are None are omitted."""
     before = "metadata:\n"
     for item in items:
-        given = [f"{name}: {_quote(value, quotes_words)}\n" for name, value in item.items() if value is not None]
+        given = [f"{name}: {quote(value, quotes_words)}\n" for name, value in item.items() if value is not None]
         if given:
             yield f"{before}- {'  '.join(given)}"
             before = ""
@@ -40,7 +40,8 @@ _is_word = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)\Z)[a-z][\w.-]*"
 """A text that no version of YAML reads as something else."""
 
 
-def _quote(value: str, quotes_words: bool) -> str:
+def quote(value: str, quotes_words: bool = False) -> str:
+    """Return a text as a scalar of YAML, on one line."""
     if not quotes_words and _is_word(value):
         return value
     # All escapes of JSON are valid in YAML.

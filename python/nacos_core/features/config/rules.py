@@ -12,6 +12,7 @@ import msgspec
 from nacos_core import _core, limits
 from nacos_core.errors import ConfigRefused, ParameterRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.commands import IS_TEMPLATE
 from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
 
 if TYPE_CHECKING:
@@ -137,6 +138,14 @@ def check_attributes(attributes: "Mapping[str, str | None]") -> None:
     for field, name, characters_max in _LENGTHS:
         if value := attributes.get(field):
             _check_length(name, value, characters_max)
+
+
+def read_values(text: str) -> str:
+    """Return the attribute ``values`` as it is stored. Raise ``ConfigRefused`` unless it is a flag or empty."""
+    is_template = _core.read_flag(text) if text else False
+    if is_template is None:
+        raise ConfigRefused(f"values is {text[:40]!r}: use true for a template, or false for a plain content")
+    return IS_TEMPLATE if is_template else ""
 
 
 def read_message(text: str | None) -> str:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.errors import ConfigRefused
+from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.config.commands import (
     ConfigEdit,
 )
@@ -22,6 +22,7 @@ from nacos_core.options import Strictness
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
+    from nacos_core.features.values.filling import Filler
 
 CONTENT_BYTES_MAX: Final = 4 * CONTENT_CHARACTERS_MAX
 """Maximum UTF-8 length of a content with the maximum number of characters."""
@@ -84,6 +85,8 @@ class Subject(msgspec.Struct, frozen=True):
     """Whether the command sets the schema. Otherwise it is the stored one."""
     evading_type: str = ""
     """The new type, if the stored schema applies to the stored type but not to this one."""
+    mask: str = ""
+    """Stands for texts that are unknown here. A text that contains it violates no schema."""
 
     @property
     def too_long(self) -> str | None:
@@ -99,12 +102,17 @@ class Subject(msgspec.Struct, frozen=True):
         return not self.schema and len(self.content) <= CHECK_SMALL_BYTES
 
 
-def plan_check(hub: "Hub", edit: ConfigEdit) -> Subject | None:
-    """Return the check that an edit needs before it goes into the log, or None."""
+def plan_check(hub: "Hub", edit: ConfigEdit, filler: "Filler") -> Subject | None:
+    """Return the check that an edit needs before it goes into the log, or None. A template is filled in for it."""
     new = edit.new_version(hub.configs)
     if new is None:
         return None
     key, type, content = edit.key, new.type, new.content
+    if new.is_template:
+        try:
+            content = filler.fill(key, content, type).content
+        except CommandRefused:
+            return None  # so it is when it is applied
     schema = new.schema if new.schema and not new.schema.isspace() else ""
     if not schema and len(content) > TYPES.get(type, len(content)):
         _logger.warning(

@@ -8,7 +8,8 @@ from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import rules
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.commands import DescribeConfig, Omitted, PublishConfig, RemoveConfig
+from nacos_core.features.config.commands import IS_TEMPLATE, DescribeConfig, Omitted, PublishConfig, RemoveConfig
+from nacos_core.features.values.filling import has_references
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -71,6 +72,7 @@ class ConfigCommands:
             omitted = _TYPE_FLAG
             type = rules.type_of_name(data_id) if current is None else current.type
         fields = {**attributes}
+        values = fields.pop("values", None)
         for name, flag in _FLAGS:
             given = fields.pop(name, None)
             if given is None:
@@ -95,7 +97,12 @@ class ConfigCommands:
             omitted=omitted,
             message=message,
         )
-        return msgspec.structs.replace(command, **fields) if fields else command
+        command = msgspec.structs.replace(command, **fields) if fields else command
+        if values is not None:
+            return command.with_values(rules.read_values(values), current)
+        if current is not None and current.values and has_references(command.content, type):
+            return command.with_values(IS_TEMPLATE, current)
+        return command
 
     def build_describe(
         self,

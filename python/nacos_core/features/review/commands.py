@@ -41,7 +41,7 @@ REQUEST_LATE_MS_MAX: Final = 86_400_000
 """A scheduled request that is later than this needs a new approval: its state may come from an old backup."""
 
 _COMBINABLE: Final = (config.PublishConfig, config.RemoveConfig, config.DescribeConfig)
-"""Only a quota can refuse these, so that several of them are applied all or not at all."""
+"""``_find_refusal`` knows all that can refuse these, so that several of them are applied all or not at all."""
 
 _REQUESTS: Final = ResourceKey("request")
 
@@ -202,7 +202,7 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
             if (refusal := _check_conditions(state, each)) is not None:
                 return refusal
         commands, edits = _merge(state, old, list(map(_without_conditions, new)))
-        return _check_quotas(state, commands) or _revise(state, old, self, commands, edits, now_ms)
+        return _find_refusal(state, commands) or _revise(state, old, self, commands, edits, now_ms)
 
     def _find_or_create(self, state: "StateMachine", now_ms: int) -> Request:
         if self.id:
@@ -462,7 +462,7 @@ def _merge(state: "StateMachine", old: Request, new: list[Command]) -> tuple[lis
         pairs = (*zip(kept, old.edits, strict=True), *zip(new, find_edits(state, new), strict=True))
         effective = [pair for pair in {pair[1].key: pair for pair in pairs}.values() if not pair[1].is_empty]
         commands, edits = [command for command, _ in effective], [edit for _, edit in effective]
-    elif len(new) == 1 and (not kept or type(kept[0]) is type(new[0])):
+    elif len(new) == 1 and (not kept or isinstance(kept[0], type(new[0])) or isinstance(new[0], type(kept[0]))):
         commands, edits = new, find_edits(state, new)
         if kept and isinstance(new[0], config.ConfigEdit) and edits[0].key != old.edits[0].key:
             raise CommandRefused(f"request {old.id} is about another configuration: open a new request")
@@ -470,8 +470,8 @@ def _merge(state: "StateMachine", old: Request, new: list[Command]) -> tuple[lis
         raise CommandRefused("only publications and removals can share a request: open a new request")
     if all(each.is_empty for each in edits):
         raise CommandRefused("there is nothing to review: no configuration would change")
-    if len(edits) > REQUEST_CHANGES_COUNT_MAX:
-        raise CommandRefused(f"a request changes at most {REQUEST_CHANGES_COUNT_MAX} configurations, not {len(edits)}")
+    if (count := sum(each.action != "value.fill" for each in edits)) > REQUEST_CHANGES_COUNT_MAX:
+        raise CommandRefused(f"a request changes at most {REQUEST_CHANGES_COUNT_MAX} configurations, not {count}")
     return commands, edits
 
 
@@ -507,7 +507,13 @@ def _revise(
     return request.id
 
 
-def _check_quotas(state: "StateMachine", commands: list[Command]) -> Refusal | None:
+def _find_refusal(state: "StateMachine", commands: list[Command]) -> Refusal | None:
+    """Return the refusal that one of the commands would get for a quota or for its values."""
+    edits = [each.release if isinstance(each, config.WithGray) else each for each in commands]
+    try:
+        config.check_fillings((each for each in edits if isinstance(each, config.ConfigEdit)), state)
+    except CommandRefused as error:
+        return Refusal("refused", str(error))
     publications = [(*each.key, each.content) for each in commands if isinstance(each, config.PublishConfig)]
     refusal = state.hub.configs.check_quotas(publications)
     return None if refusal is None else Refusal(*refusal)
@@ -516,7 +522,7 @@ def _check_quotas(state: "StateMachine", commands: list[Command]) -> Refusal | N
 def _carry_out(state: "StateMachine", request: Request, index: int, now_ms: int) -> NotApplied | Incomplete | None:
     """Apply the commands of an approved request. Return the problem, if there was one."""
     commands = state[Reviews].decode(request)
-    if refusal := _check_quotas(state, commands):
+    if refusal := _find_refusal(state, commands):
         return refusal
     origin = f" (request {request.id}, approved by {request.reviewer})"
     message = {"message": request.message[: max(0, MESSAGE_CHARACTERS_MAX - len(origin))] + origin}

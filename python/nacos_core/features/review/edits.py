@@ -1,6 +1,6 @@
 """Finds out what commands change: which configurations, and from which version to which."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
@@ -9,8 +9,11 @@ from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name
+from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import DEFAULT_TYPE
+from nacos_core.features.values.changes import ValueChange
+from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command, walk
 
 if TYPE_CHECKING:
@@ -18,7 +21,17 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 Action: TypeAlias = Literal[
-    "publish", "remove", "describe", "rollback", "gray.publish", "gray.remove", "gray.promote", "ai.change"
+    "publish",
+    "remove",
+    "describe",
+    "rollback",
+    "gray.publish",
+    "gray.remove",
+    "gray.promote",
+    "ai.change",
+    "value.set",
+    "value.remove",
+    "value.fill",
 ]
 
 REQUESTS_BYTES_MAX: Final = 64 * 1024 * 1024
@@ -28,10 +41,12 @@ DATA_KEY: Final = "encryptedDataKey"
 
 _ACTIONS: Final[dict[type, Action]] = {
     config.PublishConfig: "publish",
+    config.PublishWithValues: "publish",
     config.RemoveConfig: "remove",
     config.DescribeConfig: "describe",
     config.RollbackConfig: "rollback",
     config.PublishGray: "gray.publish",
+    config.PublishGrayTemplate: "gray.publish",
     config.RemoveGray: "gray.remove",
     config.PromoteGray: "gray.promote",
 }
@@ -41,6 +56,7 @@ class ReviewCommand(Command, frozen=True):
     """A command of the review itself. The commands inside it wait for a review, have had one, or are exempt."""
 
     min_version = 2
+    has_authorized_parts = True
 
 
 class Version(msgspec.Struct, frozen=True, array_like=True):
@@ -54,7 +70,8 @@ class Version(msgspec.Struct, frozen=True, array_like=True):
 class Edit(msgspec.Struct, frozen=True, array_like=True):
     """The difference that a command makes to one configuration. For a gray release: as its clients see it.
 
-    With the action ``ai.change`` it is about a resource of the AI registry (``resources``).
+    With the action ``ai.change`` it is about a resource of the AI registry (``resources``). With ``value.set`` and
+    ``value.remove`` it is about a named value, and has no group. ``value.fill`` names a user of it, without versions.
     """
 
     key: Key
@@ -70,14 +87,26 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
         return self.key[1].removeprefix("ai-") if self.action == "ai.change" else ""
 
     @property
+    def is_of_value(self) -> bool:
+        """Whether it is about a named value."""
+        return self.action in ("value.set", "value.remove")
+
+    @property
+    def permission_kind(self) -> Literal["config", "value"]:
+        """The type of ``permission_key``."""
+        return "value" if self.is_of_value else "config"
+
+    @property
     def permission_key(self) -> tuple[str, str, str]:
         """The key that the permissions of its author and its reviewer must cover."""
+        if self.is_of_value:
+            return self.key[0], "*", self.key[2]
         return permission_key(self.key[0], self.resource_kind, self.key[2]) if self.resource_kind else self.key
 
     @property
     def is_empty(self) -> bool:
         """Whether nothing changes."""
-        return self.before == self.after and self.action != "gray.promote"  # that also ends the release
+        return self.before == self.after and self.action not in ("gray.promote", "value.fill")  # they do more
 
     @property
     def bytes_count(self) -> int:
@@ -115,15 +144,40 @@ def find_edits(state: "StateMachine", commands: Iterable[Command]) -> list[Edit]
             are too large to be stored.
     """
     edits, room = [], REQUESTS_BYTES_MAX
-    for part in (part for each in commands for part in find_plain(state, each)):
-        edits.append(_find_edit(state.hub.configs, part))
-        room -= edits[-1].bytes_count
+    for edit in (edit for each in commands for edit in _find_edits_of(state, each)):
+        edits.append(edit)
+        room -= edit.bytes_count
         if room < 0:
             raise CommandRefused(f"the old and new contents exceed {REQUESTS_BYTES_MAX >> 20} MiB: split the change")
     return edits
 
 
+def _find_edits_of(state: "StateMachine", command: Command) -> Iterator[Edit]:
+    if isinstance(command, ApplyChanges):
+        yield from (_find_value_edit(state[Values], each) for each in command.values)
+    yield from (_find_edit(state.hub.configs, each) for each in find_plain(state, command))
+
+
+def _find_value_edit(values: Values, change: ValueChange) -> Edit:
+    """Return the difference of a value. It has no text of a secret, so that no view of a request can show one."""
+
+    def build(text: str | None, is_secret: bool, shared_with: tuple[str, ...], revision: int) -> Version | None:
+        if text is None:
+            return None
+        fields = {"secret": "true" if is_secret else "", "sharedWith": ",".join(shared_with), "revision": str(revision)}
+        return _build(b"" if change.is_secret else text.encode(), None, {**fields})
+
+    before = None
+    if (old := values.get(change.reference)) is not None:
+        before = build(old.current.text, old.is_secret, old.current.shared_with, old.current.revision)
+    after = build(change.text, change.is_secret, change.shared_with, revision=0)
+    action: Action = "value.remove" if after is None else "value.set"
+    return Edit((change.namespace, "", change.name), action, "", before, after)
+
+
 def _find_edit(configs: "Configs", command: config.ConfigEdit) -> Edit:
+    if isinstance(command, config.Refill):
+        return Edit(command.key, "value.fill", command.release, None, None)
     before = formal = _read(configs.get(*command.key))
     name, after = "", None
     match command:
@@ -150,7 +204,8 @@ def _publish(old: Version | None, command: config.PublishConfig) -> Version:
         if old is None or not (command.omitted & attribute.omitted if attribute.omitted else value is None):
             fields[attribute.name] = value
     keeps_schema = old is not None and "schema" in old.fields and command.schema is None
-    if old is None or not (command.omitted & config.Omitted.TYPE or (keeps_schema and command.type == DEFAULT_TYPE)):
+    keeps_type = command.omitted & config.Omitted.TYPE and command.values is None
+    if old is None or not (keeps_type or (keeps_schema and command.type == DEFAULT_TYPE)):
         fields["type"] = command.type
     return _build(command.content, old, fields)
 
@@ -164,9 +219,8 @@ def _change_gray(
         if release is None:
             raise CommandRefused(f"there is no gray release '{command.name}' of {command.data_id}")
         view = release.config
-        return formal, _build(
-            view.content, formal or _read(view), {"type": view.type, DATA_KEY: view.encrypted_data_key}
-        )
+        own = {"type": view.type, DATA_KEY: view.encrypted_data_key, "values": view.values}
+        return formal, _build(view.content, formal or _read(view), own)
     before = formal if release is None else _release(formal, release.config, release)
     return before, formal if isinstance(command, config.RemoveGray) else _release(formal, command, command)
 
@@ -177,6 +231,7 @@ def _release(
     fields = {
         "type": own.type or (DEFAULT_TYPE if formal is None else formal.fields.get("type")),
         DATA_KEY: own.encrypted_data_key,
+        "values": own.values,
         "grayRule": f"{terms.kind} {terms.rule}",
         "grayPriority": str(terms.priority),
         "grayAppName": own.application,

@@ -94,8 +94,10 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
         for each in self.edits:
             if each.resource_kind:
                 yield each.action, f"{each.resource_kind} {each.key[0]}/{each.key[2]}", detail
+            elif each.is_of_value:
+                yield each.action, f"{each.key[0]}:*:value/{each.key[2]}", detail
             else:
-                action = each.action if each.release else f"config.{each.action}"
+                action = each.action if "." in each.action else f"config.{each.action}"
                 yield action, "{}:{}:config/{}".format(*each.key), detail
 
 

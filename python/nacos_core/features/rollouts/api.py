@@ -7,6 +7,7 @@ import msgspec
 
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.config import gray
+from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
@@ -18,7 +19,16 @@ from nacos_core.server.authorization import ANY, author_of, check, config_reader
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, Route, endpoint
 from nacos_core.server.numbers import integer
-from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, document, text
+from nacos_core.server.parameters import (
+    ALWAYS,
+    NAMESPACE_ID_INPUT,
+    Input,
+    Parameters,
+    composed,
+    document,
+    optional_text,
+    text,
+)
 from nacos_core.server.writers import MissingParameter
 
 _PAUSED_COPY: Final = (
@@ -133,6 +143,7 @@ class NewRollout(Parameters):
     key: Key = _KEY
     content: str = document("content", "New content of the configuration.", required=ALWAYS)
     type: str = text("type", "Type of the content (default: that of the formal version).")
+    values: str | None = optional_text(Input("values", ATTRIBUTES["values"].meaning))
     encrypted_data_key: str = text("encryptedDataKey", "Key with which a client has encrypted the content.")
     cas_md5: str = text("casMd5", "Start only if the formal version has this MD5.", header="casMd5")
     steps: str = text("steps", f"Rising percentages (default: {plan.STEPS_DEFAULT}).", default=plan.STEPS_DEFAULT)
@@ -161,7 +172,7 @@ def start_rollout(call: Call, params: NewRollout) -> Deferred:
         *params.key,
         params.content,
         params.type,
-        {},
+        {"values": params.values},
         cas_md5=params.cas_md5,
         encrypted_data_key=params.encrypted_data_key,
         source_user=params.author,

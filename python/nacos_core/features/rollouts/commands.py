@@ -22,7 +22,7 @@ from nacos_core.features.rollouts.state import (
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Webhooks
-from nacos_core.replication.commands import Command, Parts, RawOutcome, Refusal, ResourceKey, from_core, md5
+from nacos_core.replication.commands import Command, NotApplied, Parts, RawOutcome, Refusal, ResourceKey, from_core, md5
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -76,7 +76,8 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
             raise CommandRefused(f"rollout {active[key].id} of {key[2]} has not ended: wait for it, or abort it")
         if len(active) >= ROLLOUTS_COUNT_MAX:
             raise CommandRefused(f"{ROLLOUTS_COUNT_MAX} rollouts are active, which is the maximum: wait for one")
-        if state.hub.configs.md5(*key) == new_md5:
+        formal = state.hub.configs.get(*key)
+        if formal is not None and (formal.md5, formal.values) == (new_md5, self.release.values):
             raise CommandRefused(f"{key[2]} has this content already: there is nothing to roll out")
         for each in state.hub.configs.grays(*key):
             if each.name == RELEASE or (each.priority == 0 and each.name > RELEASE):
@@ -207,7 +208,7 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
         if self.threshold != rollout.threshold:
             rule, config = f"{self.threshold / 100:g}", stored.config
             release = replace(rollout.release, rule=rule, content=config.content, type=config.type)
-            if isinstance(outcome := release.apply(state, index, now_ms), Refusal):
+            if isinstance(outcome := state.apply_command(release, index, now_ms), NotApplied):
                 return _hold(rollout, f"the next step cannot be published: {outcome.text}")
         count = sum(each.position < self.threshold for each in self.baseline.addresses)
         is_next = self.step > rollout.step
@@ -249,7 +250,7 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
                 source_ip=by.source_ip,
                 message=by.message,
             )
-            if isinstance(outcome := promotion.apply(state, index, now_ms), Refusal):
+            if isinstance(outcome := state.apply_command(promotion, index, now_ms), NotApplied):
                 return _hold(rollout, f"the new version cannot become the formal one: {outcome.text}")
         return _end(state, index, now_ms, rollout, self.ending, self.reason)
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.config.commands import PublishGray
+from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.survey import RELEASE, Address
 from nacos_core.replication.commands import encode, md5
@@ -57,7 +57,7 @@ class Rollout(msgspec.Struct, frozen=True, array_like=True):
     """A rollout. A round is one observation of a step; a step without a clear result gets another round."""
 
     id: int
-    release: PublishGray
+    release: PublishGray | PublishGrayTemplate
     """The gray release without its content, which is in the store."""
     steps: list[int]
     """Rising percentages; the last one is 100."""

@@ -1,5 +1,6 @@
 """Turns an event of the history of configurations into an event for webhooks."""
 
+from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.features.config.hiding import hidden_difference
@@ -32,13 +33,13 @@ def describe(change: "HistoryEvent") -> Event:
     return Event("config.changed", change.stamped_ms, change.namespace, summary, details)
 
 
-def compare(change: "HistoryEvent") -> str:
+def compare(change: "HistoryEvent", known: Collection[str] = ()) -> str:
     """Return the difference with its secrets hidden; empty for large contents. This can take a second."""
     old, new = None if change.operation == "I" else change.config, change.updated
     if any(each is not None and len(each.content) > COMPARED_BYTES_MAX for each in (old, new)):
         return ""
     type = (new or change.config).type
-    text = hidden_difference(_text(old), _text(new), type, change.data_id, "before", "after", change.config.type)
+    text = hidden_difference(_text(old), _text(new), type, change.data_id, "before", "after", change.config.type, known)
     return text if len(text) <= DIFFERENCE_CHARACTERS_MAX else text[:DIFFERENCE_CHARACTERS_MAX] + "…"
 
 

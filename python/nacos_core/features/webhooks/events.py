@@ -4,8 +4,11 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.features.values.state import Value
+
 EventType: TypeAlias = Literal[
     "config.changed",
+    "value.changed",
     "review.requested",
     "review.decided",
     "rollout.ended",
@@ -28,3 +31,23 @@ class Event(msgspec.Struct, frozen=True, array_like=True):
     """One sentence for people."""
     details: dict[str, str | int] = {}
     """The same for programs, by names in camel case."""
+
+
+def describe_value(value: Value, namespace: str, users_count: int) -> Event:
+    """Return the event of a changed value for a namespace that has or uses it. It has no text, not even a plain one."""
+    version = value.current
+    existed = len(value.versions) > 1 and value.versions[1].text is not None
+    operation = "removed" if value.is_removed else "changed" if existed else "created"
+    summary = f"Value {value.reference} was {operation}" + (f" by {version.user}" if version.user else "")
+    if users_count:
+        summary += f", which fills in {users_count} of the configurations in {namespace}"
+    summary += f": {version.message}" if version.message else "."
+    details: dict[str, str | int] = {
+        "name": value.reference,
+        "operation": operation,
+        "usersCount": users_count,
+        "user": version.user or "",
+        "message": version.message,
+        "applyId": version.revision,
+    }
+    return Event("value.changed", version.changed_ms, namespace, summary, details)

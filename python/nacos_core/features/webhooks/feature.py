@@ -7,11 +7,19 @@ from typing import Final
 
 import trio
 
+from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks import commands, rules
 from nacos_core.features.webhooks.state import Webhooks
+from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family
+
+
+def _create_state(state: StateMachine) -> Webhooks:
+    webhooks = Webhooks()
+    state[Values].when_changed(webhooks.announce_value)
+    return webhooks
 
 
 def _open(host: Host) -> None:
@@ -45,7 +53,7 @@ def _measure(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    state=[lambda state: Webhooks()],
+    state=[_create_state],
     commands=commands.COMMANDS,
     rare_endpoints=[f"{__package__}.api"],
     open=_open,

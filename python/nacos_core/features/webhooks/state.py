@@ -4,12 +4,14 @@ Changes of configurations are not queued here: each target has a position in the
 """
 
 from collections import deque
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.webhooks.events import Event
+from nacos_core.features.values.state import Value
+from nacos_core.features.webhooks.events import Event, describe_value
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -102,6 +104,11 @@ class Webhooks:
         if any(each.wants(event.type, event.namespace) for each in self.targets.values()):
             self._events.append(event)
             self.last_number += 1
+
+    def announce_value(self, value: Value, users_counts: Mapping[str, int]) -> None:
+        """Queue the events of a changed value: see ``values.state.Observer``."""
+        for namespace in sorted({value.namespace, *users_counts}):
+            self.announce(describe_value(value, namespace, users_counts.get(namespace, 0)))
 
     def add(self, target: Target, index: int, last_change_id: int) -> None:
         """Add a target. It gets the events from now on."""

@@ -1,8 +1,10 @@
 //! Gray releases: versions of a config for some clients, beside the formal version for all others (docs/gray.md,
 //! protocol/semantics.md section 4.1).
 
+use super::finished::select_served;
 use super::{
-    Change, ClientContext, Config, ConfigKey, Configs, Entry, KeyParts, Md5, OverQuota, Removal, Rule, StoredConfig,
+    Change, ClientContext, Config, ConfigKey, Configs, Entry, Finished, KeyParts, Md5, OverQuota, Removal, Rule,
+    StoredConfig,
 };
 use crate::limits::GRAYS_PER_CONFIG_COUNT_MAX;
 use std::cmp::Reverse;
@@ -25,6 +27,8 @@ pub struct Gray {
     /// Shared with the history.
     pub spec: Arc<GraySpec>,
     pub version: Arc<StoredConfig>,
+    /// What clients get instead of `version`, if that is a template.
+    pub finished: Option<Arc<Finished>>,
 }
 
 /// Gray releases of one config in the order of evaluation; shared with frozen copies for snapshots.
@@ -116,7 +120,7 @@ impl Configs {
             }
         };
         let spec = Arc::new(spec);
-        self.entries[id].set_gray(Gray { spec: Arc::clone(&spec), version });
+        self.entries[id].set_gray(Gray { spec: Arc::clone(&spec), version, finished: None });
         if let Some(change) = change {
             self.record_of(id, change, Some(spec));
         }
@@ -157,6 +161,7 @@ impl Configs {
         let formal: &Config = before.map_or(&gray.version, |before| before);
         let config = Config {
             content: gray.version.content.clone(),
+            is_template: gray.version.is_template,
             kind: gray.version.kind.clone(),
             encrypted_data_key: gray.version.encrypted_data_key.clone(),
             create_user: by.source_user.clone(),
@@ -165,7 +170,9 @@ impl Configs {
             modified_ms: by.stamped_ms,
             ..formal.clone()
         };
-        let md5 = self.put(key, config);
+        let id = self.find_or_insert(key);
+        self.entries[id].finished = gray.finished;
+        let md5 = self.store(id, StoredConfig::new(config)).digest();
         self.remove_gray(key, name, by);
         Ok(md5)
     }
@@ -218,11 +225,12 @@ impl Entry {
             let client = client();
             grays.iter().find(|gray| gray.spec.rule.matches(self.key.parts(), &client))
         });
-        match gray {
-            Some(gray) => Some(SelectedConfig { config: &gray.version, gray: Some(gray) }),
-            None if by_tag => None,
-            None => self.config.as_ref().map(|config| SelectedConfig { config, gray: None }),
-        }
+        let (version, finished) = match gray {
+            Some(gray) => (&gray.version, &gray.finished),
+            None if by_tag => return None,
+            None => (self.config.as_ref()?, &self.finished),
+        };
+        Some(SelectedConfig { config: select_served(version, finished.as_ref())?, gray })
     }
 
     fn set_gray(&mut self, gray: Gray) {

@@ -1,6 +1,7 @@
 //! The config store: contents with md5, history, gray releases, quotas and listeners.
 
 mod describe;
+mod finished;
 mod gray;
 mod history;
 mod listeners;
@@ -18,6 +19,7 @@ mod watchers;
 mod withheld;
 
 pub use crate::registry::{KeyParts, SnapshotError};
+pub use finished::{FilledTemplate, Filling, Finished};
 pub use gray::{Gray, GrayPublication, GrayRefused, GraySpec, SelectedConfig};
 pub use history::{Change, Event, Removal};
 pub use listeners::{Delivery, ListenerCount};
@@ -51,6 +53,8 @@ pub type ConfigKey = ResourceKey;
 struct Entry {
     key: ConfigKey,
     config: Option<Arc<StoredConfig>>,
+    /// What clients get instead of `config`, if that is a template.
+    finished: Option<Arc<Finished>>,
     /// `None` for nearly all keys. Gray releases can exist without a formal config.
     grays: Option<Grays>,
     history: Option<Events>,

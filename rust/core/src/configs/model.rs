@@ -34,6 +34,8 @@ pub struct Config {
     pub created_ms: u64,
     /// Wall-clock time of the last publication.
     pub modified_ms: u64,
+    /// Whether the content refers to named values. Clients then get a [`Finished`](super::Finished) content.
+    pub is_template: bool,
 }
 
 /// An optional text of a config.
@@ -148,9 +150,14 @@ impl StoredConfig {
         may_be_equal && self.config.content == other.config.content
     }
 
+    /// Return whether clients get the same content from both versions, as long as no value changes.
+    pub(super) fn serves_like(&self, other: &Self) -> bool {
+        self.is_template == other.is_template && self.has_content_of(other)
+    }
+
     /// Return whether both versions differ at most in user, ip and time of the publication.
     pub(super) fn is_equivalent_to(&self, other: &Self) -> bool {
-        self.has_content_of(other)
+        self.serves_like(other)
             && self.kind == other.kind
             && self.encrypted_data_key == other.encrypted_data_key
             && self.app_name == other.app_name

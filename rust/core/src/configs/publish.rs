@@ -99,7 +99,7 @@ impl Configs {
             }
         }
         let config = StoredConfig::new(config);
-        let changed = stored.is_none_or(|stored| !config.has_content_of(stored));
+        let changed = stored.is_none_or(|stored| !config.serves_like(stored));
         let id = found.unwrap_or_else(|| self.insert(ConfigKey::new(key)));
         Published::Stored { config: self.store(id, config), changed }
     }

@@ -1,6 +1,6 @@
 //! Rollback of a config to its version before an event.
 
-use super::{Change, Config, Configs, KeyParts, Md5, OverQuota, Removal, StoredConfig};
+use super::{Change, Config, Configs, KeyParts, Md5, OverQuota, Removal};
 use std::sync::Arc;
 
 /// Outcome of a rollback.
@@ -54,12 +54,13 @@ impl Configs {
             modified_ms: by.stamped_ms,
             ..Config::clone(&before)
         };
-        let last = self.get(key).map(StoredConfig::digest);
+        let is_template = config.is_template;
+        let last = self.get(key).map(|last| (last.digest(), last.is_template));
         if last.is_none() {
             self.check_count_quota(key)?;
         }
         let md5 = self.put(key, config);
-        Ok(RolledBack::Stored { md5, changed: last != Some(md5) })
+        Ok(RolledBack::Stored { md5, changed: last != Some((md5, is_template)) })
     }
 }
 

@@ -1,11 +1,12 @@
 //! Encoding of configs with their history. Listeners are not included, because clients send their keys again.
 
+use super::finished::select_served;
 use super::gray::Grays;
 use super::history::{Events, History, may_have_old_events};
 use super::pages::Pages;
 use super::{
-    ATTRIBUTES, Change, Config, ConfigKey, Configs, Entry, Event, Gray, GraySpec, Removal, Rule, SnapshotError,
-    StoredConfig,
+    ATTRIBUTES, Change, Config, ConfigKey, Configs, Entry, Event, Filling, Finished, Gray, GraySpec, Removal, Rule,
+    SnapshotError, StoredConfig,
 };
 use crate::limits::HISTORY_KEEP_COUNT;
 use crate::registry::Content;
@@ -45,6 +46,8 @@ const GRAY_BYTES_MIN: usize = 3 * 4 + 4 + 1;
 const SAME_VERSION: u8 = 0;
 const SAME_CONTENT: u8 = 1;
 const NEW_VERSION: u8 = 2;
+/// Flag in one of the two kinds above. If the version is a current one, its finished content follows it.
+const IS_TEMPLATE: u8 = 0x80;
 
 impl Configs {
     /// Return a copy of all configs and their history that can be encoded while the store changes.
@@ -72,7 +75,9 @@ impl Configs {
         let mut before: Vec<ReplacedEntry> = Vec::new();
         for (id, entry) in self.entries.iter_mut().filter(|(_, entry)| entry.has_data()) {
             entry.has_old_events = false;
-            before.push((id, entry.config.take(), entry.grays.take(), entry.history.take()));
+            let (config, finished) = (entry.config.take(), entry.finished.take());
+            let served = config.and_then(|config| select_served(&config, finished.as_ref()).cloned());
+            before.push((id, served, entry.grays.take(), entry.history.take()));
         }
         self.counts.clear();
         self.gray_count = 0;
@@ -116,9 +121,8 @@ impl Configs {
                 Some((_, config, grays, _)) => (config.as_ref(), grays.as_ref()),
                 None => (None, None),
             };
-            if old.map(|old| &old.content) != entry.config.as_ref().map(|new| &new.content)
-                || old_grays != entry.grays.as_ref()
-            {
+            let new = entry.config.as_ref().and_then(|config| select_served(config, entry.finished.as_ref()));
+            if old.map(|old| &old.content) != new.map(|new| &new.content) || old_grays != entry.grays.as_ref() {
                 changed.push(entry.key.clone());
             }
         }
@@ -135,7 +139,7 @@ pub struct Replaced {
     pub before: Vec<ReplacedEntry>,
 }
 
-/// Replaced data of one entry: number, config, gray releases and history.
+/// Replaced data of one entry: number, the config that clients got, gray releases and history.
 type ReplacedEntry = (u32, Option<Arc<StoredConfig>>, Option<Grays>, Option<Events>);
 
 /// Size of configs with their history.
@@ -244,7 +248,8 @@ impl FrozenConfigs {
 }
 
 /// Write an entry without its first `skipped_count` events.
-fn encode_entry(out: &mut impl Write, Entry { key, history, config, grays, .. }: &Entry, skipped_count: usize) {
+fn encode_entry(out: &mut impl Write, entry: &Entry, skipped_count: usize) {
+    let Entry { key, history, config, finished, grays, .. } = entry;
     for text in [key.namespace(), key.group(), key.name()] {
         out.put_bytes(text.as_bytes());
     }
@@ -252,7 +257,7 @@ fn encode_entry(out: &mut impl Write, Entry { key, history, config, grays, .. }:
     versions.put_events(history.as_deref(), skipped_count);
     let has_config = if config.is_some() { HAS_CONFIG } else { 0 };
     versions.out.put_u8(has_config | if grays.is_some() { HAS_GRAYS } else { 0 });
-    config.iter().for_each(|config| versions.put(config));
+    config.iter().for_each(|config| versions.put_current(config, finished.as_deref()));
     grays.iter().for_each(|grays| versions.put_grays(grays));
 }
 
@@ -296,9 +301,22 @@ impl<'a, W: Write> VersionWriter<'a, W> {
 
     fn put_grays(&mut self, grays: &'a [Gray]) {
         self.out.put_count(grays.len());
-        for Gray { spec, version } in grays {
+        for Gray { spec, version, finished } in grays {
             encode_spec(self.out, spec);
-            self.put(version);
+            self.put_current(version, finished.as_deref());
+        }
+    }
+
+    fn put_current(&mut self, config: &'a StoredConfig, finished: Option<&Finished>) {
+        self.put(config);
+        if config.is_template {
+            self.out.put_u8(finished.is_some().into());
+        }
+        if let Some(Finished { config, references }) = finished {
+            self.out.put_shared(&config.content);
+            self.out.put_u64(config.modified_ms);
+            self.out.put_count(references.len());
+            references.iter().for_each(|reference| self.out.put_bytes(reference.as_bytes()));
         }
     }
 
@@ -310,7 +328,7 @@ impl<'a, W: Write> VersionWriter<'a, W> {
             Some(last) if last.has_content_of(config) => SAME_CONTENT,
             _ => NEW_VERSION,
         };
-        self.out.put_u8(kind);
+        self.out.put_u8(kind | if config.is_template && kind != SAME_VERSION { IS_TEMPLATE } else { 0 });
         if kind == NEW_VERSION {
             self.out.put_shared(&config.content);
         }
@@ -392,12 +410,13 @@ impl VersionReader<'_, '_> {
             return Err(self.reader.invalid("flag"));
         }
         let config = if flags & HAS_CONFIG != 0 { Some(self.next()?) } else { None };
+        let finished = config.as_ref().map_or(Ok(None), |config| self.finished(config))?;
         let grays = if flags & HAS_GRAYS != 0 { Some(self.grays()?) } else { None };
         if flags == 0 && history.is_none() {
             return Err(self.reader.invalid("key"));
         }
         let has_old_events = may_have_old_events(config.is_some(), history.as_ref());
-        Ok(Entry { key, config, grays, history, has_old_events })
+        Ok(Entry { key, config, finished, grays, history, has_old_events })
     }
 
     fn events(&mut self, last_id: u64) -> Result<Option<Events>, SnapshotError> {
@@ -426,7 +445,8 @@ impl VersionReader<'_, '_> {
     fn grays(&mut self) -> Result<Grays, SnapshotError> {
         let mut grays = Vec::<Gray>::new();
         for _ in 0..self.reader.count(GRAY_BYTES_MIN)? {
-            let gray = Gray { spec: Arc::new(decode_spec(self.reader)?), version: self.next()? };
+            let (spec, version) = (Arc::new(decode_spec(self.reader)?), self.next()?);
+            let gray = Gray { spec, finished: self.finished(&version)?, version };
             let is_behind = grays.last().is_none_or(|last| last.sort_key() < gray.sort_key());
             if !is_behind || grays.iter().any(|other| other.spec.name == gray.spec.name) {
                 return Err(self.reader.invalid("order of gray releases"));
@@ -436,14 +456,31 @@ impl VersionReader<'_, '_> {
         if grays.is_empty() { Err(self.reader.invalid("gray release")) } else { Ok(Arc::new(grays)) }
     }
 
+    /// Read the finished content that follows a current version, if that is a template.
+    fn finished(&mut self, version: &StoredConfig) -> Result<Option<Arc<Finished>>, SnapshotError> {
+        if !version.is_template || self.reader.u8()? == 0 {
+            return Ok(None);
+        }
+        let (content, modified_ms) = (self.reader.bytes()?, self.reader.u64()?);
+        let count = self.reader.count(4)?;
+        let references = (0..count).map(|_| self.reader.text("reference").map(Box::from)).collect::<Result<_, _>>()?;
+        let finished = Finished::new(version, Filling { content, references }, modified_ms);
+        if finished.config.content.len() > LAZY_MD5_BYTES_MAX {
+            self.large.push(Arc::clone(&finished.config));
+        }
+        Ok(Some(finished))
+    }
+
     fn next(&mut self) -> Result<Arc<StoredConfig>, SnapshotError> {
-        let content = match (self.reader.u8()?, &self.last) {
-            (SAME_VERSION, Some(last)) => return Ok(Arc::clone(last)),
+        let kind = self.reader.u8()?;
+        let is_template = kind & IS_TEMPLATE != 0;
+        let content = match (kind & !IS_TEMPLATE, &self.last) {
+            (SAME_VERSION, Some(last)) if !is_template => return Ok(Arc::clone(last)),
             (SAME_CONTENT, Some(last)) => last.content.clone(),
             (NEW_VERSION, _) => self.reader.bytes()?,
             _ => return Err(self.reader.invalid("version")),
         };
-        let config = StoredConfig::new(decode_attributes(self.reader, content)?);
+        let config = StoredConfig::new(Config { is_template, ..decode_attributes(self.reader, content)? });
         let version = Arc::new(config.with_id(self.reader.u64()?));
         if version.content.len() > LAZY_MD5_BYTES_MAX {
             self.large.push(Arc::clone(&version));

@@ -1,6 +1,6 @@
 //! Storing, reading and removing configs.
 
-use super::{Change, Config, ConfigKey, Configs, Entry, KeyParts, Md5, Removal, StoredConfig};
+use super::{Change, Config, ConfigKey, Configs, Entry, Finished, KeyParts, Md5, Removal, StoredConfig};
 use std::sync::Arc;
 
 impl Configs {
@@ -26,7 +26,9 @@ impl Configs {
                 (Arc::clone(&config), Some(Change::Inserted(config)))
             }
         };
-        self.entries[id].config = Some(Arc::clone(&config));
+        let entry = &mut self.entries[id];
+        entry.finished = Finished::carry_over(entry.finished.take(), &config);
+        entry.config = Some(Arc::clone(&config));
         if let Some(change) = change {
             self.record(id, change);
         }
@@ -38,6 +40,7 @@ impl Configs {
         let id = self.find(key)?;
         let entry = &mut self.entries[id];
         let removed = entry.config.take()?;
+        entry.finished = None;
         self.order.remove(&entry.key);
         self.watches.note(&entry.key, false);
         self.counts.take(&entry.key);
@@ -96,7 +99,7 @@ impl Configs {
     /// Insert an entry for a new key.
     pub(super) fn insert(&mut self, key: ConfigKey) -> u32 {
         let hash = self.hash.of(key.parts());
-        let entry = Entry { key, config: None, grays: None, history: None, has_old_events: false };
+        let entry = Entry { key, config: None, finished: None, grays: None, history: None, has_old_events: false };
         let inserted = self.entries.insert(entry);
         self.index.insert_unique(hash, (hash, inserted), |(hash, _)| *hash);
         inserted

@@ -15,9 +15,14 @@ impl Configs {
     }
 
     pub(super) fn note_new_change(&mut self, at: u32, change: &Change, is_gray: bool) {
-        let Some(new_changes) = &mut self.new_changes else { return };
         // No notification follows a change of attributes, so it must not hide an earlier change of the content.
-        if is_gray || !matches!(change, Change::Updated(old, new) if new.has_content_of(old)) {
+        if is_gray || !matches!(change, Change::Updated(old, new) if new.serves_like(old)) {
+            self.note_new_content(at);
+        }
+    }
+
+    pub(super) fn note_new_content(&mut self, at: u32) {
+        if let Some(new_changes) = &mut self.new_changes {
             new_changes.insert(self.entries[at].key.clone());
         }
     }

@@ -37,6 +37,7 @@ pub fn read_publication(command: &[u8], stamped_ms: u64) -> Option<Publication<'
         // The store keeps the creation time of an existing config.
         created_ms: stamped_ms,
         modified_ms: stamped_ms,
+        is_template: false,
     };
     let omitted = if fields.left() > 0 { u32::try_from(fields.number()?).ok()? } else { 0 };
     let message = fields.optional_text()?.unwrap_or_default();

@@ -10,7 +10,7 @@ from nacos_core import _core, limits
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused, ParameterRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.commands import PublishWithValues
 from nacos_core.features.config.service import ConfigCommands
 
 SERVICE = ConfigCommands()
@@ -118,12 +118,12 @@ def test_content_length_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_store_and_log_have_all_attributes() -> None:
     hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-    given = {name: f"the {name}" for name in ATTRIBUTES}
+    given = {name: f"the {name}" for name in ATTRIBUTES if name != "values"}
     hub.configs.put("n", "G", "a", b"1", type="text", now_ms=1, **given)
     view = hub.configs.get("n", "G", "a")
     assert view is not None
-    assert view.attributes() == given
-    assert set(PublishConfig.__struct_fields__) >= set(given)
+    assert view.attributes() == given | {"values": None}
+    assert set(PublishWithValues.__struct_fields__) >= set(ATTRIBUTES)
 
 
 def test_removal_validates_names() -> None:

@@ -1,5 +1,6 @@
 """Secrets are hidden in contents and differences."""
 
+import hashlib
 import json
 from types import SimpleNamespace
 
@@ -8,11 +9,12 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nacos_core.features.config import secret_values
+from nacos_core.features.config import secret_patterns, secret_values
 from nacos_core.features.config.hiding import (
     CHANGED_MASK,
     HIDING_CHARACTERS_MAX,
     MASK,
+    NEW_MASK,
     hidden_difference,
     hide,
     hide_pair,
@@ -21,6 +23,22 @@ from nacos_core.features.config.hiding import (
 from support.work import within_steps
 
 EXAMPLES = [
+    ("yaml", "password: !S3C\nb: 1", "password: #\nb: 1"),
+    ("yaml", "password: &S3C\nb: 1", "password: #\nb: 1"),
+    ("yaml", "password: *S3C\nb: 1", "password: #\nb: 1"),
+    ("yaml", "password: {S3C}\nb: 1", "password: {#}\nb: 1"),
+    ("yaml", "password: #S3C\nb: 1", "password: \\##\nb: 1"),
+    ("yaml", "password: S3C # was S3C-1\npwd: S3C # ask Ann", "password: # \\# #\npwd: # \\# ask Ann"),
+    ("yaml", "passwords:\n  # ann: S3C\nb: 1", "passwords:\n  \\# ann: #\nb: 1"),
+    ("yaml", "\ufeff# é😀\r\né: é😀\r\npassword: S3C\r\nb: 1", "\ufeff\\# é😀\r\né: é😀\r\npassword: #\r\nb: 1"),
+    ("yaml", "a: 1\n---\ntoken: !!str S3C\nb: @b@", "a: 1\n---\ntoken: !!str #\nb: @b@"),
+    ("yaml", "a: |\n  [db]\n  pwd = 'S3C'\n  b = 1\n", "a: |\n  [db]\n  pwd = '#'\n  b = 1\n"),
+    ("yaml", "x: {y: S3C}\npassword: ${x.y}", "x: {y: #}\npassword: ${x.y}"),
+    ("yaml", "a: https://h/T0/S3Cx9Qp2Lm7Rt4Vb8Nk1Zs5d", "a: https:#"),
+    ("xml", "<a><!-- <pwd>S3C</pwd> --><b>1</b></a>", "<a><!-- <pwd>#</pwd> --><b>1</b></a>"),
+    ("xml", '<a url="h?a=1&amp;password=S3C&amp;b=1"/>', '<a url="h?a=1&amp;password=#&amp;b=1"/>'),
+    ("properties", "a[0].value=S3C\na[0].name=token\na[1].value=b", "a[0].value=#\na[0].name=token\na[1].value=b"),
+    ("properties", "jwt:\n  key: |\n    a: S3C\nb: 1", "jwt:\n  key: #\nb: 1"),
     ("properties", "db.password=S3C\nport=1", "db.password=#\nport=1"),
     ("properties", "db.password = S3C # S3C\r\nport=1", "db.password = #\r\nport=1"),
     ("properties", "db.password S3C:S3C\nport 1", "db.password #\nport 1"),
@@ -34,17 +52,17 @@ EXAMPLES = [
     ("properties", "url=jdbc:sqlserver://h;password=S3C;a=b\nb=1", "url=jdbc:sqlserver://h;password=#\nb=1"),
     ("properties", "url=jdbc:oracle:thin:scott/S3C@h:1521", "url=jdbc:oracle:thin:scott/#@h:1521"),
     ("yaml", "a:\n  password: S3C\n  port: 1", "a:\n  password: #\n  port: 1"),
-    ("yaml", "secret: |\n  S3C\n\n  # S3C\n  a: S3C\nport: 1", "secret: #\nport: 1"),
+    ("yaml", "secret: |\n  S3C\n\n  # S3C\n  a: S3C\nport: 1", "secret: |\n  #\nport: 1"),
     ("yaml", "secret: S3C\n  S3C\nport: 1", "secret: #\nport: 1"),
     ("yaml", 'secret: "S3C\nS3C"\nport: 1', 'secret: "#"\nport: 1'),
-    ("yaml", "credentials:\n  a: S3C\n# S3C\n  b: [S3C]\nport: 1", "credentials: #\nport: 1"),
-    ("yaml", "tokens:\n- S3C\n- S3C\nport: 1", "tokens: #\nport: 1"),
+    ("yaml", "credentials:\n  a: S3C\n# S3C\n  b: [S3C]\nport: 1", "credentials:\n  a: #\n\\# #\n  b: [#]\nport: 1"),
+    ("yaml", "tokens:\n- S3C\n- S3C\nport: 1", "tokens:\n- #\n- #\nport: 1"),
     ("yaml", "- password: S3C\n  user: a\n- user: b", "- password: #\n  user: a\n- user: b"),
     ("yaml", "db: {password: 'S3C''S3C', user: a}", "db: {password: '#', user: a}"),
     ("yaml", "db: {password: S3C\n    S3C, user: a}", "db: {password: #, user: a}"),
-    ("yaml", "db: {tokens: [S3C'S3C, 'S3C],S3C']}\nb: 1", "db: {tokens: #"),
+    ("yaml", "db: {tokens: [S3C'S3C, 'S3C],S3C']}\nb: 1", "db: {tokens: [#, '#']}\nb: 1"),
     ("yaml", "? password\n: S3C\nport: 1", "? password\n: #\nport: 1"),
-    ("yaml", "a: &x S3C\nb: 1\npassword: *x", "a: &x #\nb: 1\npassword: #"),
+    ("yaml", "a: &x S3C\nb: 1\npassword: *x", "a: &x #\nb: 1\npassword: *x"),
     (
         "yaml",
         "- name: DB_PASSWORD\n  value: S3C\n- name: A\n  value: b",
@@ -52,27 +70,31 @@ EXAMPLES = [
     ),
     ("yaml", "url: redis://:S3C@S3C/S3C@host:6379/0", "url: redis://:#@host:6379/0"),
     ("yaml", "dsn: root:S3C@tcp(h:3306)/d", "dsn: root:#@tcp(h:3306)/d"),
-    ("yaml", "a: ${DB_PASSWORD:S3C}\nb: 1", "a: ${DB_PASSWORD:#\nb: 1"),
+    ("yaml", "a: ${DB_PASSWORD:S3C}\nb: 1", "a: ${DB_PASSWORD:#}\nb: 1"),
     ("yaml", "数据库密码: S3C\nmax: 1", "数据库密码: #\nmax: 1"),
     ("json", '{"password":"S3C\\"S3C","port":1}', '{"password":"#","port":1}'),
-    ("json", '{"token"\n:\n12345, "secrets": {"a": ["S3C]}"]}, "b": 1}', '{"token"\n:\n"#", "secrets": "#", "b": 1}'),
-    ("json", '{"pass\\u0077ord": "", "a": 1}', '{"pass\\u0077ord": "#", "a": 1}'),
+    (
+        "json",
+        '{"token"\n:\n12345, "secrets": {"a": ["S3C]}"]}, "b": 1}',
+        '{"token"\n:\n"#", "secrets": {"a": ["#"]}, "b": 1}',
+    ),
+    ("json", '{"pass\\u0077ord": "S3C", "a": 1}', '{"pass\\u0077ord": "#", "a": 1}'),
     ("json", '{"a":"amqp://u:S3C@h","b":"c@d"}', '{"a":"amqp://u:#@h","b":"c@d"}'),
-    ("json", '{"a": "{\\"token\\": \\"S3C\\"}", "b": "\\n"}', '{"a": "#", "b": "\\n"}'),
+    ("json", '{"a": "{\\"token\\": \\"S3C\\"}", "b": "\\n"}', '{"a": "{\\"token\\": \\"#\\"}", "b": "\\n"}'),
     ("json", '[{"name": "token", "value": "S3C"}, {"value": 1}]', '[{"name": "token", "value": "#"}, {"value": 1}]'),
     ("json", '["--password", "S3C", "-v"]', '["--password", "#", "-v"]'),
     ("json", '{ // comment\n"token": "S3C",\n"a": 1,}', '{ // comment\n"token": "#",\n"a": 1,}'),
     ("json", '{"a": 1, "token": ["S3C",\n"S3C"', '{"a": 1, "token": #'),
-    ("toml", 'token = """\nS3C "S3C"\nb = S3C"""\nport = 1', 'token = "#"\nport = 1'),
-    ("toml", 'tokens = [ # S3C]\n"S3C",\n]\nport = 1', "tokens = #\nport = 1"),
+    ("toml", 'token = """\nS3C "S3C"\nb = S3C"""\nport = 1', 'token = """#"""\nport = 1'),
+    ("toml", 'tokens = [ # S3C]\n"S3C",\n]\nport = 1', 'tokens = [ \\# #\n"#",\n]\nport = 1'),
     (
         "toml",
         "[db.secrets]\na = 'S3C'\nb = '''\n[S3C]\n'''\n[web]\nport = 1",
-        "[db.secrets]\na = '#'\nb = '#'\n[web]\nport = 1",
+        "[db.secrets]\na = '#'\nb = '''#'''\n[web]\nport = 1",
     ),
     ("toml", 'db = { password = "S3C", user = "a" }', 'db = { password = "#", user = "a" }'),
-    ("xml", "<a><password>\nS3C</password><b>1</b></a>", "<a><password>#</password><b>1</b></a>"),
-    ("xml", "<x:token><![CDATA[</x:token>S3C]]></x:token><b/>", "<x:token>#</x:token><b/>"),
+    ("xml", "<a><password>\nS3C</password><b>1</b></a>", "<a><password>\n#</password><b>1</b></a>"),
+    ("xml", "<x:token><![CDATA[</x:token>S3C]]></x:token><b/>", "<x:token><![CDATA[#]]></x:token><b/>"),
     ("xml", '<db password="S3C" user="a"\n    token=\'S3C\'/>', '<db password="#" user="a"\n    token=\'#\'/>'),
     (
         "xml",
@@ -96,14 +118,18 @@ EXAMPLES = [
     ("yaml", "args:\n- --password\n- S3C\n- -v", "args:\n- --password\n- #\n- -v"),
     ("yaml", "- AddRequestHeader=Authorization, Basic S3C", "- AddRequestHeader=Authorization, #"),
     ("yaml", "a: Bearer S3C-S3C-S3C-S3C-S3C", "a: Bearer #"),
-    ("yaml", "a: '{''token'': ''S3C''}'", "a: '{''token'': #"),
+    ("yaml", "a: '{''token'': ''S3C''}'", "a: '{''token'': ''#''}'"),
     ("properties", 'TOKEN="S3C\r\nS3C"\r\nA=1', 'TOKEN="#"\r\nA=1'),
     ("properties", "a=amqp://u:S3C\\\n  S3C@h", "a=amqp://u:#@h"),
     ("properties", "a=jdbc\\:oracle\\:thin\\:scott/S3C@h", "a=jdbc\\:oracle\\:thin\\:scott/#@h"),
     ("properties", "jwt.key=S3C\nwx.apiV3Key=S3C\nDB_PW=S3C\ntask=1", "jwt.key=#\nwx.apiV3Key=#\nDB_PW=#\ntask=1"),
     ("properties", "dbPassProd=S3C\nbasic.auth.user.info=u:S3C", "dbPassProd=#\nbasic.auth.user.info=#"),
     ("properties", "hook=https://h/send?key=S3C", "hook=https://h/send?key=#"),
-    ("json", '{"api": {"key": "S3C"}, "key": "a", "auth": "S3C"}', '{"api": {"key": "#"}, "key": "a", "auth": "#"}'),
+    (
+        "json",
+        '{"api": {"key": "S3C"}, "key": "a.b", "auth": "S3C"}',
+        '{"api": {"key": "#"}, "key": "a.b", "auth": "#"}',
+    ),
     (
         "json",
         '[{"value": "S3C", "name": "A token"}, {"value": 1}]',
@@ -137,28 +163,94 @@ def test_encrypted_and_very_long_contents_are_hidden_whole():
 
 def test_words_are_searched_in_windows_and_found_at_their_borders(monkeypatch):
     """One search of a long content would keep the main thread of a node from running."""
-    pattern, lengths = secret_values._inline_key, []
+    pattern, lengths = secret_patterns._inline_key, []
 
     def search(text, start, end):
         lengths.append(end - start)
         return pattern.search(text, start, end)
 
-    monkeypatch.setattr(secret_values, "_inline_key", SimpleNamespace(search=search, match=pattern.match))
+    monkeypatch.setattr(secret_patterns, "_inline_key", SimpleNamespace(search=search, match=pattern.match))
     for count in range(4040, 4100):
-        assert hide(f"a={'-' * count};passage=1;password=S3C", "text", "a").endswith(f"passage=1;password={MASK}")
+        assert hide(f"{'-' * count};passage=1;password=S3C", "text", "a").endswith(f"passage=1;password={MASK}")
     assert max(lengths) < 5000
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "is_lost"),
+    ("type", "old", "new", "is_lost"),
     [
-        (f"# {'*' * 40}\ntoken=a", f"token={MASK}", True),
-        ("hidden as a whole for its length", f"{MASK}\n", True),
-        (f"token={MASK}", f"token={MASK}\n# {MASK}", False),
+        ("properties", f"# {'*' * 40}\ntoken=a", "token=MASK", True),
+        ("properties", "token=a", "MASK\n", True),
+        ("properties", "", "token=MASK", True),
+        ("properties", "token=a\npwd=MASK", "token=MASK\npwd=a", True),
+        ("yaml", "db: {password: a}", "db:\n  password: MASK (changed)", True),
+        ("yaml", "db: {password: a}", "database: {pwd: MASK}", True),
+        ("yaml", "url: redis://u:a@h", "url: redis://v:MASK@g", True),
+        ("yaml", "a: ${{ db.password }}", "a: MASK", True),
+        ("yaml", "a: known-text-1", "a: MASK", True),
+        ("yaml", "a: known-text-1", "a: MASK known-text-1", True),  # a right guess is refused like a wrong one
+        ("json", '{"pin": 1234}', '{"pin": "MASK"}', True),
+        ("xml", "<a><pwd>a</pwd></a>", "<a>\n<pwd>MASK</pwd></a>", True),
+        ("text", "run --password a", "run -v --password MASK", True),
+        ("properties", "token=MASK", "token=MASK\n# MASK", False),
+        ("properties", "token=MASK\npwd=a", "token=MASK\npwd=b", False),
+        ("properties", "token=a", "# MASK banner MASK\ntoken=b\ncron=* * * * * *", False),
+        ("properties", "token=a\nshown=***", "token=a\nshown=MASK", False),
+        ("properties", "token=a", "token=aMASK", False),
+        ("properties", "token=a", "token=MASK**", False),
+        ("properties", "token=a", "token=a\npwd=MASK", False),
+        ("text", "no secret", "MASK", False),
     ],
 )
-def test_copied_mask_is_noticed(old, new, is_lost):
-    assert writes_mask(old, new, "properties", "a") == is_lost
+def test_copied_mask_is_noticed(type, old, new, is_lost):
+    assert (
+        writes_mask(old.replace("MASK", MASK), new.replace("MASK", MASK), type, "a", known=["known-text-1"]) == is_lost
+    )
+
+
+@pytest.mark.parametrize(
+    ("type", "old", "new"),
+    [
+        ("yaml", "url: jdbc:mysql://db1/a?user=a&password=one", "url: jdbc:mysql://db2/a?user=a&password=PW"),
+        ("yaml", "url: redis://ann:one@cache", "url: redis://bob:PW@cache"),
+        ("yaml", "a:\n  b: 1\n  password: one", "# moved\na.password:   'PW'\na.b: 1"),
+        ("yaml", "- {name: pwd, value: one}", "- {name: a, value: b}\n- {value: PW, name: pwd}"),
+        ("json", '{"pool":10,"password":"\\u006fne"}', '{"password": "PW", "pool": 20}'),
+        ("properties", "db.password=one", "db.password = PW"),
+        ("text", "run a --password one", "run b --password PW"),
+    ],
+)
+def test_plain_mask_means_the_same_value_at_the_same_path(type, old, new):
+    assert hide_pair(old, new.replace("PW", "one"), type, "a")[1] == new.replace("PW", MASK)
+    assert hide_pair(old, new.replace("PW", "two"), type, "a")[1] == new.replace("PW", CHANGED_MASK)
+    assert hide_pair("", new.replace("PW", "one"), type, "a")[1] == new.replace("PW", NEW_MASK)
+
+
+def test_quotes_that_change_a_value_are_a_change():
+    assert CHANGED_MASK in hide_pair("pwd: 0123", "pwd: '0123'", "yaml", "a")[1]
+    assert CHANGED_MASK in hide_pair("pwd=a", 'pwd="a"', "properties", "a")[1]
+
+
+@pytest.mark.parametrize(
+    ("type", "content"),
+    [
+        ("yaml", "sa-token:\n  timeout: -1\n  token-name: Authorization\n  is-share: false\n  token-style: uuid"),
+        ("yaml", "cors: {allow-credentials: true}\nmax-tokens: 128000\naccess-token-uri: https://h/token"),
+        ("yaml", "password: ${DB_PASSWORD}\ntoken: ''\nprivate-key: classpath:a.pem\nrouting-key: orders"),
+        ("yaml", "namespace: 0f8fad5bd9cb469fa16570867728950e\nimage: mall/mall-auth:1.0"),
+        ("yaml", "db: {password: ${{ db.password }}, url: 'redis://u:${{ shared/pw }}@h'}\ntoken: Bearer ${{t}}"),
+        ("json", '{"pin": ${{ pin }}, "credentials": {"timeout": 3, "key": "${{ key }}"}}'),
+        ("toml", "[secrets]\ntimeout = 3\npin = ${{ pin }}"),
+        ("text", "run --password ${{ db.password }}"),
+    ],
+)
+def test_structure_switches_and_references_are_shown(type, content):
+    assert hide(content, type, "a") == content
+
+
+def test_digest_beside_a_hidden_text_is_hidden():
+    """The copy of a public prompt has the MD5 of its template."""
+    copy = {"template": "Log in with password: S3C", "md5": hashlib.md5(b"S3C").hexdigest()}
+    assert json.loads(hide(json.dumps(copy), "json", "a")) == {"template": f"Log in with password: {MASK}", "md5": MASK}
 
 
 def test_changed_secret_shows_as_changed_without_its_value():
@@ -168,13 +260,14 @@ def test_changed_secret_shows_as_changed_without_its_value():
     assert hidden_difference(old, old, "yaml", "a", "old", "new") == ""
     assert CHANGED_MASK not in hide_pair(old, f"c:\n  password: new\n{old}", "yaml", "a")[1]
     assert CHANGED_MASK in hide_pair(old, "b:\n  password: one\n", "yaml", "a")[1], "the secret of another section"
-    assert CHANGED_MASK in hide_pair(old, old.replace("b:", "c:").replace("two", "2"), "yaml", "a")[1]
+    assert NEW_MASK in hide_pair(old, old.replace("b:", "c:"), "yaml", "a")[1]
 
 
 _values = st.text("ab \n\"'#:{}[],-\\&*|>=@/", max_size=12)
 _secrets = st.builds("S3C{}S3C".format, _values)
 _nested = st.recursive(
-    _secrets, lambda inner: st.lists(inner, max_size=2) | st.dictionaries(_secrets, inner, max_size=2)
+    _secrets,
+    lambda inner: st.lists(inner, max_size=2) | st.dictionaries(st.sampled_from(["a", "b c"]), inner, max_size=2),
 )
 
 
@@ -185,8 +278,7 @@ def test_any_value_of_a_secret_key_is_hidden(secret, other, style, is_flow):
     assert "S3C" not in hide(
         yaml.dump(document, default_style=style, default_flow_style=is_flow, width=30), "yaml", "a"
     )
-    hidden = json.loads(hide(json.dumps(document), "json", "a"))
-    assert hidden["list"][0]["password"] == MASK
+    assert "S3C" not in repr(json.loads(hide(json.dumps(document), "json", "a")))
 
 
 @settings(max_examples=150, deadline=None)
@@ -240,4 +332,21 @@ def test_document_in_very_many_json_strings_is_hidden_without_reading_each_level
     content = '{"key":1}'
     for _ in range(100):
         content = '["' + content.replace("\\", "\\u005c").replace('"', "\\u0022") + '"]'
-    assert within_steps(2000, hide, content, "json", "a") == f'["{MASK}"]'
+    assert MASK in within_steps(200_000, hide, content, "json", "a")
+
+
+@pytest.mark.parametrize(
+    ("type", "content"),
+    [
+        ("yaml", "a: " + "[" * 2000),
+        ("json", "[" * 2000 + "]" * 2000),
+        ("toml", "a." * 2000 + "a = 1"),
+        ("xml", "<a>" * 2000 + "</a>" * 2000),
+        ("yaml", "a0: &a0 x\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n" for n in range(200)) + "pwd: *a200"),
+        ("yaml", "# " * 2000 + "token\na: 1"),
+        ("properties", "pwd=" + "${a:" * 2000 + "}" * 2000),
+    ],
+    ids=lambda each: each[:12],
+)
+def test_nesting_and_aliases_take_linear_work(type, content):
+    within_steps(100 * len(content), hide, content, type, "a")

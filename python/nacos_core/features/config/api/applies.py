@@ -1,7 +1,7 @@
 """Endpoints that apply a set of changes all or nothing, list the applied sets, and take one back (docs/git.md)."""
 
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -9,11 +9,21 @@ from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.errors import DECODING_ERRORS, CasMismatch, ConfigRefused, Denied, NacosCoreError
 from nacos_core.features.config import rules
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
+from nacos_core.features.config.api.value_changes import WantedValue, build_change, check_change, has_right
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.change_sets import Applied, AppliedChange, Applies, ApplyChanges, Change, build_undo
+from nacos_core.features.config.change_sets import (
+    Applied,
+    AppliedChange,
+    Applies,
+    ApplyChanges,
+    Change,
+    add_values,
+    build_undo,
+)
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.namespaces.rules import check_id
+from nacos_core.features.values.state import Values
 from nacos_core.server.authorization import ANY, REFUSED, check, check_administrator, config_reader, may, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
@@ -22,6 +32,9 @@ from nacos_core.server.parameters import ALWAYS, Body, Parameters, composed, tex
 from nacos_core.server.responses import CONFLICT, NOT_FOUND, VALIDATION
 from nacos_core.server.review_terms import wants_review
 from nacos_core.server.writers import RequestError
+
+if TYPE_CHECKING:
+    from nacos_core.features.values.changes import ValueChange
 
 _NAMED_CONFLICTS_COUNT: Final = 10
 _ATTRIBUTE_NAMES: Final = frozenset(each.name for each in ATTRIBUTES.values())
@@ -63,6 +76,8 @@ class ChangeSet(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     """Namespaces with the number of configurations that they must still have."""
     new_namespaces: list[str] = []
     """Ids of namespaces to create. Only for administrators."""
+    values: list[WantedValue] = []
+    """Named values to set or remove."""
 
 
 class AppliedConfig(msgspec.Struct, rename="camel"):
@@ -75,6 +90,15 @@ class AppliedConfig(msgspec.Struct, rename="camel"):
     """I (created), U (changed) or D (removed)."""
     event_id: int
     """Its event in the history."""
+
+
+class AppliedValue(msgspec.Struct, rename="camel"):
+    """A change of a named value in an apply."""
+
+    namespace_id: str
+    name: str
+    operation: str
+    """I (created), U (changed) or D (removed)."""
 
 
 class ApplySummary(msgspec.Struct, rename="camel"):
@@ -92,6 +116,7 @@ class ApplySummary(msgspec.Struct, rename="camel"):
     """The apply that this one has taken back."""
     undone_by: int | None
     """The apply that has taken this one back."""
+    values_count: int
 
 
 class ApplyDetails(msgspec.Struct, rename="camel"):
@@ -99,6 +124,7 @@ class ApplyDetails(msgspec.Struct, rename="camel"):
 
     summary: ApplySummary
     changes: list[AppliedConfig]
+    values: list[AppliedValue]
 
 
 class Apply(Parameters):
@@ -128,7 +154,8 @@ async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
         counts={},
         new_namespaces=wanted.new_namespaces,
     )
-    command.check_counts(len(wanted.publish) + len(wanted.remove), len(wanted.unchanged) + len(wanted.counts))
+    changes_count = len(wanted.publish) + len(wanted.remove) + len(wanted.values)
+    command.check_counts(changes_count, len(wanted.unchanged) + len(wanted.counts))
     command.counts.update((namespace_of(name), count) for name, count in wanted.counts.items())
     for namespace in command.counts:
         check(context, request, "r", "config", (namespace, ANY, ANY))
@@ -165,7 +192,11 @@ async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
     await context.background.for_each(wanted.publish, publish)
     await context.background.for_each(wanted.remove, remove)
     await context.background.for_each(wanted.unchanged, guard)
-    return await _apply(call, command)
+    values: list[ValueChange] = []
+    if wanted.values:
+        await context.writes.confirm()  # a change keeps what it omits
+        await context.background.for_each(wanted.values, lambda each: values.append(build_change(call, each)))
+    return await apply_checked(call, await prepare_apply(call, add_values(command, values)))
 
 
 class OneApply(Parameters):
@@ -200,7 +231,12 @@ async def undo_apply(call: Call, asked: Undo) -> ApplySummary:
     if record is None:
         raise _absent(asked.id)
     message = asked.message or f"take back apply {asked.id}"
-    return await _apply(call, build_undo(context.hub, record, message, asked.author, request.client_ip))
+    applied_values = context.state[Applies].values.get(record.id, ())
+    if not all(has_right(call, "w", each.namespace, each.name) for each in applied_values):
+        raise _deny(call, asked.id, "rw")
+    values = [each.build_undo(context.state[Values], record.id) for each in applied_values]
+    command = add_values(build_undo(context.hub, record, message, asked.author, request.client_ip), values)
+    return await apply_checked(call, await prepare_apply(call, command))
 
 
 @endpoint(
@@ -213,7 +249,7 @@ async def get_apply(call: Call, asked: OneApply) -> ApplyDetails:
     """Return an apply with the changes of the configurations that the user may view."""
     record = _find(call, asked.id)
     found = record and await _describe(call, record)
-    if found and found.changes:
+    if found and (found.changes or found.values):
         return found
     if not may_view(call.context, call.request, (ANY, ANY, ANY)):
         raise _deny(call, asked.id, "r")
@@ -238,12 +274,14 @@ async def list_applies(call: Call, asked: FindApplies) -> list[ApplySummary]:
     for record in call.context.state[Applies].records[::-1]:
         details = await _describe(call, record)
         places = {(each.namespace_id, each.group_name) for each in details.changes}
+        places |= {(each.namespace_id, "") for each in details.values}
         if any(asked.namespace in ("", ANY, namespace) and asked.group in ("", group) for namespace, group in places):
             found.append(details.summary)
     return found
 
 
-async def _apply(call: Call, command: ApplyChanges) -> ApplySummary:
+async def prepare_apply(call: Call, command: ApplyChanges) -> ApplyChanges:
+    """Check the rights, limits, revisions and templates of an apply, and return the command to propose."""
     context, request = call.context, call.request
     command.check_limits()
     old_sizes: list[int] = []
@@ -259,11 +297,21 @@ async def _apply(call: Call, command: ApplyChanges) -> ApplySummary:
     await context.background.for_each(command.changes, check_rights)
     # The checks read the current versions, so this member must have those that the caller has read.
     await context.writes.confirm()
+    await context.background.for_each(command.values, partial(check_change, call))
     command = msgspec.structs.replace(command, compared_event_id=context.hub.configs.last_event_id)
     await _refuse_conflicts(call, command)
     await context.background.for_each(command.changes, measure)
     command.check_counts(0, 0, 0 if command.undoes else sum(old_sizes), "bytes of old versions to keep for an undo")
+    await context.background.for_each(command.fill_all(context.state), lambda _: None)
+    return command
+
+
+async def apply_checked(call: Call, command: ApplyChanges) -> ApplySummary:
+    """Make an apply of ``prepare_apply``, or store it for review."""
+    context, request = call.context, call.request
     if wants_review(request):
+        if command.values:
+            await context.writes.check([command])
         # A request waits, while others work on.
         command = msgspec.structs.replace(command, guards=[], counts={}, compared_event_id=None)
     auditor = context.auditor if request.user is not None else None
@@ -276,6 +324,11 @@ async def _apply(call: Call, command: ApplyChanges) -> ApplySummary:
         namespaces = command.namespaces()
         raise hide_usage(config_reader(context, request), namespaces[0] if len(namespaces) == 1 else ANY, result)
     await context.background.for_each(filter(None, notes), lambda note: note(None))
+    for each in command.values:
+        action = "value.remove" if each.text is None else "value.set"
+        call.note(
+            action, f"{each.namespace}:*:value/{each.name}", f"apply {result}: {command.message}".removesuffix(": ")
+        )
     assert isinstance(result, int), "the outcome is the id of the record"
     record = _find(call, result) or Applied(result, context.wall_clock(), command.source_user, command.message, [])
     return (await _describe(call, record)).summary
@@ -284,7 +337,7 @@ async def _apply(call: Call, command: ApplyChanges) -> ApplySummary:
 async def _refuse_conflicts(call: Call, command: ApplyChanges) -> None:
     compared: list[str] = []
     await call.context.background.for_each(command.compare(call.context.hub), compared.append)
-    if names := list(filter(None, compared)):
+    if names := [*command.find_outdated_values(call.context.state), *filter(None, compared)]:
         more = f" and {len(names) - _NAMED_CONFLICTS_COUNT} more" if len(names) > _NAMED_CONFLICTS_COUNT else ""
         since = f"apply {command.undoes}" if command.undoes else "it was read"
         changed = f"{', '.join(names[:_NAMED_CONFLICTS_COUNT])}{more}"
@@ -312,6 +365,11 @@ async def _describe(call: Call, record: Applied) -> ApplyDetails:
             changes.append(AppliedConfig(*each.key, each.operation, each.event_id))
 
     await call.context.background.for_each(record.changes, add)
+    values = [
+        AppliedValue(each.namespace, each.name, each.operation)
+        for each in call.context.state[Applies].values.get(record.id, ())
+        if has_right(call, "v", each.namespace, each.name) or has_right(call, "w", each.namespace, each.name)
+    ]
     created, changed, removed = (sum(each.operation == letter for each in changes) for letter in "IUD")
     later = (each.id for each in call.context.state[Applies].records[::-1] if each.undoes == record.id)
     summary = ApplySummary(
@@ -319,11 +377,12 @@ async def _describe(call: Call, record: Applied) -> ApplyDetails:
         time=record.applied_ms,
         user=record.user,
         message=record.message,
-        namespaces=sorted({each.namespace_id for each in changes}),
+        namespaces=sorted({each.namespace_id for each in changes} | {each.namespace_id for each in values}),
         created_count=created,
         changed_count=changed,
         removed_count=removed,
         undoes=record.undoes or None,
         undone_by=next(later, None),
+        values_count=len(values),
     )
-    return ApplyDetails(summary, changes)
+    return ApplyDetails(summary, changes, values)

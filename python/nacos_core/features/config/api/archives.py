@@ -10,6 +10,7 @@ from nacos_core import _core, limits
 from nacos_core.errors import ConfigRefused, InvalidParameter, ParameterRefused
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.copies import CopyTarget, NotCopied, check_target, check_write, refuse, write_copies
+from nacos_core.features.config.api.hidden import note_reveal
 from nacos_core.features.config.api.parameters import (
     NAMESPACE_INPUT,
     OPTIONAL_GROUP_INPUT,
@@ -26,7 +27,7 @@ from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
-from nacos_core.server.parameters import Body, Input, Parameters, composed
+from nacos_core.server.parameters import Body, Input, Parameters, composed, flag
 from nacos_core.server.responses import Reply, RestResult, rest_result
 from nacos_core.server.streaming import Parts, each_found
 from nacos_core.server.writers import RequestError
@@ -34,7 +35,11 @@ from nacos_core.system import clock
 from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
-    from nacos_core.features.config.archive import Archive, ArchivedConfig
+    from collections.abc import Iterator
+
+    from nacos_core._core import ConfigView
+    from nacos_core.common.names import Key
+    from nacos_core.features.config.archive import Archive, ArchivedConfig, Found
     from nacos_core.features.config.commands import PublishConfig
 
 _ZIP_SIGNATURE: Final = b"PK"
@@ -77,6 +82,7 @@ class Export(Parameters):
         NAMESPACE_INPUT,
         Input("appName", "Name of the application."),
     )
+    is_finished: bool = flag("finished", "Export templates with their values filled in, secrets too. This is audited.")
 
 
 @endpoint(
@@ -86,7 +92,7 @@ class Export(Parameters):
 )
 async def export_configs_v1(call: Call, asked: Export) -> Deferred:
     """Return an archive of configurations in the first layout of Nacos."""
-    return await _export(call, asked.selection, with_v2=False)
+    return await _export(call, asked, with_v2=False)
 
 
 @endpoint(
@@ -98,28 +104,35 @@ async def export_configs_v1(call: Call, asked: Export) -> Deferred:
 )
 async def export_configs(call: Call, asked: Export) -> Deferred:
     """Return an archive of the configurations of a namespace, or of those with the given ids."""
-    return await _export(call, asked.selection, with_v2=True)
+    return await _export(call, asked, with_v2=True)
 
 
-async def _export(call: Call, selection: Selection, *, with_v2: bool) -> Deferred:
+async def _export(call: Call, asked: Export, *, with_v2: bool) -> Deferred:
     from nacos_core.features.config import archive
 
     context, background = call.context, call.context.background
-    namespace, ids, data_id, group, application = selection
+    namespace, ids, data_id, group, application = asked.selection
     if ids is None:
         search = _core.ConfigSearch(namespace, data_id=data_id, group=group, application=application)
         await background.run_in_slices(lambda: context.hub.configs.search(search))
     else:
         search = await find_by_ids(call, "r", namespace, ids)
 
+    finished = (
+        await _find_finished(call, search, is_wanted=asked.is_finished) if asked.is_finished or not with_v2 else {}
+    )
+
+    def find() -> "Iterator[Found]":
+        return ((*each[:3], finished.get(each[:3], each[3])) for each in each_found(search))
+
     async def parts() -> Parts:
-        packing = archive.pack(lambda: each_found(search), with_v2=with_v2)
+        packing = archive.pack(find, with_v2=with_v2)
         while (part := await background.run_in_thread(next, packing, None)) is not None:
             yield part
         await background.run_in_thread(search.release)
 
     try:
-        archive.check_size(search.content_bytes)
+        archive.check_size(search.content_bytes + sum(len(each.content) for each in finished.values()))
     except archive.ArchiveRefused as error:
         raise RequestError(400, responses.VALIDATION, str(error)) from None
     stamp = "".join(re.findall(r"\d+", clock.timestamp(context.wall_clock()))[:6])
@@ -129,6 +142,26 @@ async def _export(call: Call, selection: Selection, *, with_v2: bool) -> Deferre
         ("Content-Disposition", f"attachment;filename=nacos_config_export_{stamp}.zip"),
     )
     return await call.stream(headers, parts())
+
+
+async def _find_finished(call: Call, search: _core.ConfigSearch, *, is_wanted: bool) -> "dict[Key, ConfigView]":
+    """Return the finished contents of the templates of an export. Refuse templates unless these are wanted."""
+    finished = {}
+
+    def add(found: "Found") -> None:
+        key = found[:3]
+        if not found[3].values:
+            return
+        if not is_wanted:
+            text = f"{key[2]} is a template, which this layout cannot mark: add exportV2=true or finished=true"
+            raise RequestError(400, responses.VALIDATION, text)
+        if (served := call.context.hub.configs.served(*key)) is None:
+            raise RequestError(409, responses.CONFLICT, f"{key[2]} was removed during the export: try again")
+        finished[key] = served
+        note_reveal(call, key, "export")
+
+    await call.context.background.for_each(each_found(search), add)
+    return finished
 
 
 class Import(CopyTarget):

@@ -121,9 +121,9 @@ def _build_clone(
     call: Call, asked: Clone, chosen: ChosenConfig, group: str, data_id: str, config: "ConfigView"
 ) -> "PublishConfig":
     # Attributes that the original lacks are empty texts: they remove those of a configuration that is overwritten.
-    # Its schema stays, because the request does not name the removal of that protection.
+    # Its schema stays and a template is not flattened, because the request names neither.
     attributes: dict[str, str | None] = {name: value or "" for name, value in config.attributes().items()}
-    attributes["schema"] = config.schema or None
+    attributes |= {"schema": config.schema or None, "values": config.values}
     return call.context.own(ConfigCommands).build_publish(
         asked.namespace,
         chosen.target_group or chosen.group or group,

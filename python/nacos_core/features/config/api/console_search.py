@@ -14,7 +14,7 @@ from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, Action, may
 from nacos_core.server.call import Call
-from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import Parameters, flag, text
 from nacos_core.server.responses import VALIDATION
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
 _ORDERS: Final = ("name", "group", "type", "time", "user")
 _ALL: Final = 2**63 - 1
+_PATH: Final = "/nacos/v3/console/cs/config/search"
 
 
 class ConfigSummary(msgspec.Struct, rename="camel"):
@@ -47,6 +48,8 @@ class ConfigSummary(msgspec.Struct, rename="camel"):
     config_tags: str | None
     gray_count: int
     """Number of gray releases."""
+    is_template: bool
+    """Values are filled in before clients get it."""
 
 
 class FoundConfigs(msgspec.Struct, rename="camel"):
@@ -60,7 +63,7 @@ class FindConfigs(Parameters):
     namespace: str = text("namespaceId", "Namespace id (default: public), or `*` for all.")
     name: str = text("dataId", "Part of the data id, or a pattern with `*`.", strip=True)
     group: str = text("groupName", "Part of the group, or a pattern with `*`.", strip=True)
-    content: str = text("content", "Text that the content contains.")
+    content: str = text("content", "Text that the content contains. POST keeps it out of the URL.")
     tag: str = text("tag", "A tag.", strip=True)
     type: str = text("type", "Type: text, json, xml, yaml, html, properties or toml.")
     application: str = text("appName", "Name of the application.", strip=True)
@@ -71,7 +74,7 @@ class FindConfigs(Parameters):
     page_size: int = PAGE_SIZE
 
 
-@endpoint(GET("/nacos/v3/console/cs/config/search"), access="identity", response=FoundConfigs)
+@endpoint(GET(_PATH), POST(_PATH), access="identity", response=FoundConfigs)
 async def find_configs(call: Call, asked: FindConfigs) -> FoundConfigs:
     """Return a page of the configurations that match all given filters and that the user may read."""
     if asked.order and asked.order not in _ORDERS:
@@ -128,4 +131,5 @@ def _summary(call: Call, found: "Found") -> ConfigSummary:
         app_name=config.application,
         config_tags=config.tags,
         gray_count=len(call.context.hub.configs.grays(namespace, group, data_id)),
+        is_template=bool(config.values),
     )

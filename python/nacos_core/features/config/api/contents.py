@@ -14,6 +14,7 @@ from nacos_core.features.config.api.hidden import (
     Secrets,
     ViewedConfig,
     describe_version,
+    find_known_secrets,
     may_read,
     note_reveal,
     show,
@@ -22,7 +23,7 @@ from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY
 from nacos_core.server.call import Call, Deferred
-from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import Parameters, text
 from nacos_core.server.responses import NOT_FOUND
@@ -31,6 +32,7 @@ from nacos_core.server.writers import RequestError
 
 _PAGE_COUNT: Final = 200
 _PAGE_BYTES: Final = 4 * 1024 * 1024
+_CONTENTS_PATH: Final = "/nacos/v3/console/cs/config/contents"
 
 
 @endpoint(GET("/nacos/v3/console/cs/config/version"), access="permission", response=ConfigVersion, statuses=(404,))
@@ -74,12 +76,12 @@ class FindContents(Parameters):
     namespace: str = text("namespaceId", "Namespace id (default: public), or `*` for all.")
     name: str = text("dataId", "Part of the data id, or a pattern with `*`.", strip=True)
     group: str = text("groupName", "Part of the group, or a pattern with `*`.", strip=True)
-    content: str = text("content", "Text that the content contains.")
+    content: str = text("content", "Text that the content contains. POST keeps it out of the URL.")
     first: int = integer("first", "Number of matches to skip.", default=0)
     secrets: Secrets = SECRETS
 
 
-@endpoint(GET("/nacos/v3/console/cs/config/contents"), access="identity", response=FoundContents)
+@endpoint(GET(_CONTENTS_PATH), POST(_CONTENTS_PATH), access="identity", response=FoundContents)
 async def find_contents(call: Call, asked: FindContents) -> FoundContents:
     """Return the next configurations that match all given filters and that the user may read, with their contents."""
     namespace = None if asked.namespace == ANY else namespace_of(asked.namespace)
@@ -106,7 +108,8 @@ async def find_contents(call: Call, asked: FindContents) -> FoundContents:
         found.configs.append(ConfigContent(key[0], key[1], key[2], describe_version(config)))
     if asked.secrets:
         for each in found.configs:
-            places = await call.compute(len(each.version.content), _locate_secrets, each)
+            known = find_known_secrets(call, each.namespace_id)
+            places = await call.compute(len(each.version.content), _locate_secrets, each, known)
             if asked.secrets == "hide":
                 each.secrets = places
             elif places:
@@ -117,7 +120,7 @@ async def find_contents(call: Call, asked: FindContents) -> FoundContents:
     return found
 
 
-def _locate_secrets(config: ConfigContent) -> list[tuple[int, int]]:
+def _locate_secrets(config: ConfigContent, known: frozenset[str]) -> list[tuple[int, int]]:
     from nacos_core.features.config import hiding
 
-    return hiding.locate(config.version.content, config.version.type, config.data_id)
+    return hiding.locate(config.version.content, config.version.type, config.data_id, known)

@@ -121,7 +121,9 @@ class _Versions:
         self.held: dict[str, HeldVersion] = {}
         self._published: dict[str, int] = {}
         self._replaced: dict[str, int] = {}
-        for event in configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
+        self._earlier_count = 0
+        events = configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
+        for event in events:
             if event.updated is not None:
                 self._published.setdefault(event.updated.md5, event.stamped_ms)
             if event.operation != "I":
@@ -129,15 +131,31 @@ class _Versions:
         current = [(each.config, each.name) for each in configs.grays(*key)]
         self._releases: dict[str, str | None] = {}
         formal = [] if config is None else [(config, None)]
+        self._names = {md5: md5 for md5 in ("", *self._published, *self._replaced)}
+        """What is shown for the MD5 of a client. That of a finished content would confirm a guess of its secrets."""
+        self._has_templates = any(each.config.values for each in events)
         for version, name in [*current, *formal]:
             self._releases[version.md5] = name
             self._published.setdefault(version.md5, version.last_modified_ms)
+            served = configs.served(*key, name or "") or version
+            self._names[served.md5] = version.md5
+            if version.values:
+                self._has_templates = True
+                self._published[version.md5] = served.last_modified_ms
+
+    def _name(self, md5: str) -> str:
+        """Return the MD5 of the stored version that a client has, or a number for an earlier finished content."""
+        if md5 not in self._names and self._has_templates:
+            self._earlier_count += 1
+            self._names[md5] = f"older-{self._earlier_count}"
+        return self._names.get(md5, md5)
 
     def add(self, client: ListeningClient) -> None:
         """Count the version of a client, and note since when it is behind."""
+        client.is_behind = client.md5 != client.current_md5
+        client.md5, client.current_md5 = self._name(client.md5), self._name(client.current_md5)
         self._find(client.md5).client_count += 1
         self._find(client.current_md5).is_current = True
-        client.is_behind = client.md5 != client.current_md5
         if client.is_behind:
             # A version that is still published was not replaced: the client changed to another release.
             replaced = None if client.md5 in self._releases else self._replaced.get(client.md5)

@@ -12,6 +12,7 @@ from nacos_core.features.config.api.parameters import DATA_ID_INPUT, GROUP_INPUT
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import revision_of
 from nacos_core.features.config.rules import check_key
+from nacos_core.features.values.state import Values
 from nacos_core.server.authorization import check, check_view, may
 from nacos_core.server.call import Call
 from nacos_core.server.parameters import Input, Parameters, composed, converted
@@ -78,6 +79,11 @@ def may_read(call: Call, key: Key) -> bool:
     return may(call.context, call.request, "r", "config", key)
 
 
+def find_known_secrets(call: Call, namespace: str) -> frozenset[str]:
+    """Return the texts of the named secrets that are hidden wherever they stand in a namespace."""
+    return call.context.state[Values].secret_texts(namespace)
+
+
 def describe_version(config: "ConfigView") -> ConfigVersion:
     """Return a version with its plain content."""
     values = config.attributes()
@@ -115,7 +121,7 @@ async def show(
     if not (secrets or is_viewer):
         return versions
     size = sum(len(each.content) for each in versions if each)
-    hidden = await call.compute(size, _hide, key[2], is_viewer, *versions)
+    hidden = await call.compute(size, _hide, key[2], is_viewer, find_known_secrets(call, key[0]), *versions)
     if secrets != "reveal":
         return hidden
     if any(each and each.is_hidden for each in hidden):
@@ -124,7 +130,7 @@ async def show(
 
 
 def _hide(
-    data_id: str, is_viewer: bool, old: ConfigVersion | None, new: ConfigVersion | None
+    data_id: str, is_viewer: bool, known: frozenset[str], old: ConfigVersion | None, new: ConfigVersion | None
 ) -> tuple[ConfigVersion | None, ConfigVersion | None]:
     from nacos_core.features.config import hiding
 
@@ -140,5 +146,7 @@ def _hide(
 
     old_content, old_type = (old.content, old.type) if old else ("", "")
     new_content, new_type = (new.content, new.type) if new else ("", "")
-    contents = hiding.hide_pair(old_content, new_content, new_type, data_id, old_type)
-    return old and mask(old, contents[0]), new and mask(new, contents[1])
+    if old is None:  # one version alone has no marks
+        return None, new and mask(new, hiding.hide(new_content, new_type, data_id, known))
+    contents = hiding.hide_pair(old_content, new_content, new_type, data_id, old_type, known)
+    return mask(old, contents[0]), new and mask(new, contents[1])

@@ -8,6 +8,7 @@ from nacos_core.errors import InvalidParameter
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
+from nacos_core.features.config.api.hidden import find_known_secrets
 from nacos_core.features.config.protections import check_protections
 from nacos_core.server import responses
 from nacos_core.server.authorization import check
@@ -98,8 +99,11 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
             rest_bytes -= len(current.content)
 
     await background.for_each(copies.taken_from(unpacked.configs), add)
+    known = find_known_secrets(call, asked.namespace)
     for each, old, old_type, type in compared:
         new = each.content or ""
-        hidden = await call.compute(len(old) + len(new), hiding.hide_pair, old, new, type, each.data_id, old_type)
+        hidden = await call.compute(
+            len(old) + len(new), hiding.hide_pair, old, new, type, each.data_id, old_type, known
+        )
         each.hidden = None if hidden == (old, new) else hidden
     return ImportPreview(found, unpacked.unrecognized)

@@ -12,7 +12,7 @@ from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call
-from nacos_core.server.endpoint import CONSOLE, GET, Variant, endpoint
+from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
 from nacos_core.server.numbers import PAGE_SIZE_DEFAULT, positive
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.responses import NOT_FOUND, VALIDATION, Page, Reply, RestResult, page, rest_result
@@ -107,7 +107,7 @@ class SearchConfigs(Parameters):
         NAMESPACE_INPUT,
         Input("configTags", "Tags, separated by commas.", also=("config_tags",)),
         Input("appName", "Name of the application."),
-        Input("configDetail", "Text that the content contains.", also=("config_detail",)),
+        Input("configDetail", "Text that the content contains. POST keeps it out of the URL.", also=("config_detail",)),
         Input("types", "Types, separated by commas.", also=("type",)),
     )
 
@@ -117,6 +117,7 @@ class SearchConfigs(Parameters):
     GET("/nacos/v2/cs/config/searchDetail", audience=CONSOLE),
     GET("/nacos/v3/admin/cs/config/list", "/nacos/v3/console/cs/config/list"),
     GET("/nacos/v3/console/cs/config/searchDetail"),
+    POST("/nacos/v3/admin/cs/config/list"),
     access="permission",
     response=Page,
 )
@@ -209,7 +210,8 @@ def describe(version: int, key: Key, config: "ConfigView") -> dict[str, object]:
     }
     attributes = config.attributes()
     if version == 1:
-        named = {each.name: attributes[name] for name, each in ATTRIBUTES.items()}
+        shown = {name: each for name, each in ATTRIBUTES.items() if each.shown != "if set" or attributes[name]}
+        named = {each.name: attributes[name] for name, each in shown.items()}
         return described | named | {"tenant": namespace, "group": group}
     always = {each.name: attributes[name] for name, each in ATTRIBUTES.items() if each.shown == "always"}
     if_set = {each.name: attributes[name] for name, each in ATTRIBUTES.items() if each.shown == "if set"}

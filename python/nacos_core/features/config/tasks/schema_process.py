@@ -240,7 +240,7 @@ _PARSERS: Final[dict[str, Callable[[bytes], Iterable[Any]]]] = {
 }
 
 
-def _check(type: str, schema: str, content: bytes) -> tuple[str, str]:
+def _check(type: str, schema: str, content: bytes, mask: str) -> tuple[str, str]:
     validator = _validator(schema) if schema else None
     documents: Iterable[Any] = ()
     try:
@@ -255,11 +255,13 @@ def _check(type: str, schema: str, content: bytes) -> tuple[str, str]:
     except Malformed as error:
         raise _CheckFailed("type", str(error)) from None
     if validator is not None:
-        _validate(documents, validator, schema, content)
+        _validate(documents, validator, schema, content, mask)
     return "fits", ""
 
 
-def _validate(documents: Iterable[Any], validator: "jsonschema_rs.Validator", schema: str, content: bytes) -> None:
+def _validate(
+    documents: Iterable[Any], validator: "jsonschema_rs.Validator", schema: str, content: bytes, mask: str
+) -> None:
     """Validate all documents. Raise ``_CheckFailed`` for the first one that does not match."""
     import jsonschema_rs
 
@@ -267,12 +269,15 @@ def _validate(documents: Iterable[Any], validator: "jsonschema_rs.Validator", sc
         try:
             validator.validate(document)
         except jsonschema_rs.ValidationError as error:  # only the first error: all of them may need too much memory
-            raise _CheckFailed("content", _describe_violation(error, schema, content)) from None
+            errors = validator.iter_errors(document) if mask else [error]
+            for each in errors:
+                if not (mask and isinstance(each.instance, str) and mask in each.instance):
+                    raise _CheckFailed("content", _describe_violation(each, schema, content)) from None
 
 
-def _verdict(type: str, schema: str, content: bytes) -> tuple[str, str]:
+def _verdict(type: str, schema: str, content: bytes, mask: str = "") -> tuple[str, str]:
     try:
-        return _check(type, schema, content)
+        return _check(type, schema, content, mask)
     except _CheckFailed as error:
         verdict, text = error.args
         return verdict, text

@@ -7,7 +7,7 @@ check. Each starts when it is first needed.
 
 import logging
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from importlib.util import find_spec
 from pathlib import Path
 from signal import Signals
@@ -18,14 +18,16 @@ import msgspec
 import trio
 
 from nacos_core.errors import DECODING_ERRORS, ConfigRefused, NacosCoreError, NotReady, Overloaded
-from nacos_core.features.config.commands import ConfigEdit, find_config_edits
+from nacos_core.features.config.change_sets import find_filler
+from nacos_core.features.config.commands import ConfigEdit, Refill, find_config_edits
 from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal, plan_check
+from nacos_core.features.values.filling import Filler
+from nacos_core.features.values.state import Values
 from nacos_core.options import Strictness
 from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
-    from nacos_core.replication.commands import Command
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.writes import Request, Write
     from nacos_core.system.services import OpenProcess
@@ -74,7 +76,8 @@ class SchemaProcess:
         """Return the verdict and its reason. Cancellation ends the process."""
         if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
             return ValidationResult.SCHEMA, _LIBRARY_MISSING
-        request = msgspec.msgpack.encode((subject.type, subject.schema, subject.content if subject.type else b""))
+        content = subject.content if subject.type else b""
+        request = msgspec.msgpack.encode((subject.type, subject.schema, content, subject.mask))
         try:
             return _read_answer(await self._ask(request))
         except (_NoAnswer, OSError, *DECODING_ERRORS) as error:
@@ -147,11 +150,13 @@ def _reason(code: int) -> str:
 
 
 class _Queue:
-    """Queue of commands that wait for validation, with its own process."""
+    """Queue of edits that wait for validation, with its own process."""
 
     def __init__(self, process: SchemaProcess) -> None:
         self.process = process
-        self.add, self.waiting = trio.open_memory_channel[tuple["Command", Done]](CHECKS_WAITING_COUNT_MAX)
+        self.add, self.waiting = trio.open_memory_channel[tuple[Sequence[ConfigEdit], Filler, Done]](
+            CHECKS_WAITING_COUNT_MAX
+        )
         self.waiting_bytes = 0
 
 
@@ -159,7 +164,8 @@ class ContentValidator:
     """The step of the stage ``validation``.
 
     Args:
-        strictness: WARN or ERROR.
+        strictness: unless it is ERROR, a change of a value is still refused if it makes a content violate its schema.
+            Its author does not see that content.
         process_events: called after each check, to send the command or the error.
     """
 
@@ -184,7 +190,8 @@ class ContentValidator:
             NotReady: the node is stopping.
         """
         edits = find_config_edits(write.command, self._state)
-        subjects = [subject for each in edits if (subject := plan_check(self._hub, each))]
+        filler = find_filler(write.command, self._state)
+        subjects = [subject for each in edits if (subject := self._plan(each, filler))]
         if not subjects:
             return True
         queue = self._queue_of(subjects[0]) if len(subjects) == 1 else self._large
@@ -198,11 +205,17 @@ class ContentValidator:
         try:
             if queue.waiting_bytes and queue.waiting_bytes + size > CHECKS_WAITING_BYTES_MAX:
                 raise trio.WouldBlock
-            queue.add.send_nowait((write.command, done))
+            queue.add.send_nowait((edits, filler, done))
         except trio.WouldBlock:
             raise Overloaded("too many contents wait to be checked, please try again later") from None
         queue.waiting_bytes += size
         return False
+
+    def _plan(self, edit: ConfigEdit, filler: Filler) -> Subject | None:
+        if isinstance(edit, Refill):  # a value cannot break the syntax
+            new = edit.new_version(self._hub.configs)
+            return plan_check(self._hub, edit, filler) if new is not None and new.schema else None
+        return None if self._strictness is Strictness.OFF else plan_check(self._hub, edit, filler)
 
     def _check_protections(self, edits: "Sequence[ConfigEdit]") -> ConfigRefused | None:
         for each in edits:
@@ -218,16 +231,20 @@ class ContentValidator:
             NotReady: the node is stopping.
         """
         with trio.move_on_after(CHECKS_SECONDS):
-            edits = (edit for each in writes for edit in find_config_edits(each.command, self._state))
-            for number, edit in enumerate(edits):
+            for number, (edit, filler) in enumerate(self._find_edits(writes)):
                 if number % SCHEMA_LOOKS_COUNT == 0:
                     await trio.lowlevel.checkpoint()
-                if (subject := plan_check(self._hub, edit)) is not None:
-                    await self._check(self._queue_of(subject), edit)
+                if (subject := self._plan(edit, filler)) is not None:
+                    await self._check(self._queue_of(subject), edit, filler)
             return
         raise _too_slow()
 
-    async def _check(self, queue: _Queue, command: "Command") -> None:
+    def _find_edits(self, writes: "Sequence[Write]") -> Iterator[tuple[ConfigEdit, Filler]]:
+        for write in writes:
+            filler = find_filler(write.command, self._state)
+            yield from ((edit, filler) for edit in find_config_edits(write.command, self._state))
+
+    async def _check(self, queue: _Queue, edit: ConfigEdit, filler: Filler) -> None:
         self._refuse_if_stopped()
         is_done, results = trio.Event(), list[NacosCoreError | None]()
 
@@ -235,7 +252,7 @@ class ContentValidator:
             results.append(refused)
             is_done.set()
 
-        await queue.add.send((command, done))
+        await queue.add.send(((edit,), filler, done))
         await is_done.wait()
         if results[0] is not None:
             raise results[0]
@@ -253,8 +270,8 @@ class ContentValidator:
         done: Done | None = None
         self._is_stopped = False
         try:
-            async for command, done in queue.waiting:
-                self._deliver(done, await self._verdict(queue.process, command))
+            async for edits, filler, done in queue.waiting:
+                self._deliver(done, await self._verdict(queue.process, edits, filler))
                 done = None
                 self._process_events()
         finally:
@@ -264,17 +281,19 @@ class ContentValidator:
                 self._deliver(done, NotReady(_STOPPING))
             self._drain(queue)
 
-    async def _verdict(self, process: SchemaProcess, command: "Command") -> NacosCoreError | None:
+    async def _verdict(
+        self, process: SchemaProcess, edits: Sequence[ConfigEdit], filler: Filler
+    ) -> NacosCoreError | None:
         deadline = trio.current_time() + CHECKS_SECONDS
-        for edit in find_config_edits(command, self._state):
+        for edit in edits:
             if trio.current_time() > deadline:
                 return _too_slow()
-            if refused := await self._check_edit(process, edit):
+            if refused := await self._check_edit(process, edit, filler):
                 return refused
         return None
 
-    async def _check_edit(self, process: SchemaProcess, edit: ConfigEdit) -> NacosCoreError | None:
-        subject = plan_check(self._hub, edit)
+    async def _check_edit(self, process: SchemaProcess, edit: ConfigEdit, filler: Filler) -> NacosCoreError | None:
+        subject = self._plan(edit, filler)
         if subject is None:  # the configuration has changed in the meantime
             return None
         too_long = subject.too_long
@@ -291,8 +310,17 @@ class ContentValidator:
         refused = build_refusal(subject, verdict, why)
         if self._strictness is Strictness.ERROR or (verdict is ValidationResult.SCHEMA and subject.sets_schema):
             return refused
+        if isinstance(edit, Refill) and await self._fits_now(process, edit):
+            return refused
         _logger.warning("validation failed: %s config=%s/%s/%s", refused, *key)
         return None
+
+    async def _fits_now(self, process: SchemaProcess, edit: Refill) -> bool:
+        """Return whether a template passes its check with the stored values."""
+        subject = self._plan(edit, Filler(self._state[Values]))
+        if subject is None or subject.too_long is not None:
+            return False
+        return (await process.check(subject))[0] is ValidationResult.FITS
 
     def _refuse_if_stopped(self) -> None:
         if self._is_stopped:
@@ -308,7 +336,7 @@ class ContentValidator:
     def _drain(self, queue: _Queue) -> None:
         while True:
             try:
-                _, done = queue.waiting.receive_nowait()
+                *_, done = queue.waiting.receive_nowait()
             except trio.WouldBlock:
                 return
             self._deliver(done, NotReady(_STOPPING))

@@ -27,6 +27,7 @@ class NamespaceRights(msgspec.Struct, rename="camel"):
     name: str
     config: Rights
     naming: Rights
+    value: Rights
 
 
 class Session(msgspec.Struct, rename="camel"):
@@ -53,7 +54,7 @@ def get_session(call: Call, asked: OpenNamespace) -> Session:
     is_administrator = context.authenticator is None or context.state[Accounts].is_administrator(user)
     reads_all = is_administrator or context.state[Accounts].may_read_all(user)
     namespaces = [
-        NamespaceRights(id, name, _rights(call, id, "config"), _rights(call, id, "naming"))
+        NamespaceRights(id, name, _rights(call, id, "config"), _rights(call, id, "naming"), _value_rights(call, id))
         for id, name in _namespaces(call, asked.namespace).items()
         if may_enter(context, call.request, id)
     ]
@@ -122,3 +123,11 @@ def _rights(call: Call, namespace: str, kind: Kind) -> Rights:
     if "r" not in allowed and context.hub.access.has_permission_in(user, namespace, ("v", kind)):
         allowed.append("v")
     return "".join(allowed)  # type: ignore[return-value]
+
+
+def _value_rights(call: Call, namespace: str) -> Rights:
+    """Users who may read and write configurations also see the list of values."""
+    rights = _rights(call, namespace, "value")
+    if rights in ("", "w") and _rights(call, namespace, "config") == "rw":
+        return "wv" if rights else "v"
+    return rights

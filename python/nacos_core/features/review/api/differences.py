@@ -1,6 +1,7 @@
 """Shows the edits of a request to its reviewer."""
 
 import hashlib
+from collections.abc import Collection
 from contextlib import suppress
 from typing import Final
 
@@ -48,19 +49,21 @@ def measure(edit: Edit) -> int:
     return sum(len(each.content) + len(each.fields.get("schema", "")) for each in (edit.before, edit.after) if each)
 
 
-def show(edit: Edit, reveals: bool) -> ReviewedChange:
-    """Return the difference of an edit. Secrets are hidden unless ``reveals``."""
+def show(edit: Edit, reveals: bool, known: Collection[str] = ()) -> ReviewedChange:
+    """Return the difference of an edit. Secrets are hidden unless ``reveals``, and so are the texts ``known``."""
     old, new = (each or Version(b"", {}) for each in (edit.before, edit.after))
     if edit.resource_kind:
-        difference = _compare_resources(edit, reveals)
+        difference = _compare_resources(edit, reveals, known)
+    elif edit.is_of_value:
+        difference = _compare_values(edit, reveals, known)
     else:
-        difference = _compare_contents(*edit.key[1:], old, new, reveals)
+        difference = _compare_contents(*edit.key[1:], old, new, reveals, known)
     return ReviewedChange(
         *edit.key,
         action=edit.action,
         gray_name=edit.release,
-        existed=edit.before is not None,
-        remains=edit.after is not None,
+        existed=edit.before is not None or edit.action == "value.fill",
+        remains=edit.after is not None or edit.action == "value.fill",
         fields=_compare_fields(old, new, reveals) if edit.after or edit.resource_kind else [],
         difference=difference,
         resource_type=edit.resource_kind,
@@ -81,24 +84,46 @@ def _compare_fields(old: Version, new: Version, reveals: bool) -> list[ChangedFi
     return fields
 
 
-def _compare_contents(group: str, data_id: str, old: Version, new: Version, reveals: bool) -> str:
+def _compare_contents(
+    group: str, data_id: str, old: Version, new: Version, reveals: bool, known: Collection[str]
+) -> str:
     contents = _indent(old.content, new.content) if group in _MCP_GROUPS else (old.content, new.content)
     before, after = (each.decode(errors="replace") for each in contents)
     if not reveals:
         old_type = old.fields.get("type", "")
-        before, after = hiding.hide_pair(before, after, new.fields.get("type", old_type), data_id, old_type)
+        before, after = hiding.hide_pair(
+            before, after, new.fields.get("type", old_type), data_id, old_type, known=known
+        )
     return unified(before, after, f"{data_id} before", f"{data_id} after")
 
 
-def _compare_resources(edit: Edit, reveals: bool) -> str:
+def _compare_values(edit: Edit, reveals: bool, known: Collection[str]) -> str:
+    """Return the difference of a value. A secret is always a mask, which says nothing about its text."""
+    name = edit.key[2]
+    is_secret = any("secret" in each.fields for each in (edit.before, edit.after) if each)
+    before, after = (None if each is None else each.content.decode() for each in (edit.before, edit.after))
+    if is_secret or not reveals:
+        is_changed = is_secret or before != after
+        before, after = (
+            None if text is None else hiding.MASK if is_secret else hiding.hide_value(name, text, known)
+            for text in (before, after)
+        )
+        if is_changed and before == after:
+            after = f"{after} (changed)"
+    lines = ("" if text is None else f"{text}\n" for text in (before, after))
+    return unified(next(lines), next(lines), f"{name} before", f"{name} after")
+
+
+def _compare_resources(edit: Edit, reveals: bool, known: Collection[str]) -> str:
     new_files = read_files(edit.after)
     old_files = read_files(edit.before) or [(name, None) for name, _ in new_files]
     parts = []
     for (old_name, old), (new_name, new) in zip(old_files, new_files, strict=True):
         contents = (old or b"", new or b"")
-        before, after = map(_read_text, _indent(*contents) if edit.resource_kind in ("mcp", "agent") else contents)
+        contents = _indent(*contents) if edit.resource_kind in ("mcp", "agent") else contents
+        before, after = (_read_text(each, reveals) for each in contents)
         if not reveals:
-            before, after = hiding.hide_pair(before, after, "", "")
+            before, after = hiding.hide_pair(before, after, "", "", known=known)
         names = ("/dev/null" if old is None else old_name, "/dev/null" if new is None else new_name)
         parts.append(unified(before, after, *names) or "--- {}\n+++ {}\n".format(*names))  # an empty file has no lines
     return "".join(parts)
@@ -113,8 +138,10 @@ def _indent(old: bytes, new: bytes) -> tuple[bytes, bytes]:
     return old, new
 
 
-def _read_text(content: bytes) -> str:
+def _read_text(content: bytes, reveals: bool) -> str:
+    """Return a text, or describe a binary file. Its size and digest can confirm a guess, and digests get hidden."""
     try:
         return content.decode()
     except UnicodeDecodeError:
-        return f"binary file of {len(content)} bytes with SHA-256 {hashlib.sha256(content).hexdigest()}\n"
+        size = f" of {len(content)} bytes" if reveals else ""
+        return f"binary file{size} with SHA-256 {hashlib.sha256(content).hexdigest()}\n"

@@ -12,7 +12,8 @@ from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
-from nacos_core.features.config.commands import ConfigEdit
+from nacos_core.features.config.change_sets import ApplyWithValues
+from nacos_core.features.config.commands import ConfigEdit, Refill
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.review.commands import (
@@ -134,10 +135,11 @@ class ReviewGate:
                 changes.append(command)
                 return
             parts = find_plain(context.state, command)
-            if not parts:
+            if not parts and not isinstance(command, ApplyWithValues):
                 raise ConfigRefused("there is nothing to review: this operation changes no configuration")
             for part in parts:  # the author is shown the difference, and whether there is one
-                check(context, request, "r", "config", part.key)
+                if not isinstance(part, Refill):
+                    check(context, request, "r", "config", part.key)
             if id or not isinstance(command, ConfigEdit) or not find_edits(context.state, [command])[0].is_empty:
                 changes.append(command)
 

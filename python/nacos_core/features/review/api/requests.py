@@ -15,6 +15,7 @@ from nacos_core.features.review.commands import ApproveRequest, RejectRequest, R
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.resources import is_visible
 from nacos_core.features.review.state import PENDING, Request, Reviews, Stage
+from nacos_core.features.values.state import Values
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
@@ -118,10 +119,13 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
         for _, object, detail in request.describe_edits():
             call.note("config.reveal", object, detail)
     summary, why = _summarize(call, request), _find_why_not_reviewer(call, request)
-    changes = [
-        await call.compute(differences.measure(each), differences.show, each, asked.reveal)
-        for each in list(request.edits)
-    ]
+    changes = []
+    for each in request.edits:
+        if each.action != "value.fill":
+            known = call.context.state[Values].secret_texts(each.key[0])
+            changes.append(await call.compute(differences.measure(each), differences.show, each, asked.reveal, known))
+        elif _may_view(call, each):
+            changes.append(differences.show(each, reveals=True))
     return ShownRequest(summary, changes, [*request.notes, *_describe_releases(call, request)], why)
 
 
@@ -257,12 +261,14 @@ def _is_administrator(call: Call) -> bool:
 def _may_see(call: Call, request: Request) -> bool:
     if request.stage == "draft" and call.request.user != request.author and not _is_administrator(call):
         return False
-    return all(_may_view(call, each) for each in request.edits)
+    return all(_may_view(call, each) for each in _find_own_edits(call, request))
 
 
 def _may_view(call: Call, edit: Edit) -> bool:
     """Return whether the user may see an edit. The AI registry has no viewers, but private resources."""
     context, user = call.context, call.request.user or ""
+    if edit.is_of_value:
+        return any(may(context, call.request, action, "value", edit.permission_key) for action in ("v", "w"))
     if not edit.resource_kind:
         return may_view(context, call.request, edit.key)
     if not may(context, call.request, "r", "config", edit.permission_key):
@@ -272,8 +278,17 @@ def _may_view(call: Call, edit: Edit) -> bool:
 
 
 def _may_all(call: Call, request: Request, *actions: "Right") -> bool:
-    keys = [each.permission_key for each in request.edits]
-    return all(may(call.context, call.request, action, "config", key) for key in keys for action in actions)
+    return all(
+        may(call.context, call.request, action, each.permission_kind, each.permission_key)
+        for each in _find_own_edits(call, request)
+        for action in actions
+    )
+
+
+def _find_own_edits(call: Call, request: Request) -> list[Edit]:
+    """Return the edits that the user needs rights for. The author of a value needs none for its users."""
+    is_author = call.request.user == request.author
+    return [each for each in request.edits if not (is_author and each.action == "value.fill")]
 
 
 def _find_why_not_reviewer(call: Call, request: Request) -> str:

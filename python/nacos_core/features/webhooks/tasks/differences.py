@@ -9,6 +9,7 @@ from nacos_core.features.webhooks import changes
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
+    from nacos_core.features.values.state import Values
     from nacos_core.server.background import Background
 
 KEPT_COUNT_MAX: Final = 256
@@ -20,7 +21,8 @@ _logger = logging.getLogger(__name__)
 class Differences:
     """Computes one difference at a time, and keeps the last ones."""
 
-    def __init__(self, background: "Background") -> None:
+    def __init__(self, background: "Background", values: "Values") -> None:
+        self._values = values
         self._background = background
         self._kept: dict[tuple[int, int], str] = {}
         """By id and time of the change: a repair may give an id to another change."""
@@ -38,8 +40,9 @@ class Differences:
 
     async def _compute(self, change: "HistoryEvent") -> str:
         size = sum(len(each.content) for each in (change.config, change.updated) if each is not None)
+        known = self._values.secret_texts(change.namespace)
         try:
-            return await self._background.compute(size, changes.compare, change)
+            return await self._background.compute(size, changes.compare, change, known)
         except Exception as error:  # a restart would meet this change again; the text may quote its content
             _logger.error("cannot compare the contents of history event %d: %s", change.id, type(error).__name__)
             return ""

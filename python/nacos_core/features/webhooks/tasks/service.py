@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.delivery import Delivery
 from nacos_core.features.webhooks.tasks.differences import Differences
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 async def run_webhooks(host: "Host") -> None:
     """Return once the last target is removed."""
     webhooks = host.context.state[Webhooks]
-    differences = Differences(host.context.background)
+    differences = Differences(host.context.background, host.context.state[Values])
     running: dict[tuple[str, int], tuple[Delivery, trio.CancelScope]] = {}
 
     def send_directly(event: "Event") -> None:

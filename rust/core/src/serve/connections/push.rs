@@ -195,7 +195,7 @@ impl Hub {
                 close(&mut body, "naming");
                 payload::encode("NotifySubscriberRequest", &body)
             }
-            Kind::Config => {
+            Kind::Config | Kind::Value => {
                 let (_, group, data_id) = key;
                 body.extend_from_slice(b",\"dataId\":");
                 json_string(&mut body, data_id);
@@ -224,7 +224,7 @@ fn variant<'a>(state: &'a State, receiver: &Receiver) -> Option<&'a str> {
     let (stores, id, key) = (&*state.stores, receiver.connection, receiver.key.parts());
     let variant = match receiver.kind {
         Kind::Naming => stores.registry.subscription(id, key),
-        Kind::Config => stores.configs.listener_tenant(id, key),
+        Kind::Config | Kind::Value => stores.configs.listener_tenant(id, key),
     };
     variant.filter(|_| stores.access.may_notify(id, Resource { kind: receiver.kind, key }))
 }

@@ -20,6 +20,8 @@ pub enum Action {
     Write,
     /// Read a config with its secrets hidden. Only endpoints in Python ask for it. Reading includes it.
     View,
+    /// Refer to a named secret. No other action includes it.
+    Use,
 }
 
 impl Action {
@@ -29,6 +31,7 @@ impl Action {
             Action::Read => "r",
             Action::Write => "w",
             Action::View => "v",
+            Action::Use => "u",
         }
     }
 }
@@ -37,13 +40,18 @@ impl Action {
 pub enum Kind {
     Config,
     Naming,
+    /// A named value. Only endpoints in Python ask for it.
+    Value,
 }
 
 impl Kind {
+    pub const ALL: [Kind; 3] = [Kind::Config, Kind::Naming, Kind::Value];
+
     pub fn name(self) -> &'static str {
         match self {
             Kind::Config => "config",
             Kind::Naming => "naming",
+            Kind::Value => "value",
         }
     }
 }
@@ -67,10 +75,10 @@ impl fmt::Display for Resource<'_> {
 /// Reason for rejecting a grant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GrantError {
-    #[error("action '{0}' is none of r, w and rw, nor v for viewing with hidden secrets")]
+    #[error("action '{0}' is none of r, w and rw, nor v for viewing with hidden secrets, nor u for using secrets")]
     Action(String),
     #[error(
-        "resource '{0}' is not namespace:group:type/name, with config or naming as type and * for any text, as in dev:*:* or *:*"
+        "resource '{0}' is not namespace:group:type/name, with config, naming or value as type and * for any text, as in dev:*:* or *:*"
     )]
     Resource(String),
 }
@@ -80,20 +88,21 @@ pub enum GrantError {
 pub struct Grant {
     reads: bool,
     writes: bool,
-    views: bool,
-    /// `None` means both.
+    /// An action that only this grant allows.
+    special: Option<Action>,
+    /// `None` means all.
     kind: Option<Kind>,
     /// Patterns of namespace, group and name; `None` means any.
     parts: [Option<Pattern>; 3],
 }
 
 impl Grant {
-    /// Parse a grant. `action` is r, w, rw or v. `resource` is `namespace:group:type/name`, with `*` for any text.
+    /// Parse a grant. `action` is r, w, rw, v or u. `resource` is `namespace:group:type/name`, with `*` for any text.
     ///
     /// # Errors
     /// The error names the invalid argument.
     pub fn read(action: &str, resource: &str) -> Result<Self, GrantError> {
-        if !matches!(action, "r" | "w" | "rw" | "v") {
+        if !matches!(action, "r" | "w" | "rw" | "v" | "u") {
             return Err(GrantError::Action(action.to_owned()));
         }
         let refused = || GrantError::Resource(resource.to_owned());
@@ -111,14 +120,16 @@ impl Grant {
         }
         let namespace = if namespace.is_empty() { DEFAULT_NAMESPACE } else { namespace };
         let parts = [namespace, group, name].map(Pattern::wildcard);
-        Ok(Self { reads: action.contains('r'), writes: action.contains('w'), views: action == "v", kind, parts })
+        let special = [Action::View, Action::Use].into_iter().find(|special| special.letter() == action);
+        Ok(Self { reads: action.contains('r'), writes: action.contains('w'), special, kind, parts })
     }
 
     fn allows(&self, action: Action, kind: Kind) -> bool {
         let is_allowed = match action {
             Action::Read => self.reads,
             Action::Write => self.writes,
-            Action::View => self.reads || (self.views && kind == Kind::Config),
+            Action::View => self.reads || (self.special == Some(action) && kind != Kind::Naming),
+            Action::Use => self.special == Some(action),
         };
         is_allowed && self.kind.is_none_or(|own| own == kind)
     }
@@ -140,7 +151,7 @@ fn read_name(text: &str) -> Option<(Option<Kind>, &str)> {
         None => (text == ANY).then_some((None, ANY)),
         Some((ANY, name)) => Some((None, name)),
         Some((kind, name)) => {
-            let kind = [Kind::Config, Kind::Naming].into_iter().find(|each| each.name() == kind)?;
+            let kind = Kind::ALL.into_iter().find(|each| each.name() == kind)?;
             Some((Some(kind), name))
         }
     }

@@ -1,0 +1,213 @@
+/** Dialogs that change a value. Each is refused if someone else has changed the value since it opened. */
+
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { api } from "../../api/client";
+import { ActionButton } from "../../components/buttons";
+import { Dialog, toast } from "../../components/dialog";
+import { Checkbox, TextField } from "../../components/fields";
+import { referenceTo } from "../../components/references";
+import { fullTime } from "../../components/time";
+import { namespaceName, session } from "../../session";
+import { MessageField } from "../configs/message";
+import { t } from "./texts";
+import { Users } from "./users";
+import { isTooLong, ValueField } from "./value_field";
+import { type Details, VALUE, type ValueKey } from "./values";
+
+const NAME = /^\w[\w.-]{0,127}$/;
+
+interface Ends {
+  onClose: () => void;
+  onDone: () => void;
+}
+
+interface SaveProps extends Ends {
+  title: string;
+  action: string;
+  value: ValueKey & { revision: number };
+  change: { value?: string; secret?: boolean; sharedWith?: string; restore?: number };
+  isComplete: boolean;
+  children: ComponentChildren;
+}
+
+function SaveDialog({ title, action, value, change, isComplete, onClose, onDone, children }: SaveProps) {
+  const { namespaceId, name } = value;
+  const [revision] = useState(value.revision); // the page behind the dialog is updated
+  const [changeMessage, setMessage] = useState("");
+  const save = async () => {
+    const { applyId } = await api.post(VALUE, { namespaceId, name, revision, changeMessage, ...change });
+    toast(t(applyId ? "saved" : "unchanged", { name }));
+    onDone();
+  };
+  return (
+    <Dialog
+      title={title}
+      namespace={namespaceId}
+      onClose={onClose}
+      actions={
+        <>
+          <MessageField value={changeMessage} onInput={setMessage} />
+          <ActionButton text={action} kind="primary" isDisabled={!isComplete} onClick={save} />
+        </>
+      }
+    >
+      {children}
+    </Dialog>
+  );
+}
+
+/** The configurations that another text would change. */
+function Touched({ details }: { details: Details }) {
+  const count = details.value.usersCount;
+  if (!count) return <p class="muted">{t("unused")}</p>;
+  return (
+    <div class="value-touched">
+      <strong>{t("touches", { count })}</strong>
+      <Users details={details} />
+    </div>
+  );
+}
+
+interface NewProps {
+  namespaceId: string;
+  suggestedName: string;
+  /** Names of the existing values. */
+  names: readonly string[];
+  onClose: () => void;
+  onDone: (name: string) => void;
+}
+
+export function NewValue({ namespaceId, suggestedName, names, onClose, onDone }: NewProps) {
+  const [name, setName] = useState(suggestedName);
+  const [text, setText] = useState("");
+  const [isSecret, setIsSecret] = useState(true);
+  const error = names.includes(name) ? t("exists") : name && !NAME.test(name) ? t("badName") : undefined;
+  return (
+    <SaveDialog
+      title={t("newValue")}
+      action={t("create")}
+      value={{ namespaceId, name, revision: 0 }}
+      change={{ value: text, secret: isSecret }}
+      isComplete={Boolean(name) && !error && !isTooLong(text) && Boolean(text || !isSecret)}
+      onClose={onClose}
+      onDone={() => onDone(name)}
+    >
+      <TextField
+        label={t("name")}
+        value={name}
+        onInput={setName}
+        placeholder="db.password"
+        help={t("nameHelp", { reference: referenceTo(name || "db.password") })}
+        error={error}
+        isCode
+        isRequired
+      />
+      <Checkbox label={t("isSecret")} isChecked={isSecret} onChange={setIsSecret} />
+      <ValueField label={t("text")} value={text} onInput={setText} isSecret={isSecret} />
+    </SaveDialog>
+  );
+}
+
+interface ValueDialogProps extends Ends {
+  details: Details;
+}
+
+export function ChangeValue({ details, ...ends }: ValueDialogProps) {
+  const { value } = details;
+  const [first] = useState(value.value ?? "");
+  const [text, setText] = useState(first);
+  const [isSecret, setIsSecret] = useState(value.isSecret);
+  const isChanged = text !== first;
+  return (
+    <SaveDialog
+      title={t("changeNamed", { name: value.name })}
+      action={t("change")}
+      value={value}
+      change={{ ...(isChanged && { value: text }), ...(isSecret && { secret: true }) }}
+      isComplete={(isChanged || isSecret !== value.isSecret) && !isTooLong(text)}
+      {...ends}
+    >
+      <ValueField label={t("newText")} value={text} onInput={setText} isSecret={isSecret} />
+      {!value.isSecret && <Checkbox label={t("makeSecret")} isChecked={isSecret} onChange={setIsSecret} />}
+      <Touched details={details} />
+    </SaveDialog>
+  );
+}
+
+export function RestoreValue({ details, version, ...ends }: ValueDialogProps & { version: Details["history"][number] }) {
+  return (
+    <SaveDialog
+      title={t("restoreTitle", { name: details.value.name, time: fullTime(version.time) })}
+      action={t("restore")}
+      value={details.value}
+      change={{ restore: version.revision }}
+      isComplete
+      {...ends}
+    >
+      {version.value !== null && <pre class="value-text">{version.value}</pre>}
+      <Touched details={details} />
+    </SaveDialog>
+  );
+}
+
+export function ShareValue({ details: { value }, ...ends }: ValueDialogProps) {
+  const [chosen, setChosen] = useState<readonly string[]>(value.sharedWith);
+  const known = (session.value?.namespaces ?? []).map((each) => each.namespace);
+  const offered = [...new Set([...value.sharedWith, ...known])].filter((each) => each !== value.namespaceId);
+  return (
+    <SaveDialog
+      title={t("shareNamed", { name: value.name })}
+      action={t("save")}
+      value={value}
+      change={{ sharedWith: chosen.join() }}
+      isComplete={chosen.toSorted().join() !== value.sharedWith.toSorted().join()}
+      {...ends}
+    >
+      <p>{t("shareText", { reference: referenceTo(`${value.namespaceId}/${value.name}`) })}</p>
+      {value.isSecret && <p class="notice">{t("shareSecret")}</p>}
+      <div class="value-choices" role="group" aria-label={t("sharedWith")}>
+        {offered.map((id) => (
+          <Checkbox
+            key={id}
+            label={namespaceName(id) === id ? id : `${namespaceName(id)} (${id})`}
+            isChecked={chosen.includes(id)}
+            onChange={(isChecked) => setChosen(isChecked ? [...chosen, id] : chosen.filter((each) => each !== id))}
+          />
+        ))}
+        {!offered.length && <p class="muted">{t("noOthers")}</p>}
+      </div>
+    </SaveDialog>
+  );
+}
+
+export function RemoveValue({ details, onClose, onDone }: ValueDialogProps) {
+  const { namespaceId, name, usersCount } = details.value;
+  const [revision] = useState(details.value.revision);
+  const [changeMessage, setMessage] = useState("");
+  const remove = async () => {
+    await api.delete(VALUE, { namespaceId, name, revision, changeMessage });
+    toast(t("removed", { name }));
+    onDone();
+  };
+  const actions = (
+    <>
+      <MessageField value={changeMessage} onInput={setMessage} />
+      <ActionButton text={t("remove")} kind="danger" onClick={remove} />
+    </>
+  );
+  return (
+    <Dialog title={t("removeTitle", { name })} namespace={namespaceId} onClose={onClose} actions={usersCount ? undefined : actions}>
+      {usersCount ? (
+        <>
+          <p class="notice" role="alert">
+            {t("inUse", { count: usersCount })}
+          </p>
+          <Users details={details} hasLinks />
+        </>
+      ) : (
+        <p>{t("unused")}</p>
+      )}
+    </Dialog>
+  );
+}

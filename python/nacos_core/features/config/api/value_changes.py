@@ -1,0 +1,82 @@
+"""Turns the values of a request into changes, and checks the rights to them."""
+
+import msgspec
+
+from nacos_core.common.names import namespace_of
+from nacos_core.errors import ConfigRefused
+from nacos_core.features.config.rules import check_key
+from nacos_core.features.values.changes import ValueChange, check_limits, check_name
+from nacos_core.features.values.state import Values, reference_of
+from nacos_core.server.authorization import ANY, Action, check, may
+from nacos_core.server.call import Call
+
+
+class WantedValue(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
+    """The new state of a named value."""
+
+    name: str
+    revision: int
+    """As the caller has read it; 0 if the value did not exist."""
+    value: str | msgspec.UnsetType | None = msgspec.UNSET
+    """The text (default: unchanged). Null removes the value."""
+    namespace_id: str = ""
+    secret: bool = False
+    """A secret stays one."""
+    shared_with: list[str] | None = None
+    """Other namespaces that may refer to it (default: unchanged)."""
+
+
+def has_right(call: Call, action: Action, namespace: str, name: str) -> bool:
+    """Return whether the user may do this with a value."""
+    return may(call.context, call.request, action, "value", (namespace, ANY, name))
+
+
+def check_right(call: Call, action: Action, namespace: str, name: str) -> None:
+    """Raise ``Denied`` unless ``has_right``."""
+    check(call.context, call.request, action, "value", (namespace, ANY, name))
+
+
+def build_change(call: Call, wanted: WantedValue) -> ValueChange:
+    """Return the change of a value that the user may write.
+
+    Raises:
+        ConfigRefused, ParameterRefused: a name is invalid, the text is too long, or a mask would replace a secret.
+    """
+    from nacos_core.features.config.hiding import MASK
+
+    namespace = namespace_of(wanted.namespace_id)
+    check_key(namespace, "", "")
+    check_name(wanted.name)
+    check_right(call, "w", namespace, wanted.name)
+    old = call.context.state[Values].get(reference_of(namespace, wanted.name))
+    shared_with = () if old is None else old.current.shared_with
+    if wanted.shared_with is not None:
+        shared_with = tuple(sorted(set(map(namespace_of, wanted.shared_with)) - {namespace}))
+    is_secret = wanted.secret or (old is not None and old.is_secret)
+    if wanted.value is not msgspec.UNSET:
+        text = wanted.value
+    elif old is not None:
+        text = old.current.text
+    else:
+        raise ConfigRefused(f"namespace {namespace} has no value {wanted.name}: give it a text")
+    if text is None and old is None and not wanted.revision:
+        raise ConfigRefused(f"namespace {namespace} has no value {wanted.name} to remove")
+    change = ValueChange(namespace, wanted.name, text, is_secret, shared_with, wanted.revision)
+    check_limits(change)
+    for each in shared_with:
+        check_key(each, "", "")
+    if (text or "").strip().partition(" (")[0] == MASK and (old is not None or is_secret):
+        raise ConfigRefused(f"the text for {change.reference} is the mask of a hidden secret: send the real text")
+    return change
+
+
+def check_change(call: Call, change: ValueChange) -> None:
+    """Raise ``Denied`` unless the user may make a change.
+
+    Anybody could refer to a plain value, so making it a secret gives a secret to its users. That needs the right ``u``.
+    """
+    check_right(call, "w", change.namespace, change.name)
+    old = call.context.state[Values].get(change.reference)
+    becomes_secret = change.is_secret and old is not None and not old.is_secret
+    if becomes_secret and call.context.hub.configs.find_users({change.reference}):
+        check_right(call, "u", change.namespace, change.name)

@@ -1,0 +1,382 @@
+"""Endpoints that show and change named values, and preview templates (docs/values.md)."""
+
+from functools import partial
+from typing import Final
+
+import msgspec
+
+from nacos_core.common.names import namespace_of
+from nacos_core.errors import DECODING_ERRORS, CommandRefused, ConfigRefused
+from nacos_core.features.config import hiding, rules
+from nacos_core.features.config.api.applies import apply_checked, prepare_apply
+from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE_INPUT, read_namespace
+from nacos_core.features.config.api.value_changes import WantedValue, build_change, check_right, has_right
+from nacos_core.features.config.change_sets import ApplyWithValues
+from nacos_core.features.values.changes import ValueChange, check_limits, check_name
+from nacos_core.features.values.filling import Filler, parse
+from nacos_core.features.values.state import Value, Values, reference_of
+from nacos_core.server.applications import needs_no_login
+from nacos_core.server.authorization import ANY, Action, Kind, check_namespace, may_view
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
+from nacos_core.server.numbers import integer
+from nacos_core.server.parameters import ALWAYS, Body, Input, Parameters, composed, flag, optional_text
+from nacos_core.server.responses import NOT_FOUND, VALIDATION
+from nacos_core.server.writers import MissingParameter, RequestError
+
+_PREVIEW_NAME: Final = "preview"
+
+
+def _paths(end: str = "") -> tuple[str, str]:
+    return f"/nacos/v3/admin/cs/value{end}", f"/nacos/v3/console/cs/value{end}"
+
+
+class ValueVersion(msgspec.Struct, rename="camel"):
+    """A value after one change."""
+
+    revision: int
+    """Id of the apply that made the change."""
+    value: str | None
+    """Null for a secret, and after a removal."""
+    time: int
+    user: str | None
+    message: str
+    is_removal: bool
+
+
+class NamedValue(msgspec.Struct, rename="camel"):
+    """A named value."""
+
+    namespace_id: str
+    name: str
+    is_secret: bool
+    value: str | None
+    """Null for a secret."""
+    shared_with: list[str]
+    revision: int
+    """Id of the apply that changed it last."""
+    time: int
+    user: str | None
+    message: str
+    users_count: int
+    """Configurations and gray releases that refer to it."""
+    may_use: bool
+    """The caller may refer to it."""
+
+
+class ValueUser(msgspec.Struct, rename="camel"):
+    """A configuration or gray release that refers to a value."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    release: str
+    """Name of the gray release; empty for the formal version."""
+
+
+class ValueDetails(msgspec.Struct, rename="camel"):
+    """A value with those of its users that the caller may view, and its earlier versions, the newest first."""
+
+    value: NamedValue
+    users: list[ValueUser]
+    history: list[ValueVersion]
+
+
+class ChangedValue(msgspec.Struct, rename="camel"):
+    """The result of a change, with those users of the value that the caller may view."""
+
+    apply_id: int | None
+    """Null for a dry run, and if nothing has changed."""
+    users: list[ValueUser]
+    users_count: int
+
+
+def _read_namespace(call: Call, text: str | None) -> str:
+    namespace = read_namespace(call, text)
+    rules.check_key(namespace, "", "")
+    return namespace
+
+
+def _read_name(call: Call, text: str | None) -> str:
+    if not text:
+        raise MissingParameter("name")
+    check_name(text)
+    return text
+
+
+class InNamespace(Parameters):
+    namespace: str = composed(_read_namespace, NAMESPACE_INPUT)
+
+
+class OneValue(InNamespace):
+    name: str = composed(_read_name, Input("name", "Name of the value.", required=ALWAYS))
+
+
+@endpoint(GET(*_paths("/list")), access="permission", response=list[NamedValue])
+async def list_values(call: Call, asked: InNamespace) -> list[NamedValue]:
+    """Return the values of a namespace and those that are shared with it, as far as the user may see them."""
+    if not _has_any(call, asked.namespace, "v", "value") and not _edits_in(call, asked.namespace):
+        check_right(call, "r", asked.namespace, ANY)
+    counts, found = call.context.hub.configs.count_users(), list[Value]()
+
+    def add(value: Value) -> None:
+        if value.is_known_in(asked.namespace) and _may_see(call, value):
+            found.append(value)
+
+    await call.context.background.for_each(call.context.state[Values], add)
+    found.sort(key=lambda each: (each.namespace != asked.namespace, each.namespace, each.name))
+    return [await _describe(call, each, counts.get(each.reference, 0)) for each in found]
+
+
+@endpoint(GET(*_paths()), access="permission", response=ValueDetails, statuses=(404,))
+async def get_value(call: Call, asked: OneValue) -> ValueDetails:
+    """Return a value with its users and earlier versions. Secrets have no text."""
+    value = call.context.state[Values].get(reference_of(asked.namespace, asked.name))
+    if value is None or not _may_see(call, value):
+        if not _may_see_in(call, asked.namespace, asked.name):
+            check_right(call, "r", asked.namespace, asked.name)
+        raise _absent(asked)
+    users, users_count = await _find_users(call, value.reference)
+    history = [
+        ValueVersion(
+            each.revision,
+            value=await _show_text(call, value, each.text),
+            time=each.changed_ms,
+            user=each.user,
+            message=each.message,
+            is_removal=each.text is None,
+        )
+        for each in value.versions[1:]
+    ]
+    return ValueDetails(await _describe(call, value, users_count), users, history)
+
+
+@endpoint(POST(*_paths("/reveal")), access="permission", response=str, statuses=(404,))
+def reveal_value(call: Call, asked: OneValue) -> str:
+    """Return the text of a secret. This needs the rights `r` and `u`, and the audit log records it."""
+    check_right(call, "r", asked.namespace, asked.name)
+    check_right(call, "u", asked.namespace, asked.name)
+    if (value := call.context.state[Values].get(reference_of(asked.namespace, asked.name))) is None:
+        raise _absent(asked)
+    call.note("value.reveal", f"{asked.namespace}:*:value/{asked.name}")
+    return value.current.text or ""
+
+
+class ChangeOfValue(OneValue):
+    revision: int | None = integer(
+        "revision", "Change it only if it has this revision; 0: if it does not exist.", default=None
+    )
+    is_dry_run: bool = flag("dryRun", "Only check the change, and return the users of the value.")
+    message: str = MESSAGE
+    author: str | None = AUTHOR
+
+
+class SetValue(ChangeOfValue):
+    text: str | None = optional_text(
+        Input("value", "The new text (default: unchanged). Send a secret in the body.", is_document=True)
+    )
+    is_secret: bool = flag("secret", "Make it a secret. A secret stays one.")
+    shared_with: str | None = optional_text(
+        Input("sharedWith", "Other namespaces that may refer to it, separated by commas (default: unchanged).")
+    )
+    restored: int = integer("restore", "Revision of an earlier version, whose text it gets again.")
+
+
+@endpoint(POST(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409))
+async def set_value(call: Call, asked: SetValue) -> ChangedValue:
+    """Create or change a value, and fill in all configurations that refer to it. This is an apply."""
+    check_right(call, "w", asked.namespace, asked.name)
+    await call.context.writes.confirm()
+    old = call.context.state[Values].get(reference_of(asked.namespace, asked.name))
+    shared_with = None if asked.shared_with is None else [each for each in asked.shared_with.split(",") if each]
+    wanted = WantedValue(
+        asked.name,
+        revision=_choose_base(asked, old),
+        value=_choose_text(asked, old),
+        namespace_id=asked.namespace,
+        secret=asked.is_secret,
+        shared_with=shared_with,
+    )
+    change = build_change(call, wanted)
+    # Whether a secret has changed is never told: that would confirm a guess.
+    if old is not None and not change.is_secret:
+        current = old.current
+        if (change.text, change.shared_with, change.base) == (current.text, current.shared_with, current.revision):
+            return ChangedValue(None, *await _find_users(call, change.reference))
+    return await _change(call, asked, change)
+
+
+@endpoint(DELETE(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409))
+async def remove_value(call: Call, asked: ChangeOfValue) -> ChangedValue:
+    """Remove a value that no configuration refers to. This is an apply."""
+    check_right(call, "w", asked.namespace, asked.name)
+    await call.context.writes.confirm()
+    if (old := call.context.state[Values].get(reference_of(asked.namespace, asked.name))) is None:
+        raise _absent(asked)
+    wanted = WantedValue(asked.name, _choose_base(asked, old), value=None, namespace_id=asked.namespace)
+    return await _change(call, asked, build_change(call, wanted))
+
+
+def _choose_base(asked: ChangeOfValue, old: Value | None) -> int:
+    if asked.revision is not None:
+        return asked.revision
+    return 0 if old is None else old.current.revision
+
+
+def _choose_text(asked: SetValue, old: Value | None) -> str:
+    if asked.text is not None:
+        if asked.restored:
+            raise RequestError(400, VALIDATION, "Parameters 'value' and 'restore' exclude each other")
+        return asked.text
+    if old is None:
+        raise _absent(asked)
+    version = old.find_version(asked.restored) if asked.restored else old.current
+    if version is None or version.text is None:
+        kept = ", ".join(str(each.revision) for each in old.versions if each.text is not None)
+        raise ConfigRefused(f"{old.reference} has no text with the revision {asked.restored}: use one of {kept}")
+    return version.text
+
+
+async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> ChangedValue:
+    command = await prepare_apply(call, ApplyWithValues([], asked.message, asked.author, values=[change]))
+    users, users_count = await _find_users(call, change.reference)
+    if asked.is_dry_run:
+        await call.context.writes.check([command])
+        return ChangedValue(None, users, users_count)
+    return ChangedValue((await apply_checked(call, command)).id, users, users_count)
+
+
+class PreviewedTemplate(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
+    """A template that is not stored."""
+
+    content: str
+    type: str = ""
+    namespace_id: str = ""
+    values: dict[str, str] = {}
+    """Texts that replace or add plain values, by their references."""
+
+
+class Reference(msgspec.Struct, rename="camel"):
+    """A value that a template refers to."""
+
+    namespace_id: str
+    name: str
+    is_secret: bool
+    is_missing: bool
+    may_use: bool
+
+
+class Preview(msgspec.Struct, rename="camel"):
+    """A finished content with masks instead of secrets."""
+
+    content: str | None
+    """Null if it cannot be filled in."""
+    error: str
+    references: list[Reference]
+
+
+class ShowPreview(Parameters):
+    body: bytes = composed(lambda call: call.request.body, body=Body(PreviewedTemplate))
+
+
+@endpoint(POST(*_paths("/preview")), access="permission", response=Preview)
+async def preview_template(call: Call, asked: ShowPreview) -> Preview:
+    """Fill in a template without storing it. Secrets, and values that the user may not read, are masks."""
+    context = call.context
+    try:
+        given = await context.background.run_in_thread(partial(msgspec.json.decode, asked.body, type=PreviewedTemplate))
+    except DECODING_ERRORS as error:
+        raise RequestError(400, VALIDATION, f"the body is not a template in JSON: {error}") from None
+    namespace = namespace_of(given.namespace_id)
+    check_namespace(context, call.request, namespace)
+    key, content, type = (namespace, "", _PREVIEW_NAME), given.content.encode(), rules.known_type(given.type)
+    stored, shown = Filler(context.state[Values]), list[Value]()
+    preview = Preview(None, "", [])
+
+    def add(reference: tuple[str, str]) -> None:
+        owner, name = reference[0] or namespace, reference[1]
+        value = stored.find(reference_of(owner, name), namespace)
+        value = value if value is not None and _may_see(call, value) else None
+        is_secret = value is not None and value.is_secret
+        text = given.values.get(reference_of(owner, name), given.values.get(name) if owner == namespace else None)
+        if value is not None and (is_secret or text is None):
+            text = value.current.text if not is_secret and _may_read(call, value) else hiding.MASK
+        if text is not None:
+            check_limits(change := ValueChange(owner, name, text, is_secret, (namespace,), 0))
+            shown.append(change.build_value(Values()))
+        may_use = not is_secret or has_right(call, "u", owner, name)
+        preview.references.append(Reference(owner, name, is_secret=is_secret, is_missing=text is None, may_use=may_use))
+
+    try:
+        await context.background.for_each(parse(key, content, type).references, add)
+        preview.content = Filler(Values(), shown).fill(key, content, type).content.decode()
+    except CommandRefused as error:
+        preview.error = str(error).replace("/".join(key), "the template")
+    return preview
+
+
+def _absent(asked: OneValue) -> RequestError:
+    return RequestError(404, NOT_FOUND, f"namespace {asked.namespace} has no value {asked.name}")
+
+
+def _has_any(call: Call, namespace: str, action: Action, kind: Kind) -> bool:
+    if needs_no_login(call.context, call.request):
+        return True
+    return call.context.hub.access.has_permission_in(call.request.user or "", namespace, (action, kind))
+
+
+def _edits_in(call: Call, namespace: str) -> bool:
+    """Return whether the user may write and read a template there, and so get every plain value that it knows."""
+    return _has_any(call, namespace, "w", "config") and _has_any(call, namespace, "r", "config")
+
+
+def _may_see_in(call: Call, namespace: str, name: str) -> bool:
+    return has_right(call, "v", namespace, name) or _edits_in(call, namespace)
+
+
+def _may_see(call: Call, value: Value) -> bool:
+    return any(_may_see_in(call, each, value.name) for each in (value.namespace, *value.current.shared_with))
+
+
+def _may_read(call: Call, value: Value) -> bool:
+    namespaces = (value.namespace, *value.current.shared_with)
+    return any(has_right(call, "r", each, value.name) or _edits_in(call, each) for each in namespaces)
+
+
+async def _show_text(call: Call, value: Value, text: str | None) -> str | None:
+    """Return a text as the user may see it. For viewers, a plain value is hidden like one in a configuration."""
+    if value.is_secret or text is None:
+        return None
+    if _may_read(call, value):
+        return text
+    known = call.context.state[Values].secret_texts(value.namespace)
+    return await call.compute(len(text), partial(hiding.hide_value, value.name, text, known))
+
+
+async def _describe(call: Call, value: Value, users_count: int) -> NamedValue:
+    current = value.current
+    return NamedValue(
+        value.namespace,
+        value.name,
+        is_secret=value.is_secret,
+        value=await _show_text(call, value, current.text),
+        shared_with=list(current.shared_with),
+        revision=current.revision,
+        time=current.changed_ms,
+        user=current.user,
+        message=current.message,
+        users_count=users_count,
+        may_use=not value.is_secret or has_right(call, "u", value.namespace, value.name),
+    )
+
+
+async def _find_users(call: Call, reference: str) -> tuple[list[ValueUser], int]:
+    """Return the users of a value that the caller may view, and the number of all."""
+    found, visible = call.context.hub.configs.find_users({reference}), list[ValueUser]()
+
+    def add(user: tuple[str, str, str, str]) -> None:
+        if may_view(call.context, call.request, user[:3]):
+            visible.append(ValueUser(*user))
+
+    await call.context.background.for_each(found, add)
+    return visible, len(found)

@@ -1,0 +1,12 @@
+"""Finds references to named values in contents that are not marked as templates, for warnings."""
+
+import re
+from typing import Final
+
+_REFERENCE: Final = re.compile(r"\$\{\{ *+(?:[\w-]++/)?\w[\w.-]*+ *+\}\}", re.ASCII)
+
+
+def find_reference(content: str) -> str:
+    """Return the first text that would be a reference if the content were a template; empty if there is none."""
+    found = _REFERENCE.search(content)
+    return found[0] if found else ""

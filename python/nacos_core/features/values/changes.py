@@ -1,0 +1,122 @@
+"""Changes of values. They are parts of an apply (``ApplyChanges``), which also fills in the templates again."""
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+from typing import Final
+
+import msgspec
+
+from nacos_core.errors import CommandRefused, ConfigRefused
+from nacos_core.features.values.state import VERSIONS_KEPT_COUNT, Value, Values, Version, reference_of
+
+VALUES_COUNT_MAX: Final = 10_000
+"""Values of all namespaces."""
+VALUE_BYTES_MAX: Final = 64 * 1024
+NAME_CHARACTERS_MAX: Final = 128
+SHARES_COUNT_MAX: Final = 100
+"""Namespaces that one value is shared with."""
+
+_is_name = re.compile(r"\w[\w.-]*", re.ASCII).fullmatch
+
+
+class ValueChange(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """The wanted state of a value."""
+
+    namespace: str
+    name: str
+    text: str | None
+    """None removes it."""
+    is_secret: bool
+    shared_with: tuple[str, ...]
+    base: int
+    """The revision that the caller has read; 0: the value must not exist."""
+
+    def __repr__(self) -> str:
+        return f"ValueChange({self.reference})"  # the text may be a secret
+
+    @property
+    def reference(self) -> str:
+        """The full name of its value."""
+        return reference_of(self.namespace, self.name)
+
+    @property
+    def operation(self) -> str:
+        """I, U or D, as in the history of configurations."""
+        return "D" if self.text is None else "U" if self.base else "I"
+
+    def is_outdated(self, values: Values) -> bool:
+        """Return whether the value has changed since the caller read it."""
+        old = values.get(self.reference)
+        return self.base != (0 if old is None else old.current.revision)
+
+    def concerns_users(self, values: Values) -> bool:
+        """Return whether templates must be filled in again. Those of a secret always are: nobody may test a guess."""
+        old = values.get(self.reference)
+        if old is None:
+            return False
+        ends_sharing = not set(old.current.shared_with) <= set(self.shared_with)
+        return self.is_secret or self.text != old.current.text or ends_sharing
+
+    def build_value(
+        self, values: Values, revision: int = 0, now_ms: int = 0, user: str | None = None, message: str = ""
+    ) -> Value:
+        """Return the value after this change."""
+        old = values.remembered(self.reference)
+        version = Version(revision, self.text, self.shared_with, now_ms, user, message)
+        # A plain value can take the name of a removed secret, whose texts must not appear in its history.
+        earlier = () if old is None or (old.is_secret and not self.is_secret) else old.versions
+        return Value(self.namespace, self.name, self.is_secret, (version, *earlier[: VERSIONS_KEPT_COUNT - 1]))
+
+
+class AppliedValue(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """A change of a value in the record of an apply. The value has the texts."""
+
+    namespace: str
+    name: str
+    operation: str
+    base: int
+
+    def build_undo(self, values: Values, apply_id: int) -> ValueChange:
+        """Return the change that takes this one back.
+
+        Raises:
+            ConfigRefused: the earlier version is no longer kept.
+        """
+        reference = reference_of(self.namespace, self.name)
+        value = values.remembered(reference)
+        is_secret, base = value is not None and value.is_secret, 0 if self.operation == "D" else apply_id
+        if self.operation == "I":
+            return ValueChange(self.namespace, self.name, None, is_secret, (), base)
+        if value is None or (old := value.find_version(self.base)) is None:
+            raise ConfigRefused(f"apply {apply_id} cannot be taken back: the old text of {reference} is no longer kept")
+        return ValueChange(self.namespace, self.name, old.text, is_secret, old.shared_with, base)
+
+
+def check_name(name: str) -> None:
+    """Raise ``ConfigRefused`` for a name that no template could refer to."""
+    if len(name) > NAME_CHARACTERS_MAX or not _is_name(name):
+        rule = f"up to {NAME_CHARACTERS_MAX} letters, digits and _ . -, of which the first is no . or -"
+        raise ConfigRefused(f"{name[:NAME_CHARACTERS_MAX]!r} is not the name of a value: use {rule}")
+
+
+def check_limits(change: ValueChange) -> None:
+    """Raise ``ConfigRefused`` for an invalid name, or a change that is too large."""
+    check_name(change.name)
+    if (bytes_count := len((change.text or "").encode())) > VALUE_BYTES_MAX:
+        raise ConfigRefused(f"the value {change.reference} has {bytes_count} bytes, and the limit is {VALUE_BYTES_MAX}")
+    if len(change.shared_with) > SHARES_COUNT_MAX:
+        raise ConfigRefused(f"the value {change.reference} can be shared with at most {SHARES_COUNT_MAX} namespaces")
+
+
+def check_together(values: Values, changes: Sequence[ValueChange]) -> None:
+    """Raise ``CommandRefused`` unless the values allow these changes, none of which is outdated."""
+    for reference, count in Counter(each.reference for each in changes).most_common(1):
+        if count > 1:
+            raise CommandRefused(f"this apply changes the value {reference} {count} times: name it once")
+    for each in changes:
+        if (old := values.get(each.reference)) is not None and old.is_secret and not each.is_secret:
+            raise CommandRefused(f"{each.reference} is a secret: remove it before you give its name to a plain value")
+    added_count = sum({"I": 1, "U": 0, "D": -1}[each.operation] for each in changes)
+    if added_count > 0 and len(values) + added_count > VALUES_COUNT_MAX:
+        raise CommandRefused(f"there can be {VALUES_COUNT_MAX} values, and {len(values)} exist: remove unused ones")

@@ -1,0 +1,99 @@
+"""Fills values into templates. The core finds their places and quotes them (docs/templates.md).
+
+Members do this while they apply the log, so a change of the results needs a new cluster version.
+"""
+
+from collections.abc import Iterable
+from typing import Final, NamedTuple
+
+from nacos_core import _core
+from nacos_core.common.names import Key
+from nacos_core.errors import CommandRefused
+from nacos_core.features.values.state import Value, Values, reference_of
+
+TEMPLATE_BYTES_MAX: Final = 1024 * 1024
+"""Size of a template. The core limits its finished content."""
+
+_NAMED_COUNT_MAX: Final = 5
+
+
+class Filling(NamedTuple):
+    """A finished content, as the core takes it."""
+
+    content: bytes
+    references: list[str]
+    """The full names of its values."""
+
+
+class Filler:
+    """Fills templates with the stored values, or as they will be once some have changed."""
+
+    def __init__(self, values: Values, changed: Iterable[Value] = ()) -> None:
+        self._values = values
+        self._changed = {each.reference: each for each in changed}
+
+    def find(self, reference: str, namespace: str) -> Value | None:
+        """Return a value if the templates of a namespace may refer to it."""
+        value = self._changed.get(reference) or self._values.get(reference)
+        return value if value is not None and value.is_known_in(namespace) else None
+
+    def fill(self, key: Key, content: bytes, type: str) -> Filling:
+        """Return the finished content of a template.
+
+        Raises:
+            CommandRefused: it cannot be filled in. The message quotes no value.
+        """
+        template = parse(key, content, type)
+        texts: dict[tuple[str, str], tuple[str, bool]] = {}
+        references, missing = [], []
+        for namespace, name in template.references:
+            references.append(reference := reference_of(namespace or key[0], name))
+            if (value := self.find(reference, key[0])) is None:
+                missing.append(reference)
+            else:
+                texts[namespace, name] = value.current.text or "", value.is_secret
+        if missing:
+            raise CommandRefused(self._explain_missing(key, missing))
+        try:
+            finished = template.fill(texts)
+        except ValueError as error:
+            raise _refuse(key, str(error)) from None
+        if not finished or finished.isspace():
+            raise _refuse(key, "it would be blank, which clients take for a removal")
+        return Filling(finished, list(dict.fromkeys(references)))
+
+    def _explain_missing(self, key: Key, missing: list[str]) -> str:
+        for reference in missing:
+            stored = self._values.get(reference)
+            if stored is not None and stored.is_known_in(key[0]):
+                return f"the value {reference} is in use by {'/'.join(key)}: remove its references first"
+        names = ", ".join(missing[:_NAMED_COUNT_MAX])
+        names += f" and {len(missing) - _NAMED_COUNT_MAX} more" if len(missing) > _NAMED_COUNT_MAX else ""
+        namespace, name = missing[0].split("/", 1)
+        if namespace == key[0]:
+            remedy = f"create it with `nacos-core value set {name} --namespace {namespace}`"
+        else:
+            remedy = f"{namespace} must have it and share it with {key[0]}"
+        return f"{'/'.join(key)} refers to a missing value ({names}): {remedy}"
+
+
+def parse(key: Key, content: bytes, type: str) -> "_core.Template":
+    """Return a template with the places of its references. Raise ``CommandRefused`` if it is none."""
+    if len(content) > TEMPLATE_BYTES_MAX:
+        raise _refuse(key, f"a template has at most {TEMPLATE_BYTES_MAX} bytes, and this one has {len(content)}")
+    try:
+        return _core.Template(content, type)
+    except ValueError as error:
+        raise _refuse(key, str(error)) from None
+
+
+def has_references(content: bytes, type: str) -> bool:
+    """Return whether a content is meant as a template: it has a reference, or a malformed one."""
+    try:
+        return b"${{" in content and bool(parse(("", "", ""), content, type).references)
+    except CommandRefused:
+        return True
+
+
+def _refuse(key: Key, why: str) -> CommandRefused:
+    return CommandRefused(f"the values of {'/'.join(key)} cannot be filled in: {why}")

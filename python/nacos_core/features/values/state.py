@@ -1,0 +1,152 @@
+"""The named values of all namespaces, with their earlier versions."""
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Final, TypeAlias
+
+import msgspec
+
+VALUES_VERSION: Final = 3
+"""The first cluster version that has values and templates."""
+VERSIONS_KEPT_COUNT: Final = 10
+"""Versions of one value, the current one included."""
+REMOVED_KEPT_COUNT: Final = 1000
+"""Removed values whose removal can be taken back."""
+
+
+def reference_of(namespace: str, name: str) -> str:
+    """Return the full name of a value, as another namespace refers to it."""
+    return f"{namespace}/{name}"
+
+
+class Version(msgspec.Struct, frozen=True, array_like=True):
+    """A value after one change."""
+
+    revision: int
+    """Id of the apply that made the change."""
+    text: str | None
+    """None: the change removed the value."""
+    shared_with: tuple[str, ...]
+    """Other namespaces whose templates may refer to it."""
+    changed_ms: int
+    user: str | None
+    message: str
+
+    def __repr__(self) -> str:
+        return f"Version({self.revision})"  # the text may be a secret
+
+
+class Value(msgspec.Struct, frozen=True, array_like=True):
+    """A value with its versions, the newest first."""
+
+    namespace: str
+    name: str
+    is_secret: bool
+    """It covers all versions."""
+    versions: tuple[Version, ...]
+
+    @property
+    def reference(self) -> str:
+        """Its full name."""
+        return reference_of(self.namespace, self.name)
+
+    @property
+    def current(self) -> Version:
+        """The newest version."""
+        return self.versions[0]
+
+    @property
+    def is_removed(self) -> bool:
+        """Whether it is only kept for an undo."""
+        return self.current.text is None
+
+    def is_known_in(self, namespace: str) -> bool:
+        """Return whether the templates of a namespace may refer to it."""
+        return not self.is_removed and (namespace == self.namespace or namespace in self.current.shared_with)
+
+    def find_version(self, revision: int) -> Version | None:
+        """Return the version with a revision, if it is kept."""
+        return next((each for each in self.versions if each.revision == revision), None)
+
+
+Observer: TypeAlias = Callable[[Value, Mapping[str, int]], None]
+"""Gets a changed value, and the number of templates that the change has filled in, by namespace."""
+
+
+class SavedValues(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    values: list[Value] = []
+
+
+class Values:
+    """The values by their full names."""
+
+    saved_type = SavedValues
+
+    def __init__(self) -> None:
+        self._present: dict[str, Value] = {}
+        self._removed: dict[str, Value] = {}
+        self._secret_texts: dict[str, frozenset[str]] = {}
+        """A cache, by namespace."""
+        self._observers: list[Observer] = []
+
+    def when_changed(self, observer: Observer) -> None:
+        """Call ``observer`` for each value that a command changes, while that is applied."""
+        self._observers.append(observer)
+
+    def announce(self, value: Value, users_counts: Mapping[str, int]) -> None:
+        """Pass a change to the observers."""
+        for observer in self._observers:
+            observer(value, users_counts)
+
+    def __len__(self) -> int:
+        return len(self._present)
+
+    def __iter__(self) -> Iterator[Value]:
+        return iter(list(self._present.values()))
+
+    def get(self, reference: str) -> Value | None:
+        """Return a value that exists."""
+        return self._present.get(reference)
+
+    def remembered(self, reference: str) -> Value | None:
+        """Return a value that exists, or was removed lately."""
+        return self._present.get(reference) or self._removed.get(reference)
+
+    def put(self, values: list[Value]) -> None:
+        """Store changed values, and forget those that were removed long ago."""
+        for value in values:
+            self._present.pop(value.reference, None)
+            self._removed.pop(value.reference, None)
+            (self._removed if value.is_removed else self._present)[value.reference] = value
+        if len(self._removed) > REMOVED_KEPT_COUNT:
+            by_age = sorted(self._removed.values(), key=lambda each: (each.current.revision, each.reference))
+            self._removed = {each.reference: each for each in by_age[-REMOVED_KEPT_COUNT:]}
+        self._secret_texts = {}
+
+    def secret_texts(self, namespace: str) -> frozenset[str]:
+        """Return the present and earlier texts of the secrets that a namespace has or gets.
+
+        Those of other namespaces are left out: hiding them would let a writer here test guesses of them.
+        """
+        if namespace not in self._secret_texts:
+            secrets = (each for each in (*self._present.values(), *self._removed.values()) if each.is_secret)
+            texts = frozenset(
+                version.text
+                for each in secrets
+                for version in each.versions
+                if version.text and (namespace == each.namespace or namespace in version.shared_with)
+            )
+            if not texts:
+                return texts  # requests can name any namespace, so the cache has only those with secrets
+            self._secret_texts[namespace] = texts
+        return self._secret_texts[namespace]
+
+    def save(self) -> SavedValues:
+        """See ``snapshot.Stored``."""
+        return SavedValues([*self._present.values(), *self._removed.values()])
+
+    def restore(self, saved: SavedValues) -> None:
+        """See ``snapshot.Stored``."""
+        self._present, self._removed = {}, {}
+        self.put(saved.values)

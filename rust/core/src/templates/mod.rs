@@ -1,0 +1,196 @@
+//! Templates: contents that refer to named values, which are quoted for their places (docs/templates.md).
+//!
+//! The references are first covered with letters. A scanner for the format then finds the scalars and comments of an
+//! ordinary document. Members run this while they apply the log, so other results need a new cluster version.
+
+mod json;
+mod markers;
+mod properties;
+mod scalars;
+mod toml;
+mod xml;
+mod yaml;
+mod yaml_scan;
+
+use markers::{Marker, Meaning};
+use std::ops::Range;
+
+/// Size of a finished content.
+pub const FINISHED_BYTES_MAX: usize = 1024 * 1024;
+
+/// Reason why a template cannot be filled in. It quotes no value.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum TemplateError {
+    #[error("line {0}: {1}")]
+    AtLine(usize, &'static str),
+    #[error("it would have more than {FINISHED_BYTES_MAX} bytes")]
+    TooLarge,
+}
+
+/// The name of a value.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Reference {
+    /// Empty for the namespace of the template.
+    pub namespace: String,
+    pub name: String,
+}
+
+/// The text for a reference.
+#[derive(Debug, Clone, Copy)]
+pub struct Value<'a> {
+    pub text: &'a str,
+    /// A secret is a string even if it looks like a number.
+    pub is_secret: bool,
+}
+
+/// A part of a scalar: text of the template as it is written there, or a value.
+#[derive(Debug, Clone, Copy)]
+enum Piece<'a> {
+    Written(&'a str),
+    Value(Value<'a>),
+}
+
+/// The syntax of a scalar.
+#[derive(Debug)]
+enum Place {
+    Text,
+    Json(json::Place),
+    Properties { is_list: bool },
+    Toml(toml::Place),
+    Xml(xml::Place),
+    Yaml(yaml::Place),
+}
+
+/// The scalars and comments that a scanner has found, each in the order of the text.
+#[derive(Debug, Default)]
+struct Layout {
+    scalars: Vec<(Range<usize>, Place)>,
+    comments: Vec<Range<usize>>,
+}
+
+/// A content with the places of its references.
+#[derive(Debug)]
+pub struct Template {
+    text: String,
+    markers: Vec<Marker>,
+    slots: Vec<(Range<usize>, Place)>,
+    references: Vec<Reference>,
+}
+
+const NO_VALUE: &str = "a reference can only stand in a value: not in a key, a tag or an unclosed string";
+
+impl Template {
+    /// Find the references of a content of a type.
+    ///
+    /// # Errors
+    /// A reference is malformed, or stands where no value can.
+    pub fn parse(text: &str, kind: &str) -> Result<Self, TemplateError> {
+        let (mut markers, covered) = markers::find(text);
+        let layout = match kind {
+            "json" => json::scan(&covered),
+            "properties" => properties::scan(&covered),
+            "toml" => toml::scan(&covered),
+            "xml" | "html" => xml::scan(&covered, kind == "html"),
+            "yaml" => yaml_scan::scan(&covered),
+            _ => Layout { scalars: vec![(0..text.len(), Place::Text)], comments: Vec::new() },
+        };
+        markers.retain(|marker| {
+            let after = layout.comments.partition_point(|comment| comment.end <= marker.range.start);
+            layout.comments.get(after).is_none_or(|comment| comment.start > marker.range.start)
+        });
+        let mut template = Self { text: text.to_owned(), markers, slots: Vec::new(), references: Vec::new() };
+        let mut placed_count = 0;
+        for (range, place) in layout.scalars {
+            let inside = template.markers_in(&range);
+            if inside.start == placed_count && !inside.is_empty() {
+                placed_count = inside.end;
+                template.check_place(&range, &place)?;
+                template.slots.push((range, place));
+            }
+        }
+        if let Some(marker) = template.markers.get(placed_count) {
+            return Err(template.error_at(marker.range.start, NO_VALUE));
+        }
+        template.references = markers::number(&mut template.markers);
+        Ok(template)
+    }
+
+    /// Return its different references in the order of their appearance.
+    pub fn references(&self) -> &[Reference] {
+        &self.references
+    }
+
+    /// Return the finished content. `values` has one item for each of `references`.
+    ///
+    /// # Errors
+    /// The format cannot carry a text, or the result is too large.
+    pub fn fill(&self, values: &[Value<'_>]) -> Result<String, TemplateError> {
+        let values_bytes: usize = self.markers.iter().map(|marker| marker.value(values).text.len()).sum();
+        if values_bytes > FINISHED_BYTES_MAX {
+            return Err(TemplateError::TooLarge);
+        }
+        let (mut out, mut at) = (String::with_capacity(self.text.len() + values_bytes), 0);
+        for (range, place) in &self.slots {
+            out.push_str(&self.text[at..range.start]);
+            let pieces = self.split(range, values);
+            match place {
+                Place::Text => out.push_str(&scalars::join(&pieces)),
+                Place::Json(place) => json::write(&mut out, *place, &pieces),
+                Place::Properties { is_list } => properties::write(&mut out, *is_list, &pieces),
+                Place::Toml(place) => toml::write(&mut out, *place, &pieces),
+                Place::Xml(place) => {
+                    xml::write(&mut out, *place, &pieces).map_err(|why| self.error_at(range.start, why))?;
+                }
+                Place::Yaml(place) => yaml::write(&mut out, place, &pieces, |line| self.split(line, values)),
+            }
+            at = range.end;
+        }
+        out.push_str(&self.text[at..]);
+        if out.len() > FINISHED_BYTES_MAX { Err(TemplateError::TooLarge) } else { Ok(out) }
+    }
+
+    fn markers_in(&self, range: &Range<usize>) -> Range<usize> {
+        let count_before = |at: usize| self.markers.partition_point(|marker| marker.range.start < at);
+        count_before(range.start)..count_before(range.end)
+    }
+
+    fn split<'a>(&'a self, range: &Range<usize>, values: &[Value<'a>]) -> Vec<Piece<'a>> {
+        let (mut pieces, mut at) = (Vec::new(), range.start);
+        for marker in &self.markers[self.markers_in(range)] {
+            pieces.extend([Piece::Written(&self.text[at..marker.range.start]), Piece::Value(marker.value(values))]);
+            at = marker.range.end;
+        }
+        pieces.push(Piece::Written(&self.text[at..range.end]));
+        pieces
+    }
+
+    fn check_place(&self, range: &Range<usize>, place: &Place) -> Result<(), TemplateError> {
+        let mut at = range.start;
+        for marker in &self.markers[self.markers_in(range)] {
+            let before = &self.text[at..marker.range.start];
+            let is_in_escape = match place {
+                Place::Json(json::Place::Bare) | Place::Toml(toml::Place::Bare) if marker.range != *range => {
+                    return Err(self.error_at(at, "put quotes around a value that has more than one reference"));
+                }
+                Place::Json(_) | Place::Properties { .. } | Place::Yaml(yaml::Place::DoubleQuoted) => {
+                    scalars::ends_in_escape(before)
+                }
+                Place::Toml(toml::Place::Basic { .. }) => scalars::ends_in_escape(before),
+                Place::Xml(xml::Place::Text | xml::Place::Attribute(_)) => xml::ends_in_entity(before),
+                _ => false,
+            };
+            if matches!(marker.meaning, Meaning::Malformed) {
+                return Err(self.error_at(marker.range.start, markers::SYNTAX));
+            }
+            if is_in_escape {
+                return Err(self.error_at(marker.range.start, "a reference follows an unfinished escape"));
+            }
+            at = marker.range.end;
+        }
+        Ok(())
+    }
+
+    fn error_at(&self, at: usize, why: &'static str) -> TemplateError {
+        TemplateError::AtLine(1 + memchr::memchr_iter(b'\n', &self.text.as_bytes()[..at]).count(), why)
+    }
+}

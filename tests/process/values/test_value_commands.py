@@ -1,0 +1,272 @@
+"""``nacos-core value``, and the other commands and the client with templates."""
+
+from __future__ import annotations
+
+import json
+import zipfile
+from typing import TYPE_CHECKING
+
+import pytest
+import yaml
+
+import nacos_core.testing
+from nacos_core.client import open_client
+from nacos_core.client.errors import ServerRefused
+from nacos_core.errors import CasMismatch
+from nacos_core.tools import restore, value_input
+from support.accounts import ADMINISTRATOR_PASSWORD
+from support.commands import Commands, hide_values, record_urls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+SECRET = "s3cr3t-Xq9"
+TEMPLATE = "host: ${{ db.host }}\nword: ${{ db.password }}\n"
+SEEDS = {
+    "values": {"db.host": "db1", "db.password": {"secret": True, "value": SECRET}},
+    "configs": {"app.yaml": {"content": TEMPLATE, "values": True}},
+}
+
+
+@pytest.fixture(scope="module")
+def running() -> Iterator[nacos_core.testing.Server]:
+    with nacos_core.testing.server(seeds=SEEDS) as server:
+        yield server
+
+
+@pytest.fixture
+def nacos(running: nacos_core.testing.Server) -> Commands:
+    running.reset()
+    return Commands(running.url)
+
+
+def read(nacos: Commands, name: str = "app.yaml", *options: str) -> dict[str, str]:
+    return dict(yaml.safe_load(nacos.ok("config", "get", name, *options)))
+
+
+def test_first_values_and_template_reach_a_client(nacos: Commands) -> None:
+    nacos.ok("value", "set", "db.host", "10.0.0.5", "--namespace", "prod")
+    nacos.ok("value", "set", "db.password", "--secret", "--namespace", "prod", stdin=b'a": #\\\n')
+    nacos.ok("config", "set", "orders.yaml", "--values", "--namespace", "prod", "password: ${{ db.password }}")
+    assert read(nacos, "orders.yaml", "--namespace", "prod") == {"password": 'a": #\\'}
+    stored = nacos.run("config", "get", "orders.yaml", "--namespace", "prod", "--template", "--json").json()
+    assert (stored["content"], stored["values"]) == ("password: ${{ db.password }}", True)
+
+
+@pytest.mark.parametrize(
+    ("given", "options", "stored"),
+    [
+        (b"abc", (), "abc"),
+        (b" abc \r\n", (), " abc "),
+        (b"abc\r", (), "abc\r"),
+        (b"one\ntwo\n\n", (), "one\ntwo\n"),
+        (b"one\r\ntwo\r\n", ("--keep-line-break",), "one\r\ntwo\r\n"),
+        ("密码\r\n".encode("utf-16"), (), "密码"),
+    ],
+)
+def test_stdin_loses_one_final_line_break(nacos: Commands, given: bytes, options: tuple[str, ...], stored: str) -> None:
+    nacos.ok("value", "set", "db.password", "--secret", *options, stdin=given)
+    assert nacos.ok("value", "get", "db.password", "--reveal") == read(nacos)["word"] == stored
+
+
+@pytest.mark.parametrize(
+    ("arguments", "stdin", "reason"),
+    [
+        (("db.password", "--secret", "hunter2"), b"", "cannot be an argument"),
+        (("db.password", "hunter2"), b"", "is a secret: use `nacos-core value set db.password --secret"),
+        (("db.password", "--secret=hunter2"), b"", "--secret"),
+        (("db.password=hunter2", "--secret"), b"", "use letters"),
+        (("db.password", "--secret", "a", "hunter2"), b"", "too many arguments"),
+        (("db.password", "--secret", "-Xhunter2"), b"", "too many arguments"),
+        (("other",), b"hunter2", "give TEXT"),
+        (("db.password", "--secret"), b"\n", "is blank"),
+        (("db.password", "--secret"), b"hunter2\xff", "not UTF-8"),
+        (("db.password", "--secret"), b"hunter2" * 10_000, "longer than"),
+    ],
+    ids=lambda each: str(each)[:30],
+)
+def test_misplaced_secret_is_refused_unquoted(
+    nacos: Commands, arguments: tuple[str, ...], stdin: bytes, reason: str
+) -> None:
+    printed = nacos.refused("value", "set", *arguments, code=2, stdin=stdin)
+    assert (reason in printed, "hunter2" in printed, read(nacos)["word"]) == (True, False, SECRET), printed
+
+
+@pytest.mark.parametrize(("typed", "stored"), [(["new-one", "new-one"], "new-one"), (["new-one", "other"], SECRET)])
+def test_terminal_asks_twice(nacos: Commands, monkeypatch: pytest.MonkeyPatch, typed: list[str], stored: str) -> None:
+    answers = iter(typed)
+    monkeypatch.setattr(value_input, "getpass", lambda prompt: next(answers))
+    nacos.run("value", "set", "db.password", "--secret", is_terminal=True)
+    assert read(nacos)["word"] == stored
+
+
+def test_change_is_tried_made_and_taken_back(nacos: Commands) -> None:
+    tried = nacos.ok("value", "set", "db.host", "db2", "--dry-run")
+    assert ("would fill in 1 configuration:\n  public/DEFAULT_GROUP/app.yaml" in tried, read(nacos)["host"]) == (
+        True,
+        "db1",
+    )
+    undo = nacos.ok("value", "set", "db.host", "db2", "-m", "new machine").split("`")[1].split()[1:]
+    assert (read(nacos)["host"], nacos.ok("value", "set", "db.host", "db2")) == (
+        "db2",
+        "public/db.host is unchanged.\n",
+    )
+    assert "1 value " in nacos.ok("config", "applies")
+    assert "changed value  public" in nacos.ok("config", "applies", undo[-1])
+    assert "the value public/db.host" in nacos.refused("config", *undo[1:], "--namespace", "dev")
+    nacos.ok(*undo)
+    versions = nacos.run("value", "history", "db.host", "--json").json()
+    assert ([each["value"] for each in versions], versions[1]["message"]) == (["db1", "db2", "db1"], "new machine")
+    assert "has changed" in nacos.refused("value", "set", "db.host", "db3", "--revision", versions[1]["revision"])
+    nacos.ok("value", "rollback", "db.host", versions[1]["revision"])
+    assert (read(nacos)["host"], nacos.ok("value", "get", "db.host")) == ("db2", "db2")
+
+
+def test_value_is_shared_and_removed_only_when_unused(nacos: Commands) -> None:
+    nacos.ok("value", "set", "region", "-", stdin=b"eu\n")
+    assert "or give --none" in nacos.refused("value", "share", "region", code=2)
+    nacos.ok("value", "share", "region", "--dry-run", "other")
+    nacos.ok("value", "share", "region", "dev", "prod")
+    nacos.ok("config", "set", "r.txt", "${{ public/region }}", "--values", "--namespace", "dev")
+    assert nacos.ok("value", "list", "--namespace", "dev").splitlines()[1].split()[:4] == [
+        "public/region",
+        "eu",
+        "1",
+        "dev,prod",
+    ]
+    assert "  dev/DEFAULT_GROUP/r.txt" in nacos.ok("value", "show", "region")
+    for command in (("remove", "region"), ("share", "region", "--none")):
+        assert "in use by dev/DEFAULT_GROUP/r.txt" in nacos.refused("value", *command)
+    nacos.ok("config", "remove", "r.txt", "--namespace", "dev")
+    nacos.ok("value", "remove", "region")
+    assert "has no value region" in nacos.refused("value", "get", "region")
+    assert "there is no namespace typo" in nacos.refused("value", "list", "--namespace", "typo")
+
+
+def test_secret_is_in_no_output_and_no_url(nacos: Commands, monkeypatch: pytest.MonkeyPatch) -> None:
+    urls = record_urls(monkeypatch)
+    printed = nacos.ok("value", "set", "db.password", "--secret", stdin=f"{SECRET}2".encode())
+    nacos.ok("config", "set", "app.yaml", f"{TEMPLATE}more: 1\n")
+    event = nacos.run("config", "history", "app.yaml", "--json").json()[0]["id"]
+    assert nacos.ok("config", "diff", "app.yaml", event).endswith(" word: ${{ db.password }}\n+more: 1\n")
+    for command in (
+        *(("value", each, "db.password") for each in ("show", "history")),
+        *(("config", "get", "app.yaml", *each) for each in (("--template",), ("--event", event))),
+        ("value", "list"),
+        ("config", "rollback", "app.yaml", event),
+        ("config", "list", "--content", f"*{SECRET}*"),
+    ):
+        printed += nacos.ok(*command) + nacos.ok(*command, "--json")
+    printed += nacos.refused("value", "get", "db.password")
+    assert (SECRET in printed, [each for each in urls if SECRET in each]) == (False, [])
+    assert nacos.ok("config", "get", "app.yaml", "--template") == TEMPLATE
+    assert [len(nacos.run("config", "list", "--content", it, "--json").json()) for it in ("*word*", "*no*")] == [1, 0]
+
+
+def test_finished_content_replaces_a_template_only_on_purpose(nacos: Commands) -> None:
+    finished = nacos.ok("config", "get", "app.yaml")
+    assert SECRET not in nacos.refused("config", "set", "app.yaml", finished)
+    nacos.ok("config", "set", "app.yaml", "--no-values", "a: 1")
+    assert nacos.run("config", "get", "app.yaml", "--template", "--json").json()["values"] is False
+
+
+@pytest.mark.parametrize(
+    "command", [("config", "set"), ("config", "gray", "start", "--tag", "t"), ("rollout", "start")]
+)
+def test_references_in_a_plain_content_are_pointed_out(nacos: Commands, command: tuple[str, ...]) -> None:
+    for name, options, is_warned in (("a", (), True), ("b", ("--no-values",), False), ("c", ("--values",), False)):
+        nacos.ok("config", "set", name, "plain")
+        printed = nacos.run(*command, name, *options, "${{ db.host }}")
+        assert (printed.code, "as it is written" in printed.err) == (0, is_warned), printed
+    assert "as it is written" not in nacos.run(*command, "app.yaml", "a: ${{ db.host }}").err
+
+
+def test_gray_template_stays_one_with_another_rule(nacos: Commands) -> None:
+    nacos.ok("config", "set", "a.txt", "plain")
+    nacos.ok("config", "gray", "start", "a.txt", "--percent", "1", "--values", "${{ db.host }}")
+    nacos.ok("config", "gray", "start", "a.txt", "--percent", "100", "--same-content")
+    assert nacos.ok("config", "get", "a.txt") == "db1"
+    nacos.ok("config", "gray", "promote", "a.txt")
+    assert nacos.ok("config", "get", "a.txt", "--template") == "${{ db.host }}"
+
+
+def test_archive_has_finished_contents_only_on_request(nacos: Commands, tmp_path: Path) -> None:
+    for name, options in (("templates.zip", ()), ("finished.zip", ("--finished",))):
+        nacos.ok("config", "export", tmp_path / name, *options)
+        with zipfile.ZipFile(tmp_path / name) as archive:
+            assert (SECRET in archive.read("DEFAULT_GROUP/app.yaml").decode()) == bool(options)
+    nacos.ok("config", "remove", "app.yaml")
+    nacos.ok("config", "import", tmp_path / "templates.zip")
+    assert read(nacos) == {"host": "db1", "word": SECRET}
+    assert "never secrets" in nacos.refused("config", "export", "--folder", tmp_path / "git", "--finished", code=2)
+
+
+def test_template_from_a_backup_is_named_as_one(
+    nacos: Commands, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    nacos.ok("backup", tmp_path / "backup")
+    assert restore.main([str(tmp_path / "backup"), "--config", "public/DEFAULT_GROUP/app.yaml"]) == 0
+    printed = capsys.readouterr()
+    assert (printed.out, "config set --values" in printed.err) == (TEMPLATE, True)
+
+
+def test_server_without_values_gets_no_template(
+    nacos: Commands, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    nacos.ok("config", "export", tmp_path / "a.zip")
+    nacos.ok("config", "export", "--folder", tmp_path / "git")
+    nacos.ok("config", "set", "app.yaml", "--no-values", "a: 1")
+    hide_values(monkeypatch)
+    for command in (
+        ("config", "set", "app.yaml", "--values", TEMPLATE),
+        ("config", "gray", "start", "app.yaml", "--percent", "100", "--values", TEMPLATE),
+        ("rollout", "start", "app.yaml", "--values", TEMPLATE),
+        ("config", "import", tmp_path / "a.zip", "--policy", "overwrite"),
+        ("config", "apply", tmp_path / "git"),
+        ("value", "set", "a", "b"),
+    ):
+        assert "this server has no named values" in nacos.refused(*command), command
+    assert read(nacos) == {"a": 1}
+
+
+async def test_client_compares_and_sets_with_the_md5_of_the_template(nacos: Commands) -> None:
+    async with open_client(nacos.url) as client:
+        md5 = await client.config.publish("a.txt", "${{ db.host }}", values=True)
+        finished = await client.config.get("a.txt")
+        assert finished is not None
+        assert (finished.content, finished.md5 == md5) == ("db1", False)
+        with pytest.raises(ServerRefused, match="template"):
+            await client.config.publish("a.txt", f"{finished.content}!", cas_md5=finished.md5)
+        await client.config.publish("a.txt", "${{ db.host }}!", cas_md5=md5)
+        with pytest.raises(CasMismatch):
+            await client.config.publish("a.txt", "${{ db.host }}?", cas_md5=md5)
+        changed = await client.config.get("a.txt")
+        assert (changed and changed.content) == "db1!"
+
+
+def test_secret_needs_the_right_to_use_it_and_a_review() -> None:
+    with nacos_core.testing.server(seeds=SEEDS, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+        admin = Commands(server.url, "--password", ADMINISTRATOR_PASSWORD)
+        admin.ok("user", "add", "ann", stdin=b"password of ann")
+        admin.ok("role", "add", "team", "ann")
+        admin.ok("permission", "add", "team", "public:*:*", "rw")
+        ann = Commands(server.url, "--username", "ann", "--password", "password of ann")
+        uses = ("config", "set", "b.txt", "--values", "${{ db.password }}"), ("value", "get", "db.password", "--reveal")
+        assert ["right 'u'" in ann.refused(*each) for each in uses] == [True, True]
+        admin.ok("permission", "add", "team", "public:*:value/db.*", "u")
+        assert [ann.ok(*each) for each in uses][1] == SECRET
+
+        admin.ok("namespace", "protect", "public")
+        change = ("value", "set", "db.password", "--secret")
+        assert "fill in 2 configurations" in ann.ok(*change, "--dry-run", stdin=b"rotated-9z")
+        assert "--review" in ann.refused(*change, stdin=b"rotated-9z")
+        id = json.loads(ann.ok(*change, "--review", "rotate", "--json", stdin=b"rotated-9z"))["request"]["id"]
+        shown = admin.ok("review", "show", id)
+        assert ("value.set public/db.password" in shown, "app.yaml" in shown, "rotated-9z" in shown) == (
+            True,
+            True,
+            False,
+        )
+        admin.ok("review", "approve", id, "--revision", "1")
+        assert read(ann)["word"] == "rotated-9z"

@@ -1,0 +1,81 @@
+"""Runs commands in the process of the test, and looks at what they print and send."""
+
+from __future__ import annotations
+
+import io
+import json
+import sys
+from contextlib import redirect_stderr, redirect_stdout
+from typing import TYPE_CHECKING, Any, NamedTuple
+from unittest.mock import patch
+
+import httpx
+
+from nacos_core import cli
+from nacos_core.client import values
+from support.patience import PATIENCE_S
+
+if TYPE_CHECKING:
+    import pytest
+
+
+class Printed(NamedTuple):
+    """The result of a command."""
+
+    code: int
+    out: str
+    err: str
+
+    def json(self) -> Any:
+        assert self.code == 0, self
+        return json.loads(self.out)
+
+
+class Commands:
+    """The command line for one server."""
+
+    def __init__(self, url: str, *options: str) -> None:
+        self.url, self._options = url, options
+
+    def run(self, *arguments: object, stdin: bytes = b"", is_terminal: bool = False) -> Printed:
+        words = [*map(str, arguments), "--server", self.url, "--timeout", str(PATIENCE_S), *self._options]
+        with (
+            patch.object(sys, "stdin", io.TextIOWrapper(io.BytesIO(stdin))),
+            patch.object(sys.stdin, "isatty", lambda: is_terminal),
+            redirect_stdout(io.StringIO()) as out,
+            redirect_stderr(io.StringIO()) as err,
+        ):
+            try:
+                code = cli.main(words)
+            except SystemExit as left:
+                code = int(left.code or 0)
+        return Printed(code, out.getvalue(), err.getvalue())
+
+    def ok(self, *arguments: object, stdin: bytes = b"") -> str:
+        """Run a command that must succeed, and return its output."""
+        printed = self.run(*arguments, stdin=stdin)
+        assert printed.code == 0, printed
+        return printed.out
+
+    def refused(self, *arguments: object, code: int = 1, stdin: bytes = b"") -> str:
+        """Run a command that must fail, and return all that it has printed."""
+        printed = self.run(*arguments, stdin=stdin)
+        assert printed.code == code, printed
+        return printed.out + printed.err
+
+
+def record_urls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Return a list that gets the URL of each request of httpx."""
+    urls, send = list[str](), httpx.AsyncClient.send
+
+    async def record(client: httpx.AsyncClient, request: httpx.Request, **options: Any) -> httpx.Response:
+        urls.append(str(request.url))
+        return await send(client, request, **options)
+
+    monkeypatch.setattr(httpx.AsyncClient, "send", record)
+    return urls
+
+
+def hide_values(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let all servers answer requests for values as those do that have none."""
+    monkeypatch.setattr(values, "VALUE_PATH", "/nacos/v3/admin/cs/unknown")
