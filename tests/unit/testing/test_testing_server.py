@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import itertools
 import json
 import os
 import subprocess
 import sys
 import threading
-import time
 import urllib.parse
 import urllib.request
 from contextlib import closing
@@ -318,18 +318,19 @@ def test_forked_process_does_not_keep_the_ports_of_a_killed_one(tmp_path: Path) 
         os.kill(int(child), 9)
 
 
-@pytest.mark.parametrize(
-    ("start", "seconds_max"), [(nacos_core.testing.server, 0.05), (nacos_core.testing.cluster, 0.3)]
-)
-def test_start_takes_little_processor_time(start, seconds_max: float) -> None:
-    """Nothing waits during the start, so it takes this time if the processor is free."""
+def test_start_takes_few_calls() -> None:
+    """Unlike a time, the count does not depend on the machine. `make bench` measures the time."""
+    calls = itertools.count()
+    with nacos_core.testing.server():
+        pass  # the first start imports
+    threading.setprofile(lambda frame, event, argument: event == "call" and next(calls))
+    try:
+        with nacos_core.testing.server():
+            made = next(calls)
+    finally:
+        threading.setprofile(None)
 
-    def measure() -> float:
-        before = time.process_time()
-        with start():
-            return time.process_time() - before
-
-    assert min(measure() for _ in range(5)) < seconds_max
+    assert 1_000 < made < 25_000
 
 
 def test_requests_and_faults_belong_to_their_server(server) -> None:
