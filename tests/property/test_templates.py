@@ -18,12 +18,12 @@ PLACES = {
         "a: @\nb: 1",
         "a: x@/@ y # c\r\nb:\r\n- @\r\n- k: &n !!str @\r\n  l: *n",
         "a: {b: [@, {c: x@}], d: '@''s', e: \"\\t@\"}",
-        "a: one\n  @ \"two\"\n\n  @\nb: 'x\n  @ y'\nc: \"x @\n  y\"",
+        'a: one\n  @ "two"\n\n  @\nb: \'x\n  @ y\'\nc: "x @\n  y"',
         "a: |\n  x @\n   y\n\nb: >- # c\n  @\n  x\n\n  y\n   z\nc:\n- |+\n  @\n\n- d: |2\n     @\n  e: 1",
         "a: 1\n---\nb:\n  @\n",
     ],
     "json": ['{"a": @, "b": ["x\\"@", @, {"c": "@@"}]}'],
-    "toml": ["a = @ # c\n[t]\nb = [\"x@\", '@',\n  {c = @}]\nd = \"\"\"\n\"@\"\"x\\\n  @\"\"\"\ne = '''\n@\n\"'''"],
+    "toml": ['a = @ # c\n[t]\nb = ["x@", \'@\',\n  {c = @}]\nd = """\n"@""x\\\n  @"""\ne = \'\'\'\n@\n"\'\'\''],
     "xml": ["<a b='@' c=\"x@\"><!-- c --><d>]@]</d><e><![CDATA[]]@>@]]></e></a>"],
     "properties": ["a=@\nb @\nc : x\\\n  @\n# c\nd=x@y"],
 }
@@ -31,10 +31,21 @@ READERS = {
     "yaml": lambda text: list(yaml.safe_load_all(text)),
     "json": json.loads,
     "toml": tomllib.loads,
-    "xml": lambda text: [[each.tag, each.attrib, each.text or ""] for each in ElementTree.fromstring(text).iter()],  # noqa: S314
+    "xml": lambda text: [[each.tag, each.attrib, each.text or ""] for each in ElementTree.fromstring(text).iter()],
     "properties": lambda text: properties.parse_properties(text.split("\n")),
 }
-WORDS = [*"\"'#\\\n\r\t ,:=-!&*|>[]{}<@%`?~é\x85\u2028\ufeff😀", ": ", " #", "]]>", "${{ x }}", "---", "no", "010", "1", ".5"]
+WORDS = [
+    *"\"'#\\\n\r\t ,:=-!&*|>[]{}<@%`?~é\x85\u2028\ufeff😀",
+    ": ",
+    " #",
+    "]]>",
+    "${{ x }}",
+    "---",
+    "no",
+    "010",
+    "1",
+    ".5",
+]
 texts = st.lists(st.sampled_from([*WORDS, "a", "2026-01-02", "e3", "0x"]), min_size=1, max_size=4).map("".join)
 
 

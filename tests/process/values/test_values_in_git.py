@@ -179,14 +179,14 @@ def test_group_and_namespace_limit_the_values(team: Team) -> None:
 
 
 def test_secret_is_shared_and_made_without_its_text(team: Team) -> None:
-    team.write(
-        {"namespaces/prod/values.yaml": "pool: {secret: true}\ndb.password: {secret: true, sharedWith: [public]}"}
-    )
+    team.ok("value", "set", "token", "plain-so-far", "--namespace", "prod")
+    declared = "pool: 50\ntoken: {secret: true}\ndb.password: {secret: true, sharedWith: [public]}"
+    team.write({"namespaces/prod/values.yaml": declared})
     item = "{dataId: a.txt, group: G, values: true, content: '${{ prod/db.password }}'}"
     team.write({"configs/.metadata.yml": f"metadata: [{item}]"})
     assert SECRET not in team.ok("config", "apply", team.path, "--no-check", "--reveal")
     assert team.ok("config", "get", "a.txt", "--group", "G") == f"{SECRET}prod"
-    assert "is a secret" in team.refused("value", "get", "pool", "--namespace", "prod")
+    assert "is a secret" in team.refused("value", "get", "token", "--namespace", "prod")
 
 
 def test_plan_hides_named_secrets_and_suspicious_values(team: Team) -> None:
