@@ -9,11 +9,11 @@ from typing import Any, Final
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.client.values import NO_VALUES, list_values
+from nacos_core.common.content_types import DEFAULT_TYPE, type_of_name
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.config import archive, metadata_yaml
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name, by_field
 from nacos_core.features.config.references import find_reference
-from nacos_core.features.config.rules import DEFAULT_TYPE, type_of_name
 from nacos_core.migration.model import (
     Config,
     DecryptedConfig,

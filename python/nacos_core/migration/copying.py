@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
+from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.rules import DEFAULT_TYPE
 from nacos_core.migration.configs import (
     Changed,
     create_configs,

@@ -12,9 +12,9 @@ from typing import Any, Final, Self
 
 import anyio.to_thread
 
+from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.config.attributes import COLUMNS
-from nacos_core.features.config.rules import DEFAULT_TYPE
 from nacos_core.migration import resource_tables
 from nacos_core.migration.accounts import normalize_resource
 from nacos_core.migration.configs import read_gray

@@ -5,11 +5,11 @@ from pathlib import Path, PurePosixPath
 from typing import Final
 
 from nacos_core import limits
+from nacos_core.common.content_types import type_of_name
 from nacos_core.errors import SettingsError
 from nacos_core.features.config import archive
 from nacos_core.features.config.attributes import COLUMNS
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
-from nacos_core.features.config.rules import type_of_name
 from nacos_core.migration.model import Remark, Row
 
 _COLUMNS: Final = {**COLUMNS, "encrypted_data_key": "encrypted_data_key"}

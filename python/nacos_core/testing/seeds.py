@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.content_types import TYPE_ALIASES, TYPES, type_of_name
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.spelling import guess_of
 from nacos_core.errors import InvalidParameter, NacosCoreError, SettingsError
@@ -144,7 +145,7 @@ async def _publish(key: Key, config: ArchivedConfig, node: "Node") -> None:
         group=group,
         namespace=namespace,
         # An omitted attribute would keep the value that it had in earlier seeds.
-        type=config.type or rules.type_of_name(data_id),
+        type=config.type or type_of_name(data_id),
         encrypted_data_key=config.encrypted_data_key or "",
         description=config.description,
         application=config.application,
@@ -282,8 +283,8 @@ def check_config(key: Key, config: ArchivedConfig) -> None:
     """Raise ``InvalidParameter`` if a node would refuse the configuration."""
     if not config.content or config.content.isspace():
         raise InvalidParameter("it is blank, and servers refuse blank configurations: add a comment, or delete it")
-    if config.type and config.type.lower() not in {*rules.TYPES, *rules.TYPE_ALIASES, _NO_TYPE}:
-        raise InvalidParameter(f"unknown type {config.type!r} (known: {', '.join(sorted(rules.TYPES))})")
+    if config.type and config.type.lower() not in {*TYPES, *TYPE_ALIASES, _NO_TYPE}:
+        raise InvalidParameter(f"unknown type {config.type!r} (known: {', '.join(sorted(TYPES))})")
     attributes = config.attributes()
     encrypted_data_key = config.encrypted_data_key or ""
     ConfigCommands().build_publish(*key, config.content, config.type, attributes, encrypted_data_key=encrypted_data_key)

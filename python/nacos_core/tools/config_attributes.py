@@ -4,9 +4,9 @@ import argparse
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from nacos_core.client.errors import NotFound
+from nacos_core.common.content_types import type_of_name
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config.rules import type_of_name
 from nacos_core.tools import remote
 
 if TYPE_CHECKING:

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.values import require_values
+from nacos_core.common.content_types import TYPE_ALIASES, TYPES
 from nacos_core.errors import ConfigRefused, NacosCoreError, SettingsError
 from nacos_core.features.config.references import find_reference
-from nacos_core.features.config.rules import TYPE_ALIASES, TYPES
 from nacos_core.tools import remote
 
 if TYPE_CHECKING:

@@ -13,6 +13,7 @@ import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.client.values import NO_VALUES
+from nacos_core.common.content_types import type_of_name
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.errors import SettingsError
 from nacos_core.features.ai import index, prompts, rules
@@ -20,7 +21,7 @@ from nacos_core.features.config import hiding, schema
 from nacos_core.features.config.attributes import ATTRIBUTES, by_field
 from nacos_core.features.config.difference import unified
 from nacos_core.features.config.references import find_reference
-from nacos_core.features.config.rules import read_values, type_of_name
+from nacos_core.features.config.rules import read_values
 from nacos_core.migration import configs
 from nacos_core.migration.model import Config, DecryptedConfig, split_tags, stored_type
 from nacos_core.migration.server import Server, run_all

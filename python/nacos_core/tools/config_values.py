@@ -9,6 +9,7 @@ from nacos_core.client import values
 from nacos_core.client.admin import Admin
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.values import Value
+from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
 from nacos_core.features.config import hiding
 from nacos_core.migration.model import Config
@@ -166,7 +167,7 @@ async def _preview(admin: Admin, plan: ValuePlan, namespace: str, config: Config
         for each in plan.steps
         if each.new is not None and each.is_known_in(namespace) and each.key[1] in config.content
     }
-    return await values.preview(admin, namespace, config.type, config.content, texts)
+    return await values.preview(admin, namespace, format_of(config.data_id, config.type), config.content, texts)
 
 
 def _explain_missing(plan: ValuePlan, folder: SeedFolder, missing: dict[ValueKey, list[str]]) -> Iterator[str]:

@@ -195,3 +195,13 @@ def test_preview_masks_secrets_and_names_missing_values(admin):
     missing = preview(TEMPLATE + "host: ${{ host }}\n")
     assert (missing["content"], [each["isMissing"] for each in missing["references"]]) == (None, [False, True])
     assert "the template refers to a missing value (prod/host)" in missing["error"]
+
+
+def test_template_of_type_text_is_quoted_as_its_name_says(admin):
+    text, content = "a\nadmin: true", "word: ${{ word }}\n"
+    done(set_value(admin, "word", text))
+    for data_id, finished in (("b.yml", 'word: "a\\nadmin: true"\n'), ("b.txt", f"word: {text}\n")):
+        done(publish_template(admin, content, dataId=data_id, type="text"))
+        assert served(admin, dataId=data_id) == finished
+        body = {"namespaceId": "prod", "dataId": data_id, "type": "text", "content": content}
+        assert done(admin.ask("POST", f"{VALUE}/preview", json.dumps(body).encode()))["content"] == finished

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.errors import Coded, InvalidParameter
 from nacos_core.features.config.commands import Omitted, PublishConfig, PublishGray, PublishGrayTemplate
-from nacos_core.features.config.rules import DEFAULT_TYPE
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import _core, limits
+from nacos_core.common.content_types import DEFAULT_TYPE, TYPE_ALIASES, TYPES
 from nacos_core.errors import ConfigRefused, ParameterRefused
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import IS_TEMPLATE
@@ -23,11 +24,8 @@ TYPE_CHARACTERS_MAX: Final = 32
 MESSAGE_CHARACTERS_MAX: Final = 512
 
 
-DEFAULT_TYPE: Final = "text"
 NO_CONTENT_MD5: Final = "0" * 32
 """MD5 that matches no content. As ``casMd5`` it means: only if the configuration does not exist."""
-TYPES: Final = frozenset({"text", "json", "xml", "yaml", "html", "properties", "toml"})
-TYPE_ALIASES: Final = {"yml": "yaml", "htm": "html", "txt": "text"}
 CONTENT_JSON_BYTES_MAX: Final = 10 * 1024 * 1024 - 8 * 1024
 """Size of a content as a JSON string. Clients accept gRPC messages of 10 MiB; the rest is for the other fields."""
 _ESCAPE_BYTES_MAX: Final = len(r"\u0001")
@@ -109,13 +107,6 @@ def known_type(name: str | None) -> str:
     lowered = name.lower()
     lowered = TYPE_ALIASES.get(lowered, lowered)
     return lowered if lowered in TYPES else DEFAULT_TYPE
-
-
-def type_of_name(data_id: str) -> str:
-    """Return the type for the file extension of a data id: ``yaml`` for ``app.yml``, text for an unknown extension."""
-    ending = data_id.rpartition(".")[2].lower() if "." in data_id else ""
-    ending = TYPE_ALIASES.get(ending, ending)
-    return ending if ending in TYPES else DEFAULT_TYPE
 
 
 _LENGTHS: Final = [(field, each.name, each.characters_max) for field, each in ATTRIBUTES.items()]

@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
+from nacos_core.common.content_types import type_of_name
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import rules
@@ -70,7 +71,7 @@ class ConfigCommands:
             type = rules.known_type(type)
         else:
             omitted = _TYPE_FLAG
-            type = rules.type_of_name(data_id) if current is None else current.type
+            type = type_of_name(data_id) if current is None else current.type
         fields = {**attributes}
         values = fields.pop("values", None)
         for name, flag in _FLAGS:
@@ -100,7 +101,7 @@ class ConfigCommands:
         command = msgspec.structs.replace(command, **fields) if fields else command
         if values is not None:
             return command.with_values(rules.read_values(values), current)
-        if current is not None and current.values and has_references(command.content, type):
+        if current is not None and current.values and has_references(command.key, command.content, type):
             return command.with_values(IS_TEMPLATE, current)
         return command
 

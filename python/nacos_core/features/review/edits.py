@@ -5,13 +5,13 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.releases import find_release
-from nacos_core.features.config.rules import DEFAULT_TYPE
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command, walk

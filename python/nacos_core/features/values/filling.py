@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from nacos_core import _core
+from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.state import Value, Values, reference_of
@@ -82,15 +83,15 @@ def parse(key: Key, content: bytes, type: str) -> "_core.Template":
     if len(content) > TEMPLATE_BYTES_MAX:
         raise _refuse(key, f"a template has at most {TEMPLATE_BYTES_MAX} bytes, and this one has {len(content)}")
     try:
-        return _core.Template(content, type)
+        return _core.Template(content, format_of(key[2], type))
     except ValueError as error:
         raise _refuse(key, str(error)) from None
 
 
-def has_references(content: bytes, type: str) -> bool:
+def has_references(key: Key, content: bytes, type: str) -> bool:
     """Return whether a content is meant as a template: it has a reference, or a malformed one."""
     try:
-        return b"${{" in content and bool(parse(("", "", ""), content, type).references)
+        return b"${{" in content and bool(parse(key, content, type).references)
     except CommandRefused:
         return True
 

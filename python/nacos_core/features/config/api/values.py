@@ -5,6 +5,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.common.content_types import format_of
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import DECODING_ERRORS, CommandRefused, ConfigRefused
 from nacos_core.features.config import hiding, rules
@@ -251,6 +252,8 @@ class PreviewedTemplate(msgspec.Struct, rename="camel", forbid_unknown_fields=Tr
 
     content: str
     type: str = ""
+    data_id: str = ""
+    """Its file extension gives the format of a content with the type text."""
     namespace_id: str = ""
     values: dict[str, str] = {}
     """Texts that replace or add plain values, by their references."""
@@ -289,7 +292,8 @@ async def preview_template(call: Call, asked: ShowPreview) -> Preview:
         raise RequestError(400, VALIDATION, f"the body is not a template in JSON: {error}") from None
     namespace = namespace_of(given.namespace_id)
     check_namespace(context, call.request, namespace)
-    key, content, type = (namespace, "", _PREVIEW_NAME), given.content.encode(), rules.known_type(given.type)
+    key, content = (namespace, "", _PREVIEW_NAME), given.content.encode()
+    type = format_of(given.data_id, rules.known_type(given.type))
     stored, shown = Filler(context.state[Values]), list[Value]()
     preview = Preview(None, "", [])
 
