@@ -99,21 +99,37 @@ def writes_mask(old: str, new: str, type: str, data_id: str, old_type: str = "",
     if _mask.fullmatch(new.strip()):
         return not old or (not _mask.fullmatch(old.strip()) and bool(_find(old, old_type or type, data_id, known)))
 
-    def split(content: str, type: str, *known: str) -> tuple[list[Secret], list[Secret]]:
-        marked = REFERENCE.sub(_REFERRED, _mask.sub(_PASTED, content))
+    def split(marked: str, type: str, *known: str) -> tuple[list[Secret], list[Secret]]:
         secrets = _find(marked, type, data_id, (*known, _PASTED, _REFERRED))
-        masks = [each for each in secrets if each.value.lstrip().startswith(_PASTED)]
-        return masks, [each for each in secrets if not each.value.lstrip().startswith(_PASTED)]
+        return [each for each in secrets if _is_pasted(each)], [each for each in secrets if not _is_pasted(each)]
 
     # A refusal must confirm no guess. So no values are compared, and the new content is not searched for known texts.
+    old, new = (REFERENCE.sub(_REFERRED, _mask.sub(_PASTED, each)) for each in (old, new))
     (old_masks, old_secrets), (new_masks, new_secrets) = split(old, old_type or type, *known), split(new, type)
-    added = Counter(each.place for each in new_masks) - Counter(each.place for each in old_masks)
-    lost = Counter(each.place for each in old_secrets) - Counter(each.place for each in new_secrets)
+    added = _count_places(new_masks) - _count_places(old_masks)
+    lost = _count_places(old_secrets) - _count_places(new_secrets)
     if added & lost:
         return True
     # The key of a secret may have been renamed or moved.
     is_at_secret_key = any(each.kind != "known" and each.place in added for each in new_masks)
-    return is_at_secret_key and len(new_masks) > len(old_masks) and (bool(lost) or not old)
+    if is_at_secret_key and len(new_masks) > len(old_masks) and (lost or not old):
+        return True
+    # A secret that only its shape gives away leaves a mask at another path, but in a line of the hidden view.
+    copied = _count_masked_lines(_replace(old, old_secrets, repeat(_PASTED))) & _count_masked_lines(new)
+    kept = _count_places(each for each in new_secrets if _PASTED not in each.value)
+    return bool(copied - _count_masked_lines(old) and _count_places(old_secrets) - kept)
+
+
+def _is_pasted(secret: Secret) -> bool:
+    return any(part.lstrip().startswith(_PASTED) for part in secret.value.split(_REFERRED))
+
+
+def _count_places(secrets: Iterable[Secret]) -> Counter[int]:
+    return Counter(each.place for each in secrets)
+
+
+def _count_masked_lines(marked: str) -> Counter[str]:
+    return Counter(line.strip() for line in marked.splitlines() if _PASTED in line)
 
 
 def _find(content: str, type: str, data_id: str, known: Collection[str]) -> list[Secret]:

@@ -194,6 +194,8 @@ class _YamlReader:
             return Leaf(ROOT, start, start + len(text[start:end].rstrip()), value)
         if style:
             return Leaf(ROOT, start + 1, end - 1, value)
+        if text.startswith("@", start, end):  # a placeholder of Maven, which the parser got without this character
+            value = f"@{value[1:]}"
         return Leaf(ROOT, start, end, value, "number" if _is_number(value) else "text")
 
     def _take_path(self) -> Path:

@@ -22,13 +22,13 @@ _KINDS: Final = (
 """Words before ``key`` that leave no doubt."""
 _NAMING_KINDS: Final = (
     r"cache|redis|routing|binding|primary|foreign|parent|join|partition|shard(?:ing)?|sort|row|hash|lock|header|param"
-    r"|message|prefix|idempotent|unique|label|topology|hot|column|field|entry|prop|add"
+    r"|message|prefix|idempotent|unique|label|topology|(?:stack)?trace|hot|column|field|entry|prop|add"
 )
 """Words before ``key`` that make it the name of something."""
 _HARMLESS_WORDS: Final = (
     r"time(?:out)?|ttl|expir[a-z]+|validity|duration|interval|period|delay|age|(?:milli)?seconds?|secs?|ms|millis"
     r"|minutes?|hours?|days?|length|len|size|count|limit|attempts|retries|iterations|strength|port|version"
-    r"|ur[il]|endpoint|host(?:name)?|domain|issuer|audience|region|path|file|dir|location|(?:user)?name|alias|header"
+    r"|ur[il]|endpoint|host(?:name)?|domain|issuer|audience|region|path|file|dir|location|(?:user)?name|alias|head(?:er)?"
     r"|prefix|suffix|param(?:eter)?|field|column|table|topic|type|style|mode|method|format|pattern|regex|policy"
     r"|algorithm|alg|encoder|provider|class|strategy|scope|role|template|enabled?|disabled?|required|label|title"
 )
@@ -54,7 +54,8 @@ _is_value_word = re.compile(r"values?|default(?:[-_]?value)?", re.I).fullmatch
 
 _is_no_secret = re.compile(
     r"|(?i:true|false|yes|no|on|off|null)|~|\$\{[\w.\-\[\]]++(?::-?)?\}|\$\{\w++:?\?[^}]*+\}|\$[A-Z]++(?:_[A-Z\d]++)++"
-    r"|(?:classpath|file):[\w./*-]++|[\w./-]+\.(?:pem|key|p12|pfx|jks|crt)"
+    r"|(?:classpath|file):[\w./*-]++|[\w./-]+\.(?:pem|key|p12|pfx|jks|crt)|/run/secrets/[\w.-]++"
+    r"|@[a-z]++(?:\.[a-z][\w-]*+)++@"
 ).fullmatch
 _is_plain = re.compile(
     r"-?\d{1,4}(?:\.\d{1,2})?(?:ms|[smhd])?|(?:https?://|\$\{[\w.-]++\}/)\S*+|\.{0,2}(?:/[a-z*][\w.*-]*+)++/?"
@@ -135,7 +136,7 @@ ROOT: Final = Path()
 def _classify(word_before: str, segment: str) -> tuple[str, Role | None]:
     """Return the last word of a part of a key, and its role. None: the section decides."""
     words = [each.lower() for each in _word.findall(segment)]
-    while words and words[-1].isdecimal():
+    while words and (words[-1].isdecimal() or words[-1] == "value"):
         words.pop()
     if not words:
         return word_before, None

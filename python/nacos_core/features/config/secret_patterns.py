@@ -27,7 +27,7 @@ _WINDOW_CHARACTERS: Final = 4096
 """Searched at once for a word. A search holds the interpreter, so a long one would delay the heartbeats of a leader."""
 _WORD_CHARACTERS: Final = 32
 
-_hint = re.compile(rf"{_WORDS}|@|bearer|\{{cipher|ENC\(|\$2|[\w+/-]{{20}}|\\u", re.I)
+_hint = re.compile(rf"{_WORDS}|@|bearer|\s-[apu]|\{{cipher|ENC\(|\$2|[\w+/-]{{20}}|\\u", re.I)
 _name_start = re.compile(r"(?<![\w.-])[\w.-]*+\Z")
 _escape = re.compile(r"\\u([0-9a-fA-F]{4})")
 _quoted = re.compile(_QUOTED, re.S)
@@ -46,6 +46,11 @@ _inline_key = re.compile(
 )
 _option = re.compile(
     r"(?:(?<![\w-])--|Header=|\bENV )([\w.-]++)[\"']?(?:,\s*+|[ \t]*+\r?\n[ \t]*+-[ \t]++|[ \t]++)(?=[^\s-])"
+)
+_program = re.compile(r"mysql|mariadb|redis-cli|curl")
+_short_option = re.compile(
+    r"\b(?:(?:mysql|mariadb)[\w-]{0,9}\s[^\n;|&]{0,200}?(?<=\s)-p|redis-cli\s[^\n;|&]{0,200}?(?<=\s)-a\s++"
+    r"|curl\s[^\n;|&]{0,200}?(?<=\s)(?:-u|--user)\s*+[\"']?[\w.@-]{0,99}+:)(\"[^\"]*+\"|'[^']*+'|\S++)"
 )
 _bearer = re.compile(r"Bearer [ \t]*+([\w.~+/=-]{16,}+)")
 _closed = re.compile(r"([\"'`])(?:(?!\1)[^\\]|\\.)*+\1(?=[ \t]*+(?:[#\r\n]|\Z))", re.S)
@@ -67,6 +72,7 @@ _alias = re.compile(r"(?<![^\s\[{,])\*[\w-]")
 _tag = re.compile(r"<(/?)([\w:.-]++)((?:[^<>\"']++|\"[^\"<]*+\"|'[^'<]*+')*+)>")
 _tag_or_text = re.compile(rf"<!\[CDATA\[.*?(?:\]\]>|\Z)|<!--.*?(?:-->|\Z)|{_tag.pattern}", re.S)
 _url = re.compile(r":(?://|\\/\\/)((?:\\\r?\n[ \t]*+|\S)*+)|:oracle\\?:\w++\\?:(\S*+)")
+_tag_or_folder = re.compile(r":[\w/]")
 _host = re.compile(r"@(?!sha\d)[\w.-]++:\d")
 _user = re.compile(r"(?<![^\s=,\"'>])(?!jdbc)[\w.%-]++[:/](?!//)(\S++)\Z")
 _go_address = re.compile(r"(?<!\S)\S*?@(?:tcp|unix)\(")
@@ -81,7 +87,7 @@ def scan_text(text: str, type: str, *, finds_random: bool = True) -> list[Span]:
     """
     spans = list(_scan_lines(text, type))
     spans += _scan_inline(text, {start for start, _ in spans} | {start - 1 for start, _ in spans})
-    for scan in (_scan_options, _scan_pairs, _scan_tables, _scan_addresses):
+    for scan in (_scan_options, _scan_commands, _scan_pairs, _scan_tables, _scan_addresses):
         spans += scan(text)
     if type in ("xml", "html") or text.lstrip().startswith("<") or "</" in text or "/>" in text:
         spans += _scan_elements(text)
@@ -141,8 +147,8 @@ def _scan_lines(text: str, type: str) -> Iterator[Span]:
 
 
 def _is_address(key: str, text: str, at: int) -> bool:
-    """Return whether a colon belongs to a URL or to the tag of an image."""
-    return text.startswith("://", at) or ("/" in key and text.startswith(":", at) and text[at + 1 : at + 2].isalnum())
+    """Return whether a colon belongs to a URL, to the tag of an image or to a mounted folder."""
+    return text.startswith("://", at) or ("/" in key and _tag_or_folder.match(text, at) is not None)
 
 
 def _scan_inline(text: str, known: set[int]) -> Iterator[Span]:
@@ -180,6 +186,16 @@ def _scan_options(text: str) -> Iterator[Span]:
         if _is_secret_name(found[1]):
             at = _end_of_inline(text, at)
             yield _without_quotes(text, found.end(), at)
+
+
+def _scan_commands(text: str) -> Iterator[Span]:
+    """Yield the passwords that common programs take after a short option."""
+    at = 0
+    while program := _search(_program, text, at):
+        at = program.end()
+        if found := _short_option.match(text, program.start()):
+            at = found.end()
+            yield _without_quotes(text, *found.span(1))
 
 
 def _scan_pairs(text: str) -> Iterator[Span]:

@@ -15,6 +15,9 @@ Span: TypeAlias = tuple[int, int]
 KNOWN_CHARACTERS_MIN: Final = 6
 WORD_CHARACTERS_MIN: Final = 12
 """A shorter word or number, such as ``postgres``, also occurs by chance. Its masks would then give it away."""
+_FEW_COUNT: Final = 100
+_SEARCHED_CHARACTERS_MAX: Final = 1024**3
+"""The number of searched texts times the length of the content. Beyond it, the content is hidden as a whole."""
 
 _CONTROLS: Final = dict(zip("0abefnrtv", "\0\a\b\x1b\f\n\r\t\v", strict=True))
 BACKSLASH_ESCAPE: Final = (
@@ -96,15 +99,27 @@ def find_known(content: str, known: Collection[str]) -> list[Span]:
     if not texts:
         return []
     spans: list[Span] = []
+    searched_count = 0
     for reading in read_all(content):
-        for text in texts:
+        for text in _find_candidates(reading.text, texts):
             end = 0
             while (start := reading.text.find(text, end)) >= 0:
                 end = start + len(text)
                 spans.append(reading.to_source(start, end))
-            if len(spans) > len(content):  # many texts that overlap each other
+            searched_count += len(reading.text)
+            if len(spans) > len(content) or searched_count > _SEARCHED_CHARACTERS_MAX:
                 return [(0, len(content))]
     return spans
+
+
+def _find_candidates(content: str, texts: list[str]) -> list[str]:
+    """Return the texts whose beginning and end occur in the content. For many, this is faster than a search of each."""
+    if len(texts) <= _FEW_COUNT:
+        return texts
+    size = KNOWN_CHARACTERS_MIN
+    ends = {text[:size] for text in texts} | {text[-size:] for text in texts}
+    present = {part for at in range(len(content)) if (part := content[at : at + size]) in ends}
+    return [text for text in texts if text[:size] in present and text[-size:] in present]
 
 
 def _is_distinctive(text: str) -> bool:

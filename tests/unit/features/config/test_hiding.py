@@ -138,6 +138,14 @@ EXAMPLES = [
     ("json", '{"name": "token", "a": {}, "default": "S3C"}', '{"name": "token", "a": {}, "default": "#"}'),
     ("json", '{"redis://u:S3C@h": 1}', '{"redis://u:#@h": 1}'),
     ("toml", '\ufeff[secrets] ; a, b\na = "S3C"', '\ufeff[secrets] ; a, b\na = "#"'),
+    (
+        "yaml",
+        "- NACOS_AUTH_IDENTITY_VALUE=S3C\n- rc4-key-value: S3C",
+        "- NACOS_AUTH_IDENTITY_VALUE=#\n- rc4-key-value: #",
+    ),
+    ("yaml", "a: mysqladmin ping -uroot -pS3C -P3306", "a: mysqladmin ping -uroot -p# -P3306"),
+    ("yaml", "a: redis-cli -p 6379 -a 'S3C S3C' ping", "a: redis-cli -p 6379 -a '#' ping"),
+    ("yaml", "a: curl -s -u ann:S3C h", "a: curl -s -u ann:# h"),
     ("text", "token = <<END\nS3C\nEND\na = 1", "token = #\na = 1"),
     ("text", 'proxy_set_header Authorization "S3C";', "proxy_set_header Authorization #"),
     ("text", "-----BEGIN SM2 PRIVATE KEY-----\nS3C\n-----END", "-----BEGIN SM2 PRIVATE KEY-----#-----END"),
@@ -188,6 +196,10 @@ def test_words_are_searched_in_windows_and_found_at_their_borders(monkeypatch):
         ("yaml", "a: ${{ db.password }}", "a: MASK", True),
         ("yaml", "a: known-text-1", "a: MASK", True),
         ("yaml", "a: known-text-1", "a: MASK known-text-1", True),  # a right guess is refused like a wrong one
+        ("yaml", "pwd: ${{ a }}b", "pwd: ${{ a }}MASK", True),
+        ("yaml", "a: |\n  b\n  x9Qp2Lm7Rt4Vb8Nk1Zs5d\n", "a: |\n  b\n  MASK\n", True),
+        ("yaml", "key: https://h/x9Qp2Lm7Rt4Vb8Nk1Zs5d", "key: https:MASK", True),
+        ("yaml", "a:\n  pwd: x", "a:\n  pwd: x\nb:\n  pwd: MASK", False),
         ("json", '{"pin": 1234}', '{"pin": "MASK"}', True),
         ("xml", "<a><pwd>a</pwd></a>", "<a>\n<pwd>MASK</pwd></a>", True),
         ("text", "run --password a", "run -v --password MASK", True),
@@ -205,6 +217,11 @@ def test_copied_mask_is_noticed(type, old, new, is_lost):
     assert (
         writes_mask(old.replace("MASK", MASK), new.replace("MASK", MASK), type, "a", known=["known-text-1"]) == is_lost
     )
+
+
+@pytest.mark.parametrize(("type", "content"), [each[:2] for each in EXAMPLES if "S3C" in each[1]])
+def test_hidden_view_is_noticed_as_a_copy(type, content):
+    assert writes_mask(content, hide(content, type, "a"), type, "a")
 
 
 @pytest.mark.parametrize(
@@ -239,6 +256,7 @@ def test_quotes_that_change_a_value_are_a_change():
         ("yaml", "namespace: 0f8fad5bd9cb469fa16570867728950e\nimage: mall/mall-auth:1.0"),
         ("yaml", "db: {password: ${{ db.password }}, url: 'redis://u:${{ shared/pw }}@h'}\ntoken: Bearer ${{t}}"),
         ("json", '{"pin": ${{ pin }}, "credentials": {"timeout": 3, "key": "${{ key }}"}}'),
+        ("yaml", "password: @db.password@\nvolumes: [$PWD/conf:/etc/a]\ntoken: /run/secrets/token"),
         ("toml", "[secrets]\ntimeout = 3\npin = ${{ pin }}"),
         ("text", "run --password ${{ db.password }}"),
     ],
@@ -310,6 +328,8 @@ def test_different_contents_never_look_equal(contents):
         "\n ",
         "a@tcp(",
         "--token ",
+        "mysql ",
+        "mysql -p'",
         "api:\n",
         "a:b@c:1,",
         "\npwd=`a` b",

@@ -9,6 +9,7 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from nacos_core.features.config import spellings
 from nacos_core.features.config.hiding import CHANGED_MASK, MASK, hidden_difference, hide, hide_pair, locate
 from support.work import within_steps
 
@@ -43,6 +44,8 @@ def test_text_that_occurs_by_chance_is_not_given_away_by_masks(secret):
     assert hide(content, "yaml", "a", known=[secret]) == content
 
 
-def test_thousands_of_known_texts_take_little_work():
-    known = [f"secret-{number}-x" for number in range(3000)]
-    assert within_steps(100_000, hide, "a " * 50_000 + "\n", "text", "a", known).startswith("a a ")
+def test_thousands_of_known_texts_are_not_searched_one_by_one(monkeypatch):
+    known, filler = [f"text-{number}-x" for number in range(3000)], "a " * 5000
+    monkeypatch.setattr(spellings, "_SEARCHED_CHARACTERS_MAX", 10 * len(filler))
+    assert within_steps(100_000, hide, f"{filler}text-2046-x", "text", "a", known) == filler + MASK
+    assert hide(filler + " ".join(known[:50]), "text", "a", known) == MASK, "beyond the limit of work"
