@@ -77,6 +77,7 @@ __all__ = [
     "SimulatedDisk",
     "SnapshotFile",
     "Synced",
+    "Template",
     "TlsSession",
     "UdpSubscribed",
     "__version__",

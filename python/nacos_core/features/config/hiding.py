@@ -139,7 +139,8 @@ def _find(content: str, type: str, data_id: str, known: Collection[str]) -> list
 
 
 def _replace(content: str, secrets: list[Secret], masks: Iterable[str]) -> str:
-    parts, at = [], 0
+    parts: list[str] = []
+    at = 0
     for secret, mask in zip(secrets, masks, strict=False):
         before = content[at : secret.start]
         if secret.kind == "bare":  # JSON stays valid
