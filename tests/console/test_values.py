@@ -65,7 +65,8 @@ def test_secret_is_created_changed_restored_shared_and_deleted(node: NodeProcess
     page.reload()
     page.get_by_role("button", name="Change").click()
     expect(dialog.get_by_role("listitem")).to_contain_text("a.json")
-    dialog.get_by_label("New text").fill("hunter2")
+    expect(dialog.get_by_label("New text")).to_be_focused()
+    page.keyboard.type("hunter2")
     dialog.get_by_role("button", name="Change").click()
     expect(page.get_by_role("heading", name="Earlier versions")).to_be_visible()
     assert served(user, namespace, "a.json") == '{"key": "hunter2"}'
@@ -73,7 +74,7 @@ def test_secret_is_created_changed_restored_shared_and_deleted(node: NodeProcess
     page.get_by_role("button", name="Reveal").click()
     expect(page.get_by_text("hunter2")).to_be_visible()
     assert accessibility_errors(page) == []
-    confirm(page, "Take back")
+    confirm(page, "Restore")
     expect(page.get_by_role("button", name="Reveal")).to_be_visible()
     assert served(user, namespace, "a.json") == r'{"key": "hunter\n1"}'
     assert traces("hunter") == []
@@ -103,7 +104,7 @@ def test_editor_completes_marks_and_previews_references(node: NodeProcess, open_
     user, namespace = User(node.port, ""), phrases.unique("editor")
     user.do("POST", VALUE, namespaceId=namespace, name="db.port", value="5432")
     user.do("POST", VALUE, namespaceId=namespace, name="db.password", value="hunter2", secret="true")
-    publish(node, namespace, "a.json", '{"port": ${{ gone }}', type="text")
+    publish(node, namespace, "a.json", '{"port": ${{ gone | bare }}', type="text")
     page = open_view(f"config?namespace={namespace}&group=G&name=a.json")
     editor, marks = page.get_by_role("textbox", name="Content"), page.locator(".cm-lintRange-error")
     expect(page.get_by_text("This content has references")).to_be_visible()
@@ -117,14 +118,14 @@ def test_editor_completes_marks_and_previews_references(node: NodeProcess, open_
     page.keyboard.press("Enter")
     page.keyboard.type('"}')
     expect(page.get_by_role("link", name="Create gone")).to_be_visible()
-    expect(marks).to_have_text(["${{ gone }}"])
+    expect(marks).to_have_text(["${{ gone | bare }}"])
 
     page.keyboard.press("Home")
     for _ in '{"port": ${{ ':
         page.keyboard.press("ArrowRight")
     page.keyboard.type("db")
     page.get_by_role("option", name="db.port").click()
-    expect(editor).to_have_text('{"port": ${{ db.port }}, "key": "${{ db.password }}"}')
+    expect(editor).to_have_text('{"port": ${{ db.port | bare }}, "key": "${{ db.password }}"}')
     page.get_by_role("button", name="Preview result").click()
     expect(page.locator("pre")).to_have_text('{"port": 5432, "key": "******"}')
     expect(marks).to_have_count(0)
@@ -139,6 +140,41 @@ def test_editor_completes_marks_and_previews_references(node: NodeProcess, open_
     page.get_by_role("button", name="Review and publish").click()
     expect(page.locator("dialog")).to_contain_text("Values are no longer filled in")
     expect(page.get_by_role("button", name="Publish anyway")).to_be_visible()
+
+
+def test_preview_quotes_a_text_by_its_name(node: NodeProcess, open_view: OpenView) -> None:
+    """Clients publish all contents as text, so the node goes by the extension. The preview must do the same."""
+    namespace = phrases.unique("text")
+    User(node.port, "").do("POST", VALUE, namespaceId=namespace, name="motto", value="a: b")
+    publish(node, namespace, "a.yaml", "motto: ${{ motto }}", type="text", values="true")
+    page = open_view(f"config?namespace={namespace}&group=G&name=a.yaml", is_small=True)
+    page.get_by_role("button", name="Preview result").click()
+    expect(page.locator("pre")).to_have_text('motto: "a: b"')
+
+
+def test_editor_marks_new_references_to_secrets_without_the_right(
+    guarded: NodeProcess, accounts: Accounts, open_view: OpenView
+) -> None:
+    admin, ann, namespace = User(guarded.port, accounts.token), phrases.unique("ann"), phrases.unique("use")
+    accounts.add(ann, **{namespace: "rw"})
+    for name in ("db.host", "db.key"):
+        admin.do("POST", VALUE, namespaceId=namespace, name=name, value="hunter1", secret="true")
+    admin.do("POST", VALUE, namespaceId=namespace, name="db.port", value="5432")
+    admin.publish(TEMPLATE, namespaceId=namespace, type="yaml", values="true")
+    page = open_view(f"config?namespace={namespace}&group=G&name=a.yaml", guarded)
+    log_in(page, ann)
+    page.get_by_role("textbox", name="Content").click()
+    page.keyboard.press("Control+End")
+    page.keyboard.insert_text("# not ${{ db.key }}\nkey: ${{db.key}}\nnew: ")
+    page.keyboard.type("${{ db")
+    expect(page.get_by_role("listbox", name="Completions").get_by_role("option")).to_have_text(["db.port5432"])
+    page.keyboard.press("Tab")
+    expect(page.locator(".template-obstacle p")).to_contain_text(["You may not refer to the secret db.key"])
+    expect(page.locator(".cm-lintRange-error")).to_have_text(["${{db.key}}"])
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name="Review and publish").click()
+    page.get_by_role("button", name="Publish", exact=True).click()
+    expect(page.locator("dialog").get_by_role("alert")).to_contain_text(f"permission for thisUser '{ann}' needs")
 
 
 def test_pages_that_publish_again_keep_a_template(node: NodeProcess, open_view: OpenView) -> None:
@@ -226,6 +262,9 @@ def test_rights_decide_the_buttons_and_protection_needs_a_review(
     page.get_by_role("button", name="Request review").click()
     expect(page.locator(".review-change").first).to_contain_text("+****** (changed)")
     expect(page.locator(".review-change").last).to_contain_text("G / a.yamlGets the new value")
+    expect(page.get_by_text("Apply set of changes")).to_be_visible()
+    page.get_by_role("button", name="Reveal secrets").click()
+    expect(page.get_by_text("A request never shows")).to_be_visible()
     assert "hunter" not in page.content()
     assert admin.approve(int(page.url.rpartition("id=")[2])).status == 200
     assert served(admin, namespace) == "host: hunter2\nport: 1\n"

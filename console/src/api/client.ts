@@ -152,12 +152,15 @@ export async function send(method: string, path: string, init: RequestInit = {},
   return send(method, path, init, isRead);
 }
 
+/** The start of a refusal, for the clients of Nacos. The title of the error says the same. */
+const REFUSED = /^Code: 403, Message: authorization failed! /;
+
 /** Return code and message of an error: a result, an error page, or a text. */
 function explain(text: string): { code: number; message: string } {
   try {
     const { code = 0, message = "", data } = JSON.parse(text);
     // The data of a result says more than its message, which only names the code.
-    return { code, message: typeof data === "string" && data ? data : message };
+    return { code, message: (typeof data === "string" && data ? data : message).replace(REFUSED, "") };
   } catch {
     const isPageOfProxy = text.trimStart().startsWith("<");
     return { code: 0, message: isPageOfProxy ? "" : text.trim().slice(0, 500) };

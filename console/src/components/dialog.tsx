@@ -33,7 +33,7 @@ export function Dialog({ title, namespace, onClose, children, actions, isWide }:
     const dialog = element.current;
     dialog?.showModal();
     // The browser would choose the close button.
-    dialog?.querySelector<HTMLElement>(".dialog-body input, footer .primary, footer button")?.focus();
+    dialog?.querySelector<HTMLElement>(".dialog-body :is(input, textarea), footer .primary, footer button")?.focus();
     opened.value = [...opened.peek(), id];
     return () => {
       opened.value = opened.peek().filter((each) => each !== id);

@@ -1,6 +1,7 @@
-/** References to values in the text of a template: `${{ name }}` and `${{ NAMESPACE/name }}`. */
+/** References to values in the text of a template: `${{ name }}`, `${{ NAMESPACE/name }}` and `${{ name | modifier }}`. */
 
-export const REFERENCE = /\$\{\{ *((?:[\w-]+\/)?\w[\w.-]*) *\}\}/g;
+/** A reference with its path as the first group, or `${{ '${{' }}`, which stands for those three characters. */
+export const MARKER = /\$\{\{ *(?:((?:[\w.-]+\/)?\w[\w.-]*)(?: *\| *\w+)?|'\$\{\{') *\}\}/g;
 
 export interface Reference {
   from: number;
@@ -10,16 +11,16 @@ export interface Reference {
 }
 
 export function findReferences(text: string): Reference[] {
-  return [...text.matchAll(REFERENCE)].map(({ 0: whole, 1: path = "", index }) => ({ from: index, to: index + whole.length, path }));
+  return [...text.matchAll(MARKER)].flatMap(({ 0: whole, 1: path, index: from }) => (path ? [{ from, to: from + whole.length, path }] : []));
 }
 
 export function hasReferences(text: string): boolean {
-  return text.search(REFERENCE) >= 0;
+  return findReferences(text).length > 0;
 }
 
 /** Return the text with a number of the same length for each reference. Each type allows a number, also within a text. */
 export function withStandIns(text: string): string {
-  return text.replace(REFERENCE, (whole) => "0.".padEnd(whole.length, "0"));
+  return text.replace(MARKER, (whole) => "0.".padEnd(whole.length, "0"));
 }
 
 export function referenceTo(path: string): string {

@@ -125,13 +125,25 @@ function withKind(text: string): string {
   return `${wordOf(KINDS, kind) ?? kind} ${rest}`.trim();
 }
 
+/** The commands for templates and values have the tags of the plain ones with a suffix. */
+function wordOfAction(action: string): string | undefined {
+  return wordOf(ACTIONS, action.replace(/\.values$/, ""));
+}
+
+/** Return a text that may start with an action and its object, with words for them. */
+export function withAction(text: string): string {
+  const [action, rest] = split(text);
+  const word = wordOfAction(action);
+  return word ? `${word} · ${withKind(rest)}` : text;
+}
+
 /** Return the action of an entry, and its details without the part that the action already says. */
 export function actionOf({ action, detail = "" }: Entry): { action: string; detail: string } {
   const [kind, rest] = split(detail);
   const change = action === METADATA ? wordOf(CHANGES, kind) : undefined;
   if (change) return { action: change, detail: rest.replace(/ cluster=DEFAULT(?= |$)/, "") };
   const hasKind = /^(gray|role|token)\./.test(action);
-  return { action: wordOf(ACTIONS, action) ?? action, detail: hasKind ? withKind(detail) : detail };
+  return { action: wordOfAction(action) ?? action, detail: hasKind ? withKind(detail) : detail };
 }
 
 /** Return the name of the object, and for configurations, services and values their place. */

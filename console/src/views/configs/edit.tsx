@@ -156,7 +156,8 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
       <TemplateEditor
         label={t("content")}
         editorKey={round}
-        namespaceId={name.namespaceId}
+        name={name}
+        published={[base]}
         content={draft.content}
         isTemplate={isTemplate(draft)}
         onTemplate={(isOn) => attribute("values").onInput(isOn ? "true" : "")}

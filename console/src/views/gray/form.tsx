@@ -118,7 +118,8 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
       {isHidden && <Hidden onReveal={mayReveal(start) ? reveal : undefined} isEditable />}
       <TemplateEditor
         editorKey={isHidden}
-        namespaceId={name.namespaceId}
+        name={name}
+        published={[formal, start]}
         content={content}
         isTemplate={hasValues}
         onTemplate={setHasValues}

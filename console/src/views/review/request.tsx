@@ -11,6 +11,7 @@ import { NamespaceTag } from "../../components/namespace";
 import { fullTime } from "../../components/time";
 import { isAdministrator, may, session } from "../../session";
 import { kindName } from "../ai/resources";
+import { withAction } from "../audit/names";
 import "./review.css";
 import { t } from "./texts";
 import { TimeField } from "./time_field";
@@ -53,7 +54,8 @@ export function RequestView({ id }: { id: number }) {
             <Summary shown={data} reload={shown.reload} />
             {data.request.namespaces.every((each) => may("r", "config", each)) && (
               <p>
-                <ActionButton text={t(reveal ? "hide" : "reveal")} icon="key" onClick={() => setReveal(!reveal)} />
+                <ActionButton text={t(reveal ? "hide" : "reveal")} icon="key" onClick={() => setReveal(!reveal)} />{" "}
+                {reveal && data.changes.some((each) => each.action === "value.set") && <span class="muted">{t("valuesStayHidden")}</span>}
               </p>
             )}
             {data.changes.map((each, number) => (
@@ -80,7 +82,7 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
     [t("time"), request.scheduledTime ? fullTime(request.scheduledTime) : ""],
     [t("reviewer"), request.reviewer],
     [t("comment"), request.comment],
-    ...notes.map((each) => [t("also"), each]),
+    ...notes.map((each) => [t("also"), withAction(each)]),
   ];
   const close = () => {
     setStep(undefined);

@@ -68,6 +68,7 @@ export const t = textsOf({
   valueFill: ["Gets the new value", "将获得新的值"],
   valueRemove: ["Removal of a value", "删除变量"],
   valueSet: ["Value", "设置变量"],
+  valuesStayHidden: ["A request never shows the text of a secret value.", "审核请求不会显示敏感变量的值。"],
   waits: ["It waits for the approval of a second person.", "正在等待另一人批准。"],
   why: ["Why is this change needed?", "为什么需要此变更？"],
   withdraw: ["Withdraw", "撤回"],

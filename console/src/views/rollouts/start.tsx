@@ -78,7 +78,8 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
       </div>
       <Encryption dataId={name.dataId} encryptedDataKey={formal.encryptedDataKey} />
       <TemplateEditor
-        namespaceId={name.namespaceId}
+        name={name}
+        published={[formal]}
         content={content}
         isTemplate={hasValues}
         onTemplate={setHasValues}

@@ -13,7 +13,7 @@ import { MessageField } from "../configs/message";
 import { t } from "./texts";
 import { Users } from "./users";
 import { isTooLong, ValueField } from "./value_field";
-import { type Details, VALUE, type ValueKey } from "./values";
+import { type Details, hasMask, VALUE, type ValueKey } from "./values";
 
 const NAME = /^\w[\w.-]{0,127}$/;
 
@@ -115,7 +115,7 @@ interface ValueDialogProps extends Ends {
 
 export function ChangeValue({ details, ...ends }: ValueDialogProps) {
   const { value } = details;
-  const [first] = useState(value.value ?? "");
+  const [first] = useState(value.value === null || hasMask(value.value) ? "" : value.value);
   const [text, setText] = useState(first);
   const [isSecret, setIsSecret] = useState(value.isSecret);
   const isChanged = text !== first;
@@ -145,7 +145,7 @@ export function RestoreValue({ details, version, ...ends }: ValueDialogProps & {
       isComplete
       {...ends}
     >
-      {version.value !== null && <pre class="value-text">{version.value}</pre>}
+      {version.value !== null && <pre class="value-text" tabIndex={0}>{version.value || t("empty")}</pre>}
       <Touched details={details} />
     </SaveDialog>
   );

@@ -12,6 +12,7 @@ import { Time } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { may, namespaceName } from "../../session";
 import { NewValue } from "./dialogs";
+import { Excerpt } from "./excerpt";
 import { t } from "./texts";
 import { loadValues, pathOf, type Value } from "./values";
 import "./values.css";
@@ -78,12 +79,12 @@ function columnsOf(here: string): Column<Value>[] {
   const sharing = ({ namespaceId, sharedWith }: Value) =>
     namespaceId === here ? sharedWith.map(namespaceName).join(", ") : t("sharedBy", { name: namespaceName(namespaceId) });
   return [
-    { name: "name", title: t("name"), width: "minmax(110px, 2fr)", cell: (row) => pathOf(row, here), isSortable: true },
+    { name: "name", title: t("name"), width: "minmax(118px, 3fr)", cell: (row) => pathOf(row, here), isSortable: true },
     {
       name: "text",
       title: t("text"),
       width: "minmax(70px, 2fr)",
-      cell: (row) => (row.isSecret ? <span class="tag">{t("secret")}</span> : <code>{row.value}</code>),
+      cell: (row) => (row.value === null ? <span class="tag">{t("secret")}</span> : <Excerpt text={row.value} />),
     },
     { name: "sharing", title: t("sharedWith"), width: "minmax(90px, 1.5fr)", cell: sharing, isOptional: true },
     { name: "users", title: t("usedBy"), width: "82px", cell: (row) => formatNumber(row.usersCount), isSortable: true, isRight: true },

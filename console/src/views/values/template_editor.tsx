@@ -3,21 +3,24 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { href } from "../../address";
 import { api, type Data } from "../../api/client";
+import { type ConfigKey, type ConfigVersion, isTemplate } from "../../api/configs";
 import { Show, useData } from "../../components/data";
 import { Editor, type EditorProps } from "../../components/editor";
 import { Checkbox } from "../../components/fields";
-import { hasReferences } from "../../components/references";
+import { findReferences, hasReferences } from "../../components/references";
 import { WithCode } from "../../components/with_code";
 import { may } from "../../session";
-import { completeReferences, markMissing } from "./editing";
+import { completeReferences, markReferences } from "./editing";
 import { t } from "./texts";
-import { VALUE } from "./values";
+import { fullPath, pathOf, VALUE, type ValueKey } from "./values";
 import "./values.css";
 
 type Finished = Data<"/nacos/v3/console/cs/value/preview", "post">;
 
 interface TemplateProps extends Omit<EditorProps, "extension"> {
-  namespaceId: string;
+  name: ConfigKey;
+  /** The published templates. The user may keep their references to secrets. */
+  published: readonly (ConfigVersion | null | undefined)[];
   /** The text as `onChange` has last reported it. */
   content: string;
   isTemplate: boolean;
@@ -31,33 +34,57 @@ interface TemplateProps extends Omit<EditorProps, "extension"> {
 const PAUSE_MS = 400;
 
 /** Let the node fill in a template whenever the user pauses, or returns from another tab. */
-function useFinished(namespaceId: string, type: string, content: string | undefined) {
-  const [asked, setAsked] = useState({ type, content });
+function useFinished({ namespaceId, dataId }: ConfigKey, type: string, content: string | undefined, isChoosing: boolean) {
+  const [asked, setAsked] = useState({ dataId, type, content });
   useEffect(() => {
-    const ask = () => setAsked({ type, content });
+    if (isChoosing) return undefined; // the unfinished reference would be an error
+    const ask = () => setAsked({ dataId, type, content });
     const timer = setTimeout(ask, PAUSE_MS);
     addEventListener("focus", ask);
     return () => {
       clearTimeout(timer);
       removeEventListener("focus", ask);
     };
-  }, [type, content]);
+  }, [dataId, type, content, isChoosing]);
   const fill = async () =>
-    asked.content === undefined ? undefined : api.postJson(`${VALUE}/preview`, { namespaceId, type: asked.type, content: asked.content });
+    asked.content === undefined ? undefined : api.postJson(`${VALUE}/preview`, { ...asked, namespaceId, content: asked.content });
   return useData(fill, [asked]);
 }
 
-export function TemplateEditor({ namespaceId, content, onTemplate, isHidden, editorKey, ...editor }: TemplateProps) {
+interface Problem {
+  /** The name of the value after its namespace. */
+  path: string;
+  message: string;
+  /** The value, if it is missing and the user may create it. */
+  creatable: ValueKey | undefined;
+}
+
+/** Return the references for which the node would refuse a template. */
+function findProblems(references: Finished["references"], here: string, published: TemplateProps["published"]): Problem[] {
+  const kept = published.flatMap((each) => (each && isTemplate(each) ? findReferences(each.content) : []));
+  const keptPaths = new Set(kept.map(({ path }) => fullPath(path, here)));
+  return references.flatMap((each) => {
+    const name = pathOf(each, here);
+    const path = fullPath(name, here);
+    if (!each.isMissing && (each.mayUse || keptPaths.has(path))) return [];
+    const creatable = each.isMissing && may("w", "value", each.namespaceId) ? each : undefined;
+    return [{ path, message: t(each.isMissing ? "missing" : "mayNotUse", { name }), creatable }];
+  });
+}
+
+export function TemplateEditor({ name, published, content, onTemplate, isHidden, editorKey, ...editor }: TemplateProps) {
   const { type, isTemplate, isReadOnly = false } = editor;
   const [isPreviewing, setIsPreviewing] = useState(false);
+  const [isChoosing, setIsChoosing] = useState(false);
+  const { namespaceId } = name;
   const isFilled = isTemplate && !isHidden;
-  const finished = useFinished(namespaceId, type, isFilled && (isPreviewing || !isReadOnly) ? content : undefined);
-  const missing = (finished.data?.references ?? []).filter((each) => each.isMissing);
-  const missingPaths = missing.map((each) => `${each.namespaceId}/${each.name}`);
-  const completion = useMemo(() => completeReferences(namespaceId), [namespaceId]);
+  const finished = useFinished(name, type, isFilled && (isPreviewing || !isReadOnly) ? content : undefined, isChoosing);
+  const problems = findProblems(finished.data?.references ?? [], namespaceId, published);
+  const messages = problems.map(({ path, message }) => [path, message] as const);
+  const completion = useMemo(() => completeReferences(namespaceId, setIsChoosing), [namespaceId]);
   const extension = useMemo(
-    () => (isTemplate ? [completion, markMissing(namespaceId, missingPaths)] : undefined),
-    [isTemplate, completion, missingPaths.join()],
+    () => (isTemplate ? [completion, markReferences(namespaceId, new Map(messages))] : undefined),
+    [isTemplate, completion, messages.join()],
   );
   return (
     <>
@@ -65,7 +92,7 @@ export function TemplateEditor({ namespaceId, content, onTemplate, isHidden, edi
         <div class="template-bar">
           <Checkbox label={t("fillIn")} isChecked={isTemplate} onChange={onTemplate} isDisabled={isReadOnly} />
           {!isTemplate && hasReferences(content) && (
-            <span class="unfilled" role="status">
+            <span class="value-warning" role="status">
               {t("switchIsOff")}
             </span>
           )}
@@ -87,30 +114,37 @@ export function TemplateEditor({ namespaceId, content, onTemplate, isHidden, edi
         {isFilled && isPreviewing && (
           <section aria-label={t("finished")}>
             <h2>{t("finished")}</h2>
-            <Show of={finished}>{(found) => <pre tabIndex={0}>{found?.content}</pre>}</Show>
+            <Show of={finished}>
+              {(found) => (found?.error ? <p class="state">{t("noResult")}</p> : <pre tabIndex={0}>{found?.content}</pre>)}
+            </Show>
           </section>
         )}
       </div>
-      {isFilled && <Obstacle error={finished.data?.error || (isPreviewing ? "" : finished.error?.message)} missing={missing} />}
+      {isFilled && <Obstacle error={finished.data?.error || (isPreviewing ? "" : finished.error?.message)} problems={problems} />}
     </>
   );
 }
 
-/** Say why a template cannot be filled in. Missing values are created in another tab, so that the draft stays. */
-function Obstacle({ error, missing }: { error: string | undefined; missing: Finished["references"] }) {
-  if (!error) return null;
+/** Say why a template would be refused. Missing values are created in another tab, so that the draft stays. */
+function Obstacle({ error, problems }: { error: string | undefined; problems: readonly Problem[] }) {
+  if (!error && !problems.length) return null;
   return (
-    <p class="notice template-obstacle" role="status">
-      <span>
-        <WithCode text={error} />
-      </span>
-      {missing
-        .filter((each) => may("w", "value", each.namespaceId))
-        .map(({ namespaceId, name }) => (
-          <a key={`${namespaceId}/${name}`} class="button" target="_blank" href={href("values", { namespace: namespaceId, new: name })}>
-            {t("createNamed", { name })}
-          </a>
-        ))}
-    </p>
+    <div class="notice template-obstacle" role="status" tabIndex={0}>
+      {error && !problems.length && (
+        <span>
+          <WithCode text={error} />
+        </span>
+      )}
+      {problems.map(({ path, message, creatable }) => (
+        <p key={path} class="value-line">
+          {message}
+          {creatable && (
+            <a class="button" target="_blank" href={href("values", { namespace: creatable.namespaceId, new: creatable.name })}>
+              {t("createNamed", { name: creatable.name })}
+            </a>
+          )}
+        </p>
+      ))}
+    </div>
   );
 }

@@ -9,12 +9,11 @@ import { referenceTo } from "../../components/references";
 import { Time } from "../../components/time";
 import { may, namespaceName } from "../../session";
 import { ChangeValue, RemoveValue, RestoreValue, ShareValue } from "./dialogs";
+import { Excerpt } from "./excerpt";
 import { t } from "./texts";
 import { Users } from "./users";
-import { type Details, pathOf, VALUE, type Value } from "./values";
+import { type Details, hasMask, MASK, pathOf, VALUE, type Value } from "./values";
 import "./values.css";
-
-const MASK = "******";
 
 export default function ValuePage() {
   const path = queryValue("name");
@@ -86,7 +85,7 @@ function Shown({ details, reload }: { details: Details; reload: () => void }) {
           <ul class="value-list" aria-label={t("earlier")} tabIndex={0}>
             {history.map((each) => (
               <li key={each.revision}>
-                {each.isRemoval ? <span class="tag bad">{t("removal")}</span> : <code>{each.value ?? MASK}</code>}
+                {each.isRemoval ? <span class="tag bad">{t("removal")}</span> : <Excerpt text={each.value ?? MASK} />}
                 <span class="muted space">
                   <Origin of={each} />
                 </span>
@@ -120,8 +119,9 @@ function Text({ value: { namespaceId, name, value, isSecret, mayUse } }: { value
   const mayReveal = isSecret && mayUse && may("r", "value", namespaceId);
   return (
     <div class="value-line">
-      {text === "" ? <span class="muted">{t("empty")}</span> : <pre class="value-text">{text ?? MASK}</pre>}
-      {text && <CopyButton text={text} />}
+      {text === "" ? <span class="muted">{t("empty")}</span> : <pre class="value-text" tabIndex={0}>{text ?? MASK}</pre>}
+      {text && (isSecret || !hasMask(text)) && <CopyButton text={text} />}
+      {isSecret && !mayReveal && <span class="muted">{t("mayNotReveal")}</span>}
       {mayReveal && revealed !== undefined && <ActionButton text={t("hide")} onClick={() => setRevealed(undefined)} />}
       {mayReveal && revealed === undefined && (
         <>

@@ -21,7 +21,8 @@ export function ValueField({ isSecret, ...field }: ValueFieldProps) {
   const [isShown, setIsShown] = useState(false);
   const { value } = field;
   // A pasted password often ends with a line break, which nobody sees.
-  const help = value !== value.trim() ? t("hasSpaces") : t("size", { count: [...value].length, lines: value.split("\n").length });
+  const size = t("size", { count: [...value].length, lines: value.split("\n").length });
+  const help = value !== value.trim() ? <span class="value-warning">{t("hasSpaces")}</span> : size;
   return (
     <div class={isSecret && !isShown ? "value-field masked" : "value-field"}>
       <TextArea {...field} rows={3} isCode help={help} error={isTooLong(value) ? t("tooLong") : undefined} />
