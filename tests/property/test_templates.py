@@ -2,6 +2,7 @@
 
 import json
 import tomllib
+from urllib.parse import parse_qs, unquote, urlsplit
 from xml.etree import ElementTree
 
 import pytest
@@ -11,22 +12,8 @@ from hypothesis import strategies as st
 
 from nacos_core._core import Template
 from nacos_core.common import properties
+from support.templates import PLACES, WORD, WORDS, fill, replace_word
 
-WORD = "WORD"
-PLACES = {
-    "yaml": [
-        "a: @\nb: 1",
-        "a: x@/@ y # c\r\nb:\r\n- @\r\n- k: &n !!str @\r\n  l: *n",
-        "a: {b: [@, {c: x@}], d: '@''s', e: \"\\t@\"}",
-        'a: one\n  @ "two"\n\n  @\nb: \'x\n  @ y\'\nc: "x @\n  y"',
-        "a: |\n  x @\n   y\n\nb: >- # c\n  @\n  x\n\n  y\n   z\nc:\n- |+\n  @\n\n- d: |2\n     @\n  e: 1",
-        "a: 1\n---\nb:\n  @\n",
-    ],
-    "json": ['{"a": @, "b": ["x\\"@", @, {"c": "@@"}]}'],
-    "toml": ['a = @ # c\n[t]\nb = ["x@", \'@\',\n  {c = @}]\nd = """\n"@""x\\\n  @"""\ne = \'\'\'\n@\n"\'\'\''],
-    "xml": ["<a b='@' c=\"x@\"><!-- c --><d>]@]</d><e><![CDATA[]]@>@]]></e></a>"],
-    "properties": ["a=@\nb @\nc : x\\\n  @\n# c\nd=x@y"],
-}
 READERS = {
     "yaml": lambda text: list(yaml.safe_load_all(text)),
     "json": json.loads,
@@ -34,31 +21,7 @@ READERS = {
     "xml": lambda text: [[each.tag, each.attrib, each.text or ""] for each in ElementTree.fromstring(text).iter()],
     "properties": lambda text: properties.parse_properties(text.split("\n")),
 }
-WORDS = [
-    *"\"'#\\\n\r\t ,:=-!&*|>[]{}<@%`?~é\x85\u2028\ufeff😀",
-    ": ",
-    " #",
-    "]]>",
-    "${{ x }}",
-    "---",
-    "no",
-    "010",
-    "1",
-    ".5",
-]
 texts = st.lists(st.sampled_from([*WORDS, "a", "2026-01-02", "e3", "0x"]), min_size=1, max_size=4).map("".join)
-
-
-def fill(content, type, text, is_secret=True):
-    return Template(content.encode(), type).fill({("", "v"): (text, is_secret)}).decode()
-
-
-def replace_word(value, text):
-    if isinstance(value, dict):
-        return {key: replace_word(each, text) for key, each in value.items()}
-    if isinstance(value, list):
-        return [replace_word(each, text) for each in value]
-    return value.replace(WORD, text) if isinstance(value, str) else value
 
 
 @pytest.mark.parametrize(("type", "places"), [(type, each) for type, all in PLACES.items() for each in all])
@@ -77,6 +40,20 @@ def test_only_a_plain_number_stays_a_number(text, is_secret, written):
     assert fill("a: ${{ v }} # ${{ old }}", "yaml", text, is_secret) == f"a: {written} # ${{{{ old }}}}"
 
 
+@given(texts)
+def test_password_in_a_url_is_percent_encoded(text):
+    url = urlsplit(yaml.safe_load(fill("a: db://ann:${{ v | url }}@h/?p=${{v|url}}", "yaml", text))["a"])
+    assert (unquote(url.password), url.hostname, parse_qs(url.query)) == (text, "h", {"p": [text]})
+
+
+@given(st.lists(st.sampled_from(["a", "\n", "\n", " ", "# ", "---", "b: ", "-"]), max_size=8).map("".join))
+def test_literal_block_keeps_its_style_for_several_lines(inner):
+    text = f"x{inner}\ny"
+    for line_break in ("\n", "\r\n"):
+        filled = fill("a:\n- b: |-\n    ${{ v }}\n  c: 1\n".replace("\n", line_break), "yaml", text)
+        assert (yaml.safe_load(filled), "|-" in filled) == ({"a": [{"b": text, "c": 1}]}, True)
+
+
 @pytest.mark.parametrize(
     ("type", "places"),
     [
@@ -87,6 +64,9 @@ def test_only_a_plain_number_stays_a_number(text, is_secret, written):
         ("html", "<script>@</script>"),
         ("properties", "a.@=1"),
         ("text", "${{ a b }}"),
+        ("text", "${{ a | upper }}"),
+        *(("yaml", f"a: x{each}@") for each in "\x85\u2028\u2029"),
+        ("yaml", "# c\u2028a: @"),
     ],
 )
 def test_reference_outside_a_value_is_refused(type, places):

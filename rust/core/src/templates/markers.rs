@@ -1,7 +1,9 @@
 //! The syntax of references.
 
 use super::{Reference, Value};
+use std::borrow::Cow;
 use std::collections::HashMap;
+use std::fmt::Write;
 use std::ops::Range;
 
 pub(super) const SYNTAX: &str =
@@ -19,25 +21,55 @@ pub(super) struct Marker {
 
 #[derive(Debug)]
 pub(super) enum Meaning {
-    /// `number` is the position among the different references. `is_bare`: a secret may be read as a number.
+    /// `number` is the position among the different references.
     Reference {
         reference: Reference,
         number: usize,
-        is_bare: bool,
+        modifier: Option<Modifier>,
     },
     Opening,
     Malformed,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Modifier {
+    /// A secret may be read as a number or a switch.
+    Bare,
+    /// The text is a part of a URL.
+    Url,
+}
+
 impl Marker {
+    /// Return what it stands for, before any modifier.
     pub fn value<'a>(&self, values: &[Value<'a>]) -> Value<'a> {
         match self.meaning {
-            Meaning::Reference { number, is_bare, .. } => {
-                Value { text: values[number].text, is_secret: values[number].is_secret && !is_bare }
-            }
+            Meaning::Reference { number, .. } => values[number],
             Meaning::Opening | Meaning::Malformed => Value { text: OPENING, is_secret: false },
         }
     }
+
+    /// Return its text, and whether that must be a string.
+    pub fn modify<'a>(&self, values: &[Value<'a>]) -> (Cow<'a, str>, bool) {
+        let Value { text, is_secret } = self.value(values);
+        match self.meaning {
+            Meaning::Reference { modifier: Some(Modifier::Bare), .. } => (text.into(), false),
+            Meaning::Reference { modifier: Some(Modifier::Url), .. } => (encode_for_url(text).into(), is_secret),
+            _ => (text.into(), is_secret),
+        }
+    }
+}
+
+/// Percent-encode all but the unreserved characters of RFC 3986.
+fn encode_for_url(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            out.push(byte.into());
+        } else {
+            write!(out, "%{byte:02X}").expect("a string takes all text");
+        }
+    }
+    out
 }
 
 /// Return the markers of a text, and the text with letters in their places.
@@ -60,17 +92,19 @@ pub(super) fn find(text: &str) -> (Vec<Marker>, Vec<u8>) {
 }
 
 fn read_meaning(inner: &str) -> Option<Meaning> {
-    let (full_name, is_bare) = match inner.split_once('|') {
-        Some((name, modifier)) => (name, (modifier.trim_matches(' ') == "bare").then_some(true)?),
+    let (full_name, modifier) = match inner.split_once('|') {
+        Some((name, word)) if word.trim_matches(' ') == "bare" => (name, Some(Modifier::Bare)),
+        Some((name, word)) if word.trim_matches(' ') == "url" => (name, Some(Modifier::Url)),
+        Some(_) => return None,
         None if inner.trim_matches(' ') == "'${{'" => return Some(Meaning::Opening),
-        None => (inner, false),
+        None => (inner, None),
     };
     let full_name = full_name.trim_matches(' ');
     let (namespace, name) = full_name.split_once('/').unwrap_or(("", full_name));
     let is_word = |text: &str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte));
     let is_valid = is_word(namespace) && is_word(name) && !name.is_empty() && !name.starts_with(['.', '-']);
     let reference = Reference { namespace: namespace.to_owned(), name: name.to_owned() };
-    (is_valid && !full_name.starts_with('/')).then_some(Meaning::Reference { reference, number: 0, is_bare })
+    (is_valid && !full_name.starts_with('/')).then_some(Meaning::Reference { reference, number: 0, modifier })
 }
 
 /// Number the references of the markers, and return the different ones.

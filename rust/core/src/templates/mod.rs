@@ -78,6 +78,8 @@ pub struct Template {
 }
 
 const NO_VALUE: &str = "a reference can only stand in a value: not in a key, a tag or an unclosed string";
+const UNCLEAR_BREAK: &str = "only some readers of YAML end a line at U+0085, U+2028 or U+2029: remove that character, or \
+                             write it as an escape in double quotes";
 
 impl Template {
     /// Find the references of a content of a type.
@@ -99,6 +101,10 @@ impl Template {
             layout.comments.get(after).is_none_or(|comment| comment.start > marker.range.start)
         });
         let mut template = Self { text: text.to_owned(), markers, slots: Vec::new(), references: Vec::new() };
+        // YAML 1.1 ends a line and a comment at these characters, and YAML 1.2 does not.
+        if let Some(at) = text.find(['\u{85}', '\u{2028}', '\u{2029}']).filter(|_| kind == "yaml") {
+            return Err(template.error_at(at, UNCLEAR_BREAK));
+        }
         let mut placed_count = 0;
         for (range, place) in layout.scalars {
             let inside = template.markers_in(&range);
@@ -129,6 +135,9 @@ impl Template {
         if values_bytes > FINISHED_BYTES_MAX {
             return Err(TemplateError::TooLarge);
         }
+        let texts: Vec<_> = self.markers.iter().map(|marker| marker.modify(values)).collect();
+        let values: &[_] =
+            &texts.iter().map(|(text, is_secret)| Value { text, is_secret: *is_secret }).collect::<Vec<_>>();
         let (mut out, mut at) = (String::with_capacity(self.text.len() + values_bytes), 0);
         for (range, place) in &self.slots {
             out.push_str(&self.text[at..range.start]);
@@ -154,10 +163,12 @@ impl Template {
         count_before(range.start)..count_before(range.end)
     }
 
+    /// Return the pieces of a range. `values` has one item for each marker.
     fn split<'a>(&'a self, range: &Range<usize>, values: &[Value<'a>]) -> Vec<Piece<'a>> {
         let (mut pieces, mut at) = (Vec::new(), range.start);
-        for marker in &self.markers[self.markers_in(range)] {
-            pieces.extend([Piece::Written(&self.text[at..marker.range.start]), Piece::Value(marker.value(values))]);
+        let inside = self.markers_in(range);
+        for (marker, value) in self.markers[inside.clone()].iter().zip(&values[inside]) {
+            pieces.extend([Piece::Written(&self.text[at..marker.range.start]), Piece::Value(*value)]);
             at = marker.range.end;
         }
         pieces.push(Piece::Written(&self.text[at..range.end]));

@@ -4,6 +4,9 @@ use super::Piece;
 use super::scalars::{self, join, needs_escape, push_escaped};
 use std::ops::Range;
 
+/// A deeper block gets double quotes, because its indentation multiplies the size of a text with many lines.
+const INDENT_BYTES_MAX: usize = 64;
+
 #[derive(Debug)]
 pub(super) enum Place {
     Plain { is_in_flow: bool },
@@ -18,6 +21,8 @@ pub(super) struct Block {
     /// The lines with text, without their indentation, each with the number of line breaks before it.
     pub lines: Vec<(usize, Range<usize>)>,
     pub final_breaks_count: usize,
+    /// The line break and the indentation that begin a further line.
+    pub new_line: String,
 }
 
 /// Append a scalar. `split` returns the pieces of one line of a block.
@@ -55,7 +60,36 @@ pub(super) fn write<'a>(
         }
         Place::DoubleQuoted => push_double_quoted(out, pieces, has_lines, str::to_owned),
         Place::Block(_) if fits => out.push_str(&join(pieces)),
+        Place::Block(block)
+            if !block.is_folded
+                && block.new_line.len() <= INDENT_BYTES_MAX
+                && scalars::values(pieces).all(fits_literal) =>
+        {
+            for piece in pieces {
+                match piece {
+                    Piece::Written(text) => out.push_str(text),
+                    Piece::Value(value) => push_lines(out, value.text, &block.new_line),
+                }
+            }
+        }
         Place::Block(block) => scalars::push_quoted(out, &read_block(block, split)),
+    }
+}
+
+/// Return whether a literal block can carry a text with line breaks, such as a key in PEM.
+fn fits_literal(text: &str) -> bool {
+    !text.is_empty()
+        && text.trim_matches([' ', '\n']) == text
+        && !text.contains(|each| each != '\n' && needs_escape(each))
+}
+
+/// Append the lines of a text to a literal block. Empty ones get no indentation.
+fn push_lines(out: &mut String, text: &str, new_line: &str) {
+    for (number, line) in text.split('\n').enumerate() {
+        if number > 0 {
+            out.push_str(if line.is_empty() { new_line.trim_end_matches(' ') } else { new_line });
+        }
+        out.push_str(line);
     }
 }
 
@@ -101,8 +135,8 @@ fn is_plain(pieces: &[Piece<'_>], is_in_flow: bool) -> bool {
         return true;
     }
     let has_indicator = text.is_empty()
-        || text.starts_with(|first| " -?:,[]{}#&*!|>'\"%@`".contains(first))
-        || text.starts_with("...")
+        || text.starts_with(|first| " ?:,[]{}#&*!|>'\"%@`".contains(first))
+        || ["...", "---", "- "].iter().any(|mark| text.starts_with(mark))
         || text.ends_with([' ', ':'])
         || text.contains('\t')
         || text.contains(": ")
@@ -115,7 +149,7 @@ fn is_plain(pieces: &[Piece<'_>], is_in_flow: bool) -> bool {
 fn may_be_typed(text: &str) -> bool {
     const WORDS: [&str; 14] =
         ["~", "null", "true", "false", "yes", "no", "on", "off", "y", "n", "=", "<<", ".inf", ".nan"];
-    let text = text.strip_prefix('+').unwrap_or(text);
+    let text = text.strip_prefix(['+', '-']).unwrap_or(text);
     let has_only = |part: &str, signs: &[u8]| part.bytes().all(|byte| byte.is_ascii_digit() || signs.contains(&byte));
     let is_decimal = has_only(text, b"_:.e+-") && text.matches('.').count() <= 1 && !text.starts_with('e');
     let is_radix = matches!(text.get(..2), Some("0x" | "0o" | "0b")) && has_only(&text[2..], b"abcdef_");

@@ -198,6 +198,7 @@ impl Scanner<'_> {
         let mut end = end_of_line(text, header_end);
         self.layout.comments.push(header_end..end);
         self.at = end;
+        let line_break = if text[end..].starts_with(b"\r\n") { "\r\n" } else { "\n" };
         let (mut lines, mut breaks_count) = (Vec::new(), 0);
         while end < text.len() {
             let line_start = end + if text[end..].starts_with(b"\r\n") { 2 } else { 1 };
@@ -216,6 +217,7 @@ impl Scanner<'_> {
         }
         let final_breaks_count =
             if header.contains(&b'+') { breaks_count } else { breaks_count.min(usize::from(!header.contains(&b'-'))) };
-        Block { is_folded: header[0] == b'>', lines, final_breaks_count }
+        let new_line = line_break.to_owned() + &" ".repeat(indent.filter(|_| !lines.is_empty()).unwrap_or(0));
+        Block { is_folded: header[0] == b'>', lines, final_breaks_count, new_line }
     }
 }
