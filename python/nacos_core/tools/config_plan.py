@@ -40,7 +40,7 @@ _ITEM_NAMES: Final = {
     *(each.name for each in ATTRIBUTES.values()),
 }
 _NOT_SHOWN_BY_NACOS_3: Final = ("use", "effect", "schema")
-_REGISTRY_GROUPS: Final = frozenset(
+REGISTRY_GROUPS: Final = frozenset(
     (index.VERSIONS_GROUP, rules.SPECIFICATIONS_GROUP, rules.TOOLS_GROUP, rules.RESOURCES_GROUP, prompts.LATEST_GROUP)
 )
 """The AI registry stores resources here that programs release at any time, so no folder has them all."""
@@ -214,7 +214,7 @@ async def make_plan(server: Server, folder: SeedFolder, namespaces: list[str], g
         if not _has_configs(folder, namespace):
             continue
         count, listed = len(listed), {key: md5 for key, md5 in listed.items() if group in ("", key[1])}
-        others = sorted(key for key in listed.keys() - folder.paths if group or key[1] not in _REGISTRY_GROUPS)
+        others = sorted(key for key in listed.keys() - folder.paths if group or key[1] not in REGISTRY_GROUPS)
         plan.kept |= config_checkout.find_kept(folder, others)
         others = [key for key in others if key not in plan.kept]
         needed = {*folder.paths, *(others if prunes else ())}

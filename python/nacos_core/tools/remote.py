@@ -57,7 +57,7 @@ EPILOG: Final = (
     "1 refused or not found, 2 invalid arguments, 3 no server answers, 4 sent but outcome unknown, 130 interrupted."
 )
 
-_SUBMITTED: Final = 20202
+SUBMITTED: Final = 20202
 """The server has stored the change for review."""
 _WATCHING_COMMANDS: Final = ("watch", "subscribe")
 """They need gRPC. Over HTTP they would print the first state and then miss all changes."""
@@ -209,7 +209,7 @@ async def run_reporting_errors(name: str, work: Callable[[], Awaitable[int]], ke
         remedy = f"the server needs a login: give --username, or set {credentials.ADMIN_VARIABLE}"
         return _fail(name, f"{error} ({remedy})" if error.is_anonymous else error, REFUSED)
     except ServerRefused as error:
-        if error.code == _SUBMITTED:
+        if error.code == SUBMITTED:
             is_json = any(getattr(each, "json", False) for each in getattr(work, "args", ()))
             print_json({"request": error.data}) if is_json else print_line(str(error))
             return DONE

@@ -26,6 +26,9 @@ _SECRET: Final = "(secret)"
 _SHOWN_CHARACTERS: Final = 60
 _SHOWN_COUNT: Final = 50
 """Configurations that a change lists."""
+_EXTRACTION_EPILOG: Final = (
+    "WHAT is a proposed name, GROUP/DATA_ID, GROUP/DATA_ID:LINE, or a pattern with *. Exit code 5: secrets remain."
+)
 
 
 def build_parser() -> Parser:
@@ -62,10 +65,20 @@ def build_parser() -> Parser:
     share.add_argument("others", metavar="NAMESPACE", nargs="*")
     share.add_argument("--none", action="store_true", help="end the sharing")
     removal = command("remove", "remove a value that no configuration uses")
-    for each in (change, rollback, share):
+    extraction = command(
+        "extract", "move the secrets of a namespace into values; clients get the same bytes", of_one=False
+    )
+    extraction.epilog = f"{_EXTRACTION_EPILOG} {remote.EPILOG}"
+    add = extraction.add_argument
+    add("only", metavar="WHAT", nargs="*", help="move only these (default: all)")
+    add("--skip", metavar="WHAT", action="append", default=[], help="leave these where they are")
+    add("--rename", metavar="WHAT=NAME", action="append", default=[], type=_read_rename, help="give these another name")
+    add("--yes", action="store_true", help="apply the plan without asking")
+    for each in (change, rollback, share, extraction):
         each.add_argument("--dry-run", action="store_true", help="change nothing: check it, and show what it fills in")
     for each in (change, rollback, share, removal):
         each.add_argument("--revision", type=int, help="only if this is the current revision; 0: if there is none")
+    for each in (change, rollback, share, removal, extraction):
         each.add_argument("-m", "--message", default="", help="reason for the change, for the history")
         review_options.add(each)
     return parser
@@ -79,6 +92,15 @@ def _read_name(text: str) -> str:
             "use letters, digits and _ . - only; --namespace names the namespace"
         ) from None
     return text
+
+
+def _read_rename(text: str) -> tuple[str, tuple[str, str]]:
+    """Return the pattern, and the namespace and name of the reference."""
+    old, _, new = text.rpartition("=")
+    if not old:
+        raise argparse.ArgumentTypeError("write WHAT=NAME")
+    namespace, _, name = new.rpartition("/")
+    return old, (namespace, _read_name(name))
 
 
 def main(arguments: list[str]) -> int:
@@ -139,6 +161,12 @@ async def _share(admin: "Admin", args: argparse.Namespace) -> int:
 async def _remove(admin: "Admin", args: argparse.Namespace) -> int:
     _print_change(args, await values.remove_value(admin, args.namespace, args.name, _read_terms(args)))
     return DONE
+
+
+async def _extract(admin: "Admin", args: argparse.Namespace) -> int:
+    from nacos_core.tools.value_extract import extract  # it takes long to import
+
+    return await extract(admin, args)
 
 
 async def _change(admin: "Admin", args: argparse.Namespace, fields: dict[str, str]) -> int:
@@ -261,4 +289,5 @@ _HANDLERS: Final[dict[str, Callable[["Admin", argparse.Namespace], Awaitable[int
     "rollback": _roll_back,
     "share": _share,
     "remove": _remove,
+    "extract": _extract,
 }
