@@ -22,7 +22,7 @@ _KINDS: Final = (
 """Words before ``key`` that leave no doubt."""
 _NAMING_KINDS: Final = (
     r"cache|redis|routing|binding|primary|foreign|parent|join|partition|shard(?:ing)?|sort|row|hash|lock|header|param"
-    r"|message|prefix|idempotent|unique|label|topology|(?:stack)?trace|hot|column|field|entry|prop|add"
+    r"|message|prefix|idempotent|unique|label|topology|(?:stack)?trace|hot|column|field|entry|prop|add|ref"
 )
 """Words before ``key`` that make it the name of something."""
 _HARMLESS_WORDS: Final = (
@@ -30,7 +30,7 @@ _HARMLESS_WORDS: Final = (
     r"|minutes?|hours?|days?|length|len|size|count|limit|attempts|retries|iterations|strength|port|version"
     r"|ur[il]|endpoint|host(?:name)?|domain|issuer|audience|region|path|file|dir|location|(?:user)?name|alias|head(?:er)?"
     r"|prefix|suffix|param(?:eter)?|field|column|table|topic|type|style|mode|method|format|pattern|regex|policy"
-    r"|algorithm|alg|encoder|provider|class|strategy|scope|role|template|enabled?|disabled?|required|label|title"
+    r"|algorithm|alg|encoder|provider|class|strategy|scope|role|template|enabled?|disabled?|required|label|title|ref"
 )
 """The last word of a key that describes a secret instead of containing it."""
 _TOPICS: Final = ("token", "credential", "authorization", "auth", "key")
@@ -53,21 +53,23 @@ _counts_tokens = re.compile(r"\b(?:max|min|total|budget|input|output|completion|
 _is_value_word = re.compile(r"values?|default(?:[-_]?value)?", re.I).fullmatch
 
 _is_no_secret = re.compile(
-    r"|(?i:true|false|yes|no|on|off|null)|~|\$\{[\w.\-\[\]]++(?::-?)?\}|\$\{\w++:?\?[^}]*+\}|\$[A-Z]++(?:_[A-Z\d]++)++"
-    r"|(?:classpath|file):[\w./*-]++|[\w./-]+\.(?:pem|key|p12|pfx|jks|crt)|/run/secrets/[\w.-]++"
-    r"|@[a-z]++(?:\.[a-z][\w-]*+)++@"
+    r"|\"\"|''|(?i:true|false|yes|no|on|off|null)|~|Bearer"
+    r"|\$?\$\{[\w.\-\[\]]++(?::-?)?\}|\$\{\w++:?\?[^}]*+\}|\$?\$[A-Z]++(?:_[A-Z\d]++)++|@[a-z]++(?:\.[a-z][\w-]*+)++@"
+    r"|(?:classpath|file):[\w./*-]++|[\w./-]+\.(?:pem|key|p12|pfx|jks|crt)|(?:/[a-z][a-zA-Z_-]*+){2,}+"
 ).fullmatch
+"""Empty texts and switches, placeholders, and paths."""
 _is_plain = re.compile(
     r"-?\d{1,4}(?:\.\d{1,2})?(?:ms|[smhd])?|(?:https?://|\$\{[\w.-]++\}/)\S*+|\.{0,2}(?:/[a-z*][\w.*-]*+)++/?"
-    r"|(?:[a-z]++\.){2,}+[A-Za-z]++"
+    r"|(?:[a-z]++\.){2,}+[A-Za-z]++|X(?:-[A-Z][A-Za-z]*+)++"
 ).fullmatch
 _is_name = re.compile(r"[a-z][a-zA-Z_-]*+(?:[.:][a-zA-Z_-]*+)++").fullmatch
-_token = re.compile(r"[A-Za-z\d+/_=-]{20,}+")
+_token = re.compile(r"[A-Za-z\d+/_=-]{16,}+")
 _run = re.compile(r"[A-Za-z\d]{16,}+")
 _has_hex = re.compile(r"[\da-f]{32}|[\dA-F]{32}").search
 _issued = re.compile(
     r"(?<![\w-])(?:(?:sk|xox[a-z]|glpat)-|(?:gh[pousr]|github_pat|[sr]k_live)_|AKIA|LTAI|AIza|eyJ)[\w.-]{12,}+"
-    r"|\$2[aby]\$\d\d\$[\w./]{53}|(?<=\{cipher\})[\w+/=]++|(?<=\bENC\()[\w+/=]++|(?<=/hook/)[\w-]{20,}+"
+    r"|\$?\$(?:2[aby]|apr1|argon2id?|[156])\$[\w$./=,+]{20,}+"
+    r"|(?<=\{cipher\})[\w+/=]++|(?<=\bENC\()[\w+/=]++|(?<=/hook/)[\w-]{20,}+"
 )
 
 
@@ -156,7 +158,12 @@ def _classify(word_before: str, segment: str) -> tuple[str, Role | None]:
 
 def is_secret_name(name: str) -> bool:
     """Return whether the value of a key with this name may be a secret."""
-    return ROOT.child(name[-_KEY_CHARACTERS_MAX:]).role not in (Role.ORDINARY, Role.PUBLIC)
+    return find_role(name) not in (Role.ORDINARY, Role.PUBLIC)
+
+
+def find_role(name: str) -> Role:
+    """Return the role of a key outside any section."""
+    return ROOT.child(name[-_KEY_CHARACTERS_MAX:]).role
 
 
 def is_secret(role: Role, value: str) -> bool:
@@ -181,4 +188,6 @@ def find_random(text: str) -> Iterator[Span]:
 def _is_random(run: str) -> bool:
     """Return whether letters, digits and cases alternate more often than in words."""
     run = run[:_KEY_CHARACTERS_MAX]
+    if "With" in run:  # an algorithm of Java, such as PBEWithMD5AndDES
+        return False
     return bool(_has_hex(run)) or (not run.isalpha() and len(_word.findall(run)) * 3 > len(run))

@@ -8,7 +8,14 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from nacos_core.features.config.secret_names import SECRET_WORDS, Role, find_random, is_secret, is_secret_name
+from nacos_core.features.config.secret_names import (
+    SECRET_WORDS,
+    Role,
+    find_random,
+    find_role,
+    is_secret,
+    is_secret_name,
+)
 from nacos_core.features.config.spellings import Span
 
 _WORDS: Final = rf"{SECRET_WORDS}|key|auth|identity|(?<=[?&])sig(?==)"
@@ -27,7 +34,7 @@ _WINDOW_CHARACTERS: Final = 4096
 """Searched at once for a word. A search holds the interpreter, so a long one would delay the heartbeats of a leader."""
 _WORD_CHARACTERS: Final = 32
 
-_hint = re.compile(rf"{_WORDS}|@|bearer|\s-[apu]|\{{cipher|ENC\(|\$2|[\w+/-]{{20}}|\\u", re.I)
+_hint = re.compile(rf"{_WORDS}|@|bearer|\s-[apu]|\{{cipher|ENC\(|\$[1256a]|[\w+/-]{{16}}|\\u", re.I)
 _name_start = re.compile(r"(?<![\w.-])[\w.-]*+\Z")
 _escape = re.compile(r"\\u([0-9a-fA-F]{4})")
 _quoted = re.compile(_QUOTED, re.S)
@@ -54,6 +61,10 @@ _short_option = re.compile(
 )
 _bearer = re.compile(r"Bearer [ \t]*+([\w.~+/=-]{16,}+)")
 _closed = re.compile(r"([\"'`])(?:(?!\1)[^\\]|\\.)*+\1(?=[ \t]*+(?:[#\r\n]|\Z))", re.S)
+_closed_assignment = re.compile(r"=[ \t]*+\"[^\"\\\r\n]*+\"[ \t]*+(?![^\r\n])")
+_variable_in_command = re.compile(r"(\"?)\$\$?(?:\{[A-Z\d_]++\}|[A-Z]++(?:_[A-Z\d]++)++)\1(?=\s++[-|&])")
+_prose = re.compile(r"[\u4e00-\u9fff]|[a-z-]++\u3001")
+"""The start of a Chinese sentence or enumeration."""
 _here_document = re.compile(r"<<[-~]?[\"']?(\w++).*?(?:^[ \t]*+\1\b|\Z)", re.S | re.M)
 _yaml_properties = re.compile(r"(?:[!&]\S*+[ \t]++){0,2}")
 _after_value = re.compile(r"[ \t]*+(?:[,}\]>\r\n]|/>|\Z)|[ \t]++[\w:.-]++=")
@@ -73,6 +84,7 @@ _tag = re.compile(r"<(/?)([\w:.-]++)((?:[^<>\"']++|\"[^\"<]*+\"|'[^'<]*+')*+)>")
 _tag_or_text = re.compile(rf"<!\[CDATA\[.*?(?:\]\]>|\Z)|<!--.*?(?:-->|\Z)|{_tag.pattern}", re.S)
 _url = re.compile(r":(?://|\\/\\/)((?:\\\r?\n[ \t]*+|\S)*+)|:oracle\\?:\w++\\?:(\S*+)")
 _tag_or_folder = re.compile(r":[\w/]")
+_after_service = re.compile(r"(?<=-auth):(?:\d{2,5}+|latest|v?\d++\.[\w.-]++)(?![^\s/\"',])")
 _host = re.compile(r"@(?!sha\d)[\w.-]++:\d")
 _user = re.compile(r"(?<![^\s=,\"'>])(?!jdbc)[\w.%-]++[:/](?!//)(\S++)\Z")
 _go_address = re.compile(r"(?<!\S)\S*?@(?:tcp|unix)\(")
@@ -140,15 +152,19 @@ def _scan_lines(text: str, type: str) -> Iterator[Span]:
             start = separator.end()
         else:
             continue
-        at = _end_of_token(text, start) if key.startswith('"') or type == "xml" else 0
+        if _prose.match(text, start) and find_role(key) is not Role.SECRET:
+            continue
+        is_closed = key.startswith('"') or type == "xml" or _closed_assignment.match(text, found.end())
+        at = _end_of_token(text, start) if is_closed else 0
         if not (at and _after_value.match(text, at)):
             at = _end_of_block(text, start, len(prefix), is_comment, has_tokens=type != "properties")
         yield _without_quotes(text, start, at)
 
 
 def _is_address(key: str, text: str, at: int) -> bool:
-    """Return whether a colon belongs to a URL, to the tag of an image or to a mounted folder."""
-    return text.startswith("://", at) or ("/" in key and _tag_or_folder.match(text, at) is not None)
+    """Return whether a colon belongs to a URL, a port, the tag of an image or a mounted folder."""
+    is_tag_or_folder = ("/" in key and _tag_or_folder.match(text, at)) or _after_service.match(text, at)
+    return text.startswith("://", at) or bool(is_tag_or_folder)
 
 
 def _scan_inline(text: str, known: set[int]) -> Iterator[Span]:
@@ -165,7 +181,7 @@ def _scan_inline(text: str, known: set[int]) -> Iterator[Span]:
         ):
             continue
         lead = before[: name.start()] if name else ""
-        if lead.endswith("/") and found[1] == ":":  # the tag of an image
+        if (lead.endswith("/") and found[1] == ":") or _after_service.match(text, found.start(1)):  # a tag or a port
             continue
         if lead.endswith("${") and (default := _default.match(text, start)):
             at = default.end()
@@ -302,6 +318,8 @@ def _end_of_token(text: str, start: int) -> int:
 
 
 def _end_of_inline(text: str, start: int) -> int:
+    if variable := _variable_in_command.match(text, start):
+        return variable.end()
     end = _end_of_token(text, _end_of(_yaml_properties, text, start))
     return end if end and _after_value.match(text, end) else _end_of(_rest_of_line, text, end or start)
 
