@@ -16,7 +16,7 @@ from nacos_core.migration.model import Config
 from nacos_core.migration.server import run_all
 from nacos_core.testing.seed_folder import SeedFolder, locate_values
 from nacos_core.testing.seed_values import SeedValue, ValueKey
-from nacos_core.tools.value import describe_setting
+from nacos_core.tools.value_input import describe_setting
 
 _CONTENTS_PATH: Final = "/nacos/v3/console/cs/config/contents"
 _NAMED_COUNT: Final = 3

@@ -1,7 +1,6 @@
 """``python -m nacos_core value``: read and change the named values and secrets of a server (docs/values.md)."""
 
 import argparse
-import shlex
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
@@ -18,6 +17,7 @@ from nacos_core.tools import remote, review_options, value_input
 from nacos_core.tools.config_gray import format_time
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table
+from nacos_core.tools.value_input import describe_setting
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
@@ -115,11 +115,6 @@ def main(arguments: list[str]) -> int:
             remote.print_message(name, str(error))
             return remote.USAGE
     return remote.run(name, partial(_run, args))
-
-
-def describe_setting(namespace: str, name: str) -> str:
-    """Return the command that sets a secret."""
-    return f"nacos-core value set {name} --secret --namespace {shlex.quote(namespace)}"
 
 
 async def _run(args: argparse.Namespace) -> int:

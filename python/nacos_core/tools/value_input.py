@@ -1,6 +1,7 @@
 """Reads the text of ``value set``. A secret is never an argument, which the list of processes would show."""
 
 import argparse
+import shlex
 import sys
 from getpass import getpass
 from typing import Final
@@ -36,6 +37,11 @@ def read_text(args: argparse.Namespace) -> str:
     if len(text.encode(errors="surrogateescape")) > VALUE_BYTES_MAX:
         raise _refuse_length()
     return text
+
+
+def describe_setting(namespace: str, name: str) -> str:
+    """Return the command that sets a secret."""
+    return f"nacos-core value set {name} --secret --namespace {shlex.quote(namespace)}"
 
 
 def _ask(name: str) -> str:

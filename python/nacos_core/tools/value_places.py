@@ -91,10 +91,11 @@ class Source:
 
     def find_copies(self, texts: Collection[str]) -> None:
         """Add the other places that have one of these texts."""
-        spans = find_known(self._content, texts)
-        is_taken = bytearray(len(self._content) if spans else 0)
+        if not (spans := find_known(self._content, texts)):
+            return
+        is_taken = bytearray(len(self._content))
         taken = [(it.start, it.end) for it in self.places] + [it.span() for it in REFERENCE.finditer(self._content)]
-        for start, end in taken if spans else ():
+        for start, end in taken:
             is_taken[start:end] = b"\1" * (end - start)
         for start, end in sorted(spans, key=lambda span: span[0] - span[1]):
             if is_taken.find(1, start, end) < 0:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 SECRET, OTHER = "s3cr3t-Xq9", "731904"
 CONFIGS = {
     "orders.yaml": f"spring:\n  datasource:\n    password: {SECRET}\n  redis:\n    password: {OTHER}\n",
-    "stock.properties": f"spring.datasource.password={SECRET}\r\nrun=${{{{ matrix.os }}}}\r\n",
+    "stock.properties": f"spring.datasource.password={SECRET}\r\ntoken=${{{{ secrets.CI }}}}\r\n",
     "jobs.json": f'{{"url": "mysql://jobs:{SECRET}@db/jobs"}}',
     "plain.yaml": "pool: 10\n",
 }

@@ -12,8 +12,10 @@ from nacos_core.features.config.secret_names import ROOT, Path, Role, is_secret,
 from nacos_core.features.config.secret_patterns import has_hint, scan_text
 from nacos_core.features.config.spellings import Reading, Span, find_known, read_all
 
-REFERENCE: Final = re.compile(r"\$\{\{[ \t]*+[\w.:/-]++[ \t]*+(?:\| *+(?:bare|url) *+)?\}\}")
-"""A reference of a template to a named value."""
+REFERENCE: Final = re.compile(
+    r"\$\{\{(?: *+'\$\{\{' *+\}\})?[ \t]*+[\w.:/-]++[ \t]*+(?:\| *+(?:bare|url) *+)?\}\}|\$\{\{ *+'\$\{\{' *+\}\}"
+)
+"""A reference of a template to a named value, also one whose opening is escaped, or such an opening alone."""
 _DEPTH_MAX: Final = 4
 """A document that is nested in more values or comments counts as a secret, because each level reads it again."""
 
