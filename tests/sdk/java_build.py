@@ -31,12 +31,12 @@ def build(module: str, program: str, *shared: Path) -> list[str]:
     return ["java", *SMALL_JVM, "-classpath", class_path, program]
 
 
-def build_spring(line: str) -> list[str]:
-    """Build the application with a profile, which is a version of Spring Boot; return its command line."""
+def build_spring(line: str, program: str = "Application") -> list[str]:
+    """Build the programs with a profile, which is a version of Spring Boot; return the command line of one."""
     target = SPRING / "target" / line
-    sources = [SPRING / "Application.java"]
+    sources = sorted(SPRING.glob("*.java"))
     class_path = compile_sources(["--activate-profiles", line], [SPRING / "pom.xml"], sources, target, release=17)
-    return ["java", *SMALL_JVM, "-classpath", class_path, "application.Application"]
+    return ["java", *SMALL_JVM, "-classpath", class_path, f"application.{program}"]
 
 
 def build_framework(module: str, program: str) -> list[str]:
