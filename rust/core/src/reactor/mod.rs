@@ -6,6 +6,7 @@
 //! list.
 
 mod lock_waits;
+mod poller;
 #[cfg(test)]
 mod schedule_tests;
 #[cfg(target_os = "linux")]
@@ -26,11 +27,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use mio::net::{TcpListener, TcpStream};
-use mio::{Events, Interest, Poll, Token, Waker};
+use mio::{Events, Interest, Poll, Registry, Token, Waker};
+use parking_lot::Mutex;
 use slab::Slab;
 
 use crate::limits;
 use crate::serve::{ConnectionId, Hub, Owner};
+use poller::Poller;
 use socket::{Read, Socket};
 
 /// Tokens of listeners start here. Lower tokens are socket keys.
@@ -55,9 +58,9 @@ const TOO_MANY_CONNECTIONS: &[u8] = b"HTTP/1.1 503 Service Unavailable\r\nConten
 /// The sockets of one hub.
 #[derive(Debug)]
 pub struct Reactor {
-    poll: Poll,
+    poller: Arc<Mutex<Poller>>,
+    registry: Registry,
     waker: Arc<Waker>,
-    events: Events,
     /// Events that are not handled yet. The system reports each only once, so they must survive a panic in a request.
     ready: VecDeque<Ready>,
     listeners: Vec<Listener>,
@@ -113,9 +116,9 @@ impl Reactor {
         let poll = Poll::new()?;
         let waker = Arc::new(Waker::new(poll.registry(), Token(WAKER_TOKEN))?);
         Ok(Self {
-            poll,
+            registry: poll.registry().try_clone()?,
+            poller: Arc::new(Mutex::new(Poller { poll, events: Events::with_capacity(EVENTS_PER_POLL) })),
             waker,
-            events: Events::with_capacity(EVENTS_PER_POLL),
             ready: VecDeque::new(),
             listeners: Vec::new(),
             sockets: Slab::new(),
@@ -133,7 +136,7 @@ impl Reactor {
 
     /// Return a descriptor that is readable when `turn` has work to do.
     pub fn fd(&self) -> RawFd {
-        self.poll.as_raw_fd()
+        self.registry.as_raw_fd()
     }
 
     /// Accept connections from a bound, listening socket.
@@ -141,7 +144,7 @@ impl Reactor {
         socket.set_nonblocking(true)?;
         let mut socket = TcpListener::from_std(socket);
         let token = Token(LISTENER_TOKENS + self.listeners.len());
-        self.poll.registry().register(&mut socket, token, Interest::READABLE)?;
+        self.registry.register(&mut socket, token, Interest::READABLE)?;
         self.listeners.push(Listener { socket, grpc_only, is_ready: true });
         Ok(())
     }
@@ -165,10 +168,10 @@ impl Reactor {
         let started = Instant::now();
         hub.pause(); // polling and accepting do not need the stores
         loop {
-            self.poll(Some(Duration::ZERO))?;
-            let polled = self.handle_events(hub, now_ms);
+            let polled = self.poll(Some(Duration::ZERO))?;
+            self.handle_events(hub, now_ms);
             let has_connections = self.accept(hub, now_ms);
-            let left = self.finish(hub, now_ms) || has_connections || polled == self.events.capacity();
+            let left = self.finish(hub, now_ms) || has_connections || polled == EVENTS_PER_POLL;
             if polled == 0 && !left {
                 return Ok(false);
             }
@@ -191,22 +194,13 @@ impl Reactor {
         !self.unfinished.is_empty() || has_lingering_input
     }
 
-    /// Ask the system for events. `None` waits until there are some.
-    fn poll(&mut self, timeout: Option<Duration>) -> io::Result<()> {
-        match self.poll.poll(&mut self.events, timeout) {
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {
-                self.events.clear();
-                Ok(())
-            }
-            other => other,
-        }
+    fn poll(&self, timeout: Option<Duration>) -> io::Result<usize> {
+        self.poller.lock().wait(timeout)
     }
 
-    /// Handle the events of the last `poll` and return their number.
-    fn handle_events(&mut self, hub: &mut Hub, now_ms: u64) -> usize {
-        let (mut count, mut reads) = (0, 0);
-        for event in &self.events {
-            count += 1;
+    /// Handle the events of the last wait.
+    fn handle_events(&mut self, hub: &mut Hub, now_ms: u64) {
+        for event in &self.poller.lock().events {
             let Token(token) = event.token();
             if token >= LISTENER_TOKENS {
                 if let Some(listener) = self.listeners.get_mut(token - LISTENER_TOKENS) {
@@ -220,6 +214,7 @@ impl Reactor {
             let can_read = event.is_readable() || event.is_read_closed() || event.is_error();
             self.ready.push_back(Ready { id: socket.id, can_read, can_write: socket.is_full && event.is_writable() });
         }
+        let mut reads = 0;
         while let Some(Ready { id, can_read, can_write }) = self.ready.pop_front() {
             if can_write {
                 self.write(hub, id, now_ms);
@@ -232,7 +227,6 @@ impl Reactor {
                 }
             }
         }
-        count
     }
 
     /// Accept some connections. Return true if more may be waiting: the system does not report them again.
@@ -277,7 +271,7 @@ impl Reactor {
             return;
         };
         let interest = Interest::READABLE | Interest::WRITABLE;
-        if self.poll.registry().register(&mut stream, Token(key), interest).is_err() {
+        if self.registry.register(&mut stream, Token(key), interest).is_err() {
             hub.closed(id, now_ms);
             return;
         }
@@ -423,7 +417,7 @@ impl Reactor {
                 None => {
                     self.lingering.swap_remove(position);
                     if let Some(mut socket) = self.sockets.try_remove(key) {
-                        let _ = self.poll.registry().deregister(&mut socket.stream);
+                        let _ = self.registry.deregister(&mut socket.stream);
                     }
                 }
             }
@@ -434,7 +428,7 @@ impl Reactor {
     fn remove(&mut self, hub: &mut Hub, id: ConnectionId, now_ms: u64) {
         if let Some(Owner::Reactor(key)) = hub.owner(id) {
             if let Some(mut socket) = self.sockets.try_remove(key) {
-                let _ = self.poll.registry().deregister(&mut socket.stream);
+                let _ = self.registry.deregister(&mut socket.stream);
                 if self.is_closing {
                     socket.shut_down();
                 }
@@ -450,7 +444,7 @@ impl Reactor {
     /// Stop accepting connections. The owner of the original sockets closes the ports.
     pub fn stop_listening(&mut self) {
         for mut listener in self.listeners.drain(..) {
-            let _ = self.poll.registry().deregister(&mut listener.socket);
+            let _ = self.registry.deregister(&mut listener.socket);
         }
     }
 

@@ -86,10 +86,9 @@ fn responses(hubs: &Hubs, client: thread::JoinHandle<ConnectionId>) -> String {
 }
 
 /// Sleep until a thread wakes the caller, then return the events.
-fn wait_for_events(hubs: &Hubs, reactor: &mut Reactor) -> Vec<Event> {
+fn wait_for_events(hubs: &Hubs, reactor: &Reactor) -> Vec<Event> {
     loop {
-        reactor.poll(Some(Duration::ZERO)).expect("a poll");
-        if !reactor.events.is_empty() {
+        if reactor.poll(Some(Duration::ZERO)).expect("a poll") > 0 {
             return hubs.take_events();
         }
         thread::yield_now();

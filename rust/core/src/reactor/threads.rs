@@ -2,13 +2,14 @@
 //!
 //! The first hub belongs to the caller, who accepts connections and handles events. With one thread, it serves the
 //! clients as well. A thread holds its hub for one round: some reads, the responses and their writes. The caller takes a
-//! hub in between, for example to push a change. It leaves responses in the thread's mailbox instead of waiting.
+//! hub in between, for example to push a change. It leaves responses in the thread's mailbox instead of waiting. If
+//! they are few and the thread sleeps, the caller writes them itself.
 
 use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use std::{fmt, io};
@@ -16,7 +17,7 @@ use std::{fmt, io};
 use mio::{Events, Waker};
 use parking_lot::{Mutex, MutexGuard};
 
-use super::{Accepted, LockWaits, Reactor};
+use super::{Accepted, LockWaits, Poller, Reactor};
 use crate::configs::KeyParts;
 use crate::registry::{Registry, ResourceKey};
 use crate::serve::{ConnectionId, Event, Hub, HubSettings, Kind, Messages, Offered, describe_panic, hub_number};
@@ -26,6 +27,8 @@ const EVENTS_PER_ROUND: usize = 16;
 /// Changes, acknowledgements of pushes and outdated polls wake the caller at most this often. No response depends on
 /// them, and a wake-up costs as much as dozens of requests.
 const NEWS_INTERVAL_MS: i64 = 2;
+/// Up to this number of responses cost less than waking their thread, and arrive sooner.
+const OWN_WRITES_COUNT_MAX: usize = 2;
 /// The longest time that a thread pauses for a caller that starves.
 pub(super) const PAUSE_FOR_CALLER: Duration = Duration::from_millis(10);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_millis(100);
@@ -64,6 +67,8 @@ struct Slot {
     closed_count: AtomicUsize,
     /// The caller has used the hub, so it may have output.
     was_used: AtomicBool,
+    /// The sockets of the thread. Whoever needs both takes them before the hub.
+    reactor: OnceLock<Weak<Mutex<Reactor>>>,
     waker: OnceLock<Arc<Waker>>,
 }
 
@@ -76,6 +81,7 @@ impl Slot {
             added_count: AtomicUsize::new(0),
             closed_count: AtomicUsize::new(0),
             was_used: AtomicBool::new(false),
+            reactor: OnceLock::new(),
             waker: OnceLock::new(),
         }
     }
@@ -267,12 +273,14 @@ impl Hubs {
         }
         for (number, slot) in self.slots.iter().enumerate().skip(1) {
             let mut reactor = Reactor::new()?;
-            reactor.events = Events::with_capacity(EVENTS_PER_ROUND);
+            reactor.poller.lock().events = Events::with_capacity(EVENTS_PER_ROUND);
             reactor.caller = Some(Arc::clone(self));
             let _ = slot.waker.set(Arc::clone(&reactor.waker));
+            let reactor = Arc::new(Mutex::new(reactor));
+            let _ = slot.reactor.set(Arc::downgrade(&reactor));
             let hubs = Arc::clone(self);
             let thread = std::thread::Builder::new().name(format!("clients {number}"));
-            self.threads.lock().push(thread.spawn(move || hubs.serve(number, reactor))?);
+            self.threads.lock().push(thread.spawn(move || hubs.serve(number, &reactor))?);
         }
         reactor.threads = Some(Arc::clone(self));
         Ok(())
@@ -303,10 +311,30 @@ impl Hubs {
         self.slots[1..].iter().map(Slot::open_count).sum()
     }
 
-    /// Let the threads write the output of the caller, who has finished its work.
+    /// Write the output of the caller, who has finished its work, or let the threads do so.
     pub fn flush(&self) {
         self.waits.resume();
+        (1..self.slots.len()).for_each(|number| self.write_few_responses(number));
         self.wake_writers();
+    }
+
+    /// Write the responses in a thread's mailbox, unless they are many or the thread is at work.
+    fn write_few_responses(&self, number: usize) {
+        let slot = &self.slots[number];
+        if !(1..=OWN_WRITES_COUNT_MAX).contains(&slot.mailbox.0.lock().len()) {
+            return;
+        }
+        let Some(reactor) = slot.reactor.get().and_then(Weak::upgrade) else { return };
+        let Some(mut reactor) = reactor.try_lock() else { return };
+        slot.was_used.store(false, Ordering::Release);
+        let written = catch_unwind(AssertUnwindSafe(|| self.work(number, &mut reactor, |_, _, _| true)));
+        // Only a thread announces news, and a panic leaves the other responses in the mailbox.
+        if !matches!(written, Ok(false)) || self.has_news.load(Ordering::Acquire) {
+            slot.wake();
+        }
+        if let Err(panic) = written {
+            resume_unwind(panic);
+        }
     }
 
     /// Wake the threads whose connections have new output from the caller.
@@ -369,16 +397,16 @@ impl Hubs {
     }
 
     /// Serve the connections of one thread until `stop`, or until the stores are damaged.
-    fn serve(&self, number: usize, mut reactor: Reactor) {
+    fn serve(&self, number: usize, reactor: &Mutex<Reactor>) {
         #[cfg(target_os = "linux")]
         let mut scheduling = super::scheduling::Scheduling::default();
-        let slot = &self.slots[number];
+        let poller = Arc::clone(&reactor.lock().poller);
         let mut is_unfinished = false;
         while !self.is_stopping.load(Ordering::Acquire) {
-            let round = catch_unwind(AssertUnwindSafe(|| self.play_round(number, &mut reactor, is_unfinished)));
+            let round = catch_unwind(AssertUnwindSafe(|| self.play_round(number, &poller, reactor, is_unfinished)));
             if self.damage().is_some() {
                 self.wake_all();
-                return reactor.abandon();
+                return reactor.lock().abandon();
             }
             is_unfinished = match round {
                 Ok(Ok(is_unfinished)) => is_unfinished,
@@ -386,32 +414,52 @@ impl Hubs {
                 Err(panic) => self.fail(thread_panic(describe_panic(&panic))),
             };
             #[cfg(target_os = "linux")]
-            scheduling.record_round(reactor.events.iter().count(), self.elapsed_ms());
+            scheduling.record_round(poller.lock().events.iter().count(), self.elapsed_ms());
         }
-        reactor.close(&mut self.lock_slot(slot), self.now_ms());
+        reactor.lock().close(&mut self.lock_slot(&self.slots[number]), self.now_ms());
     }
 
     /// Wait for events, unless there is more to do, and handle them. Return true if there is more to do.
-    fn play_round(&self, number: usize, reactor: &mut Reactor, is_unfinished: bool) -> io::Result<bool> {
-        let slot = &self.slots[number];
+    fn play_round(
+        &self,
+        number: usize,
+        poller: &Mutex<Poller>,
+        reactor: &Mutex<Reactor>,
+        is_unfinished: bool,
+    ) -> io::Result<bool> {
         let news_timeout = self.announce_news(self.elapsed_ms());
-        reactor.poll(if is_unfinished { Some(Duration::ZERO) } else { news_timeout })?;
+        let events_count = poller.lock().wait(if is_unfinished { Some(Duration::ZERO) } else { news_timeout })?;
         if self.waits.is_main_starving() {
             self.wake_caller(); // so that it calls `flush`, whatever it does now
             self.waits.pause(PAUSE_FOR_CALLER);
         }
-        let accepted = std::mem::take(&mut *slot.accepted.lock());
-        let is_unfinished = self.with_own_hub(number, |hub| {
-            let now_ms = self.now_ms();
+        let accepted = std::mem::take(&mut *self.slots[number].accepted.lock());
+        Ok(self.work(number, &mut self.acquire(reactor), |reactor, hub, now_ms| {
             for one in accepted {
                 reactor.add(hub, one, now_ms);
             }
-            let is_busy = reactor.handle_events(hub, now_ms) == EVENTS_PER_ROUND;
+            reactor.handle_events(hub, now_ms);
+            events_count == EVENTS_PER_ROUND
+        }))
+    }
+
+    /// Deliver the responses for a thread, let `read` take input, and write. Return true if there is more to do.
+    ///
+    /// `read` returns whether other work waits, which comes before pushes.
+    fn work(
+        &self,
+        number: usize,
+        reactor: &mut Reactor,
+        read: impl FnOnce(&mut Reactor, &mut Hub, u64) -> bool,
+    ) -> bool {
+        let is_unfinished = self.with_own_hub(number, |hub| {
+            let now_ms = self.now_ms();
+            let is_busy = read(reactor, hub, now_ms);
             let has_input = reactor.finish(hub, now_ms);
             reactor.resume(hub, now_ms, is_busy) || has_input
         });
-        slot.closed_count.store(reactor.added_count - reactor.connection_count(), Ordering::Relaxed);
-        Ok(is_unfinished)
+        self.slots[number].closed_count.store(reactor.added_count - reactor.connection_count(), Ordering::Relaxed);
+        is_unfinished
     }
 
     /// Run `work` on the hub of a thread. Then wake the caller if there are urgent events.

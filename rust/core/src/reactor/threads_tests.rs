@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::threads::PAUSE_FOR_CALLER;
 use super::{Hubs, Reactor};
-use crate::serve::{Event, HubSettings};
+use crate::serve::{ConnectionId, Event, HubSettings};
 
 const CLIENTS_COUNT: usize = 12;
 const REQUESTS_COUNT: usize = 300;
@@ -146,7 +146,7 @@ fn burst_of_connections_is_accepted_without_further_events() {
     reactor.listen(listener, false).expect("a listener");
     let streams: Vec<_> = (0..200).map(|_| TcpStream::connect(address).expect("a connection")).collect();
     while hubs.connection_count() < streams.len() {
-        let mut readable = [PollFd::new(reactor.poll.registry(), PollFlags::IN)];
+        let mut readable = [PollFd::new(&reactor.registry, PollFlags::IN)];
         assert_eq!(poll(&mut readable, Some(&Timespec { tv_sec: 20, tv_nsec: 0 })), Ok(1), "connections are left");
         while reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn") {}
     }
@@ -161,6 +161,10 @@ fn with_clients(threads_count: usize) -> (Arc<Hubs>, Reactor, [TcpStream; 4]) {
         reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
     }
     (hubs, reactor, streams)
+}
+
+fn is_woken(reactor: &Reactor) -> bool {
+    reactor.poll(Some(Duration::from_secs(20))).expect("a poll") > 0
 }
 
 fn is_closed_without_response(stream: &mut TcpStream) -> bool {
@@ -198,11 +202,10 @@ fn panic_without_a_change_is_reported_and_others_are_served() {
 
 #[test]
 fn panic_in_a_change_of_a_thread_stops_all_threads() {
-    let (hubs, mut reactor, mut streams) = with_clients(2);
+    let (hubs, reactor, mut streams) = with_clients(2);
     streams[0].write_all(b"GET /panic/change HTTP/1.1\r\nHost: h\r\n\r\n").expect("sent");
     assert!(streams.iter_mut().all(is_closed_without_response));
-    reactor.poll(Some(Duration::from_secs(20))).expect("a poll");
-    assert!(!reactor.events.is_empty(), "the caller is woken");
+    assert!(is_woken(&reactor));
     assert_eq!(hubs.damage(), Some("a request of 127.0.0.1 panicked: a test wants it"));
     assert!(catch_unwind(AssertUnwindSafe(|| hubs.lock().freeze())).is_err());
     hubs.stop();
@@ -239,14 +242,68 @@ fn connected() -> (Arc<Hubs>, Reactor, TcpStream) {
 
 #[test]
 fn every_change_wakes_the_caller_but_not_too_often() {
-    let (hubs, mut reactor, mut stream) = connected();
+    let (hubs, reactor, mut stream) = connected();
     let started = Instant::now();
     for port in 1..=100 {
         exchange(&mut stream, "POST", &format!("/nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port={port}"));
-        reactor.poll(Some(Duration::from_secs(20))).expect("a poll");
-        assert!(!reactor.events.is_empty(), "change {port} did not wake the caller");
+        assert!(is_woken(&reactor), "change {port} did not wake the caller");
     }
     assert!(started.elapsed() >= Duration::from_millis(190));
+    hubs.stop();
+}
+
+/// Wait for the next request that the caller must answer.
+fn delegated(hubs: &Hubs, reactor: &Reactor) -> (ConnectionId, u32) {
+    loop {
+        if let [Event::Http(request)] = &hubs.take_events()[..] {
+            return (request.connection, request.call);
+        }
+        assert!(is_woken(reactor));
+    }
+}
+
+const DELEGATED: &str = "GET /delegated HTTP/1.1\r\nHost: h\r\n\r\n";
+
+#[test]
+fn caller_writes_a_lone_response_while_the_thread_sleeps() {
+    let (hubs, reactor, mut stream) = connected();
+    let (sender, writers) = std::sync::mpsc::channel();
+    // Directly after its round, the thread may still hold its sockets.
+    let has_written = (0..1_000).any(|_| {
+        stream.write_all(DELEGATED.as_bytes()).expect("sent");
+        let ((id, call), sender) = (delegated(&hubs, &reactor), sender.clone());
+        thread::sleep(Duration::from_millis(1));
+        hubs.reply(id, move |hub| {
+            hub.reply_http(id, call, 200, &[], b"");
+            sender.send(thread::current().id()).expect("a receiver");
+        });
+        hubs.flush();
+        assert!(stream.read(&mut [0; 4096]).expect("a response") > 0);
+        writers.recv().expect("a writer") == thread::current().id()
+    });
+    assert!(has_written);
+    hubs.stop();
+}
+
+#[test]
+fn change_that_waited_behind_a_lone_response_is_made_and_announced() {
+    let (hubs, reactor, mut stream) = connected();
+    for port in 1..=50 {
+        let change = format!("POST /nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port={port} HTTP/1.1\r\nHost: h");
+        stream.write_all(format!("{DELEGATED}{change}\r\n\r\n").as_bytes()).expect("sent");
+        let (id, call) = delegated(&hubs, &reactor);
+        thread::sleep(Duration::from_millis(3));
+        reactor.poll(Some(Duration::ZERO)).expect("a poll");
+        hubs.reply(id, move |hub| hub.reply_http(id, call, 200, &[], b""));
+        hubs.flush();
+        assert!(is_woken(&reactor), "change {port} did not wake the caller");
+        let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
+        while !received.ends_with(b"ok") {
+            let count = stream.read(&mut buffer).expect("a response");
+            assert!(count > 0);
+            received.extend_from_slice(&buffer[..count]);
+        }
+    }
     hubs.stop();
 }
 
