@@ -1,6 +1,6 @@
 """Contents and differences with their secrets hidden (docs/secrets.md).
 
-The functions take linear time, but seconds for the longest contents: servers call them in a worker thread. Their
+The functions take linear time, but many seconds for the longest contents: servers call them in a worker thread. Their
 argument ``known`` has the texts of named secrets, which are hidden wherever they stand.
 """
 

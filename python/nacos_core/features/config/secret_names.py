@@ -22,7 +22,7 @@ _KINDS: Final = (
 """Words before ``key`` that leave no doubt."""
 _NAMING_KINDS: Final = (
     r"cache|redis|routing|binding|primary|foreign|parent|join|partition|shard(?:ing)?|sort|row|hash|lock|header|param"
-    r"|message|prefix|idempotent|unique|label|topology|(?:stack)?trace|hot|column|field|entry|prop|add|ref"
+    r"|message|prefix|idempotent|unique|label|topology|(?:stack)?trace|hot|column|field|entry|prop|add|ref|prompt"
 )
 """Words before ``key`` that make it the name of something."""
 _HARMLESS_WORDS: Final = (
@@ -53,7 +53,7 @@ _counts_tokens = re.compile(r"\b(?:max|min|total|budget|input|output|completion|
 _is_value_word = re.compile(r"values?|default(?:[-_]?value)?", re.I).fullmatch
 
 _is_no_secret = re.compile(
-    r"|\"\"|''|(?i:true|false|yes|no|on|off|null)|~|Bearer"
+    r"|\"\"|''|(?i:true|false|yes|no|on|off|null)|~|Bearer|\{\{ ?\.[\w.]++ ?\}\}"
     r"|\$?\$\{[\w.\-\[\]]++(?::-?)?\}|\$\{\w++:?\?[^}]*+\}|\$?\$[A-Z]++(?:_[A-Z\d]++)++|@[a-z]++(?:\.[a-z][\w-]*+)++@"
     r"|(?:classpath|file):[\w./*-]++|[\w./-]+\.(?:pem|key|p12|pfx|jks|crt)|(?:/[a-z][a-zA-Z_-]*+){2,}+"
 ).fullmatch
@@ -147,7 +147,7 @@ def _classify(word_before: str, segment: str) -> tuple[str, Role | None]:
         return last, Role.ORDINARY
     if _ends_as_secret(text):
         return last, Role.SECRET
-    if _ends_as_public(text) and not _ends_as_secret(" ".join(words[:-1])):
+    if _ends_as_public(text) and (last == "namespace" or not _ends_as_secret(" ".join(words[:-1]))):
         return last, Role.PUBLIC
     if _has_secret_word(segment) or _ends_in_doubt(text):
         return last, Role.DOUBTFUL
@@ -188,6 +188,6 @@ def find_random(text: str) -> Iterator[Span]:
 def _is_random(run: str) -> bool:
     """Return whether letters, digits and cases alternate more often than in words."""
     run = run[:_KEY_CHARACTERS_MAX]
-    if "With" in run:  # an algorithm of Java, such as PBEWithMD5AndDES
-        return False
-    return bool(_has_hex(run)) or (not run.isalpha() and len(_word.findall(run)) * 3 > len(run))
+    if run.isalpha() or run.startswith(("PBEWith", "PBKDF2With")):  # algorithms of Java
+        return bool(_has_hex(run))
+    return bool(_has_hex(run)) or len(_word.findall(run)) * 3 > len(run)

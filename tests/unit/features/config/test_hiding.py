@@ -266,6 +266,7 @@ def test_quotes_that_change_a_value_are_a_change():
             "# token 有效期（单位：秒）\nimage: shop-auth:latest\nwait: for shop-auth:9777\nexceptAuth: [/user/info]",
         ),
         ("yaml", 'run: a --password "$DB_PASSWORD" -v\npwd: ${PWD:""}\ntoken-key: X-Token\ntoken-start: Bearer'),
+        ("yaml", "password: {{ .Values.db.password }}\nimage: identity:dev\nsecretNamespace: shop"),
         ("toml", "[secrets]\ntimeout = 3\npin = ${{ pin }}"),
         ("text", "run --password ${{ db.password }}"),
     ],
@@ -276,8 +277,11 @@ def test_structure_switches_and_references_are_shown(type, content):
 
 def test_digest_beside_a_hidden_text_is_hidden():
     """The copy of a public prompt has the MD5 of its template."""
-    copy = {"template": "Log in with password: S3C", "md5": hashlib.md5(b"S3C").hexdigest()}
-    assert json.loads(hide(json.dumps(copy), "json", "a")) == {"template": f"Log in with password: {MASK}", "md5": MASK}
+    copy = {"promptKey": "p", "template": "Log in with password: S3C", "md5": hashlib.md5(b"S3C").hexdigest()}
+    assert json.loads(hide(json.dumps(copy), "json", "a")) == copy | {
+        "template": f"Log in with password: {MASK}",
+        "md5": MASK,
+    }
 
 
 def test_changed_secret_shows_as_changed_without_its_value():
