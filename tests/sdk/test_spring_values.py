@@ -26,7 +26,22 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.sdk, pytest.mark.slow, pytest.mark.timeout(600)]  # the first test builds the programs
 
-LOOKS_TYPED = ["true", "On", "null", "1.10", "1.5", "-7", "-0x1F", "-.inf", "-a", "1e3", "1_000", "12:30", "2026-01-02"]
+LOOKS_TYPED = [
+    "true",
+    "On",
+    "null",
+    "1.10",
+    "1.5",
+    "-7",
+    "-0x1F",
+    "-.inf",
+    "-a",
+    "?a",
+    "1e3",
+    "1_000",
+    "12:30",
+    "2026-01-02",
+]
 PLACED = ("shop.yaml:2", "shop.properties:1")
 """Places whose key does not say that they have a secret."""
 PASSWORDS = ["rotated-9z", 'it\'s "a": b # c \\n \\\nsecond line', " 密码 😀\t", "0123"]

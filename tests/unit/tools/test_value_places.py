@@ -21,6 +21,7 @@ def read(name, content):
     [
         ("a.yml", "db:\r\n  password: ${{ v }} \r\n", "abc", "abc", "db.password"),
         ("a.yml", "\ufeff# 密码\npassword: ${{ v | bare }}", "123456", "123456", "password"),
+        ("a.yml", "password: ${{ v }}", "?a", "?a", "password"),
         ("a.yml", "password: '${{ v }}'", "it''s", "it's", "password"),
         ("a.yml", 'password: "${{ v }}"', r"a\"b\\c\n", 'a"b\\c\n', "password"),
         ("a.yml", "password: ${DB_PWD:${{ v }}}", "root", "root", "DB_PWD"),

@@ -135,8 +135,9 @@ fn is_plain(pieces: &[Piece<'_>], is_in_flow: bool) -> bool {
         return true;
     }
     let has_indicator = text.is_empty()
-        || text.starts_with(|first| " ?:,[]{}#&*!|>'\"%@`".contains(first))
-        || ["...", "---", "- "].iter().any(|mark| text.starts_with(mark))
+        || text.starts_with(|first| " :,[]{}#&*!|>'\"%@`".contains(first))
+        || text == "?"
+        || ["...", "---", "- ", "? "].iter().any(|mark| text.starts_with(mark))
         || text.ends_with([' ', ':'])
         || text.contains('\t')
         || text.contains(": ")
