@@ -74,7 +74,8 @@ def build_parser() -> Parser:
     add("--skip", metavar="WHAT", action="append", default=[], help="leave these where they are")
     add("--rename", metavar="WHAT=NAME", action="append", default=[], type=_read_rename, help="give these another name")
     add("--yes", action="store_true", help="apply the plan without asking")
-    for each in (change, rollback, share, extraction):
+    add("--dry-run", action="store_true", help="only print the plan")
+    for each in (change, rollback, share):
         each.add_argument("--dry-run", action="store_true", help="change nothing: check it, and show what it fills in")
     for each in (change, rollback, share, removal):
         each.add_argument("--revision", type=int, help="only if this is the current revision; 0: if there is none")
@@ -133,7 +134,11 @@ async def _set(admin: "Admin", args: argparse.Namespace) -> int:
     from nacos_core.features.config import hiding  # it takes long to import
 
     if args.secret:
-        return await _change(admin, args, {"value": args.text, "secret": "true"})
+        code = await _change(admin, args, {"value": args.text, "secret": "true"})
+        if "#{" in args.text or "}" in args.text.partition("${")[2]:
+            why = "Spring applications take a part of this secret for a placeholder or an expression"
+            remote.print_message("value set", f"{why}: if they use it, choose one without braces")
+        return code
     with suppress(NotFound, AccessDenied):  # the user may have only the right to write
         if (await values.read_value(admin, args.namespace, args.name)).value.is_secret:
             raise SettingsError(f"{args.name} is a secret: use `{describe_setting(args.namespace, args.name)}`")

@@ -74,12 +74,13 @@ async def extract(admin: Admin, args: argparse.Namespace) -> int:
         raise ServerRefused(missing)
     if not args.json:
         _print_plan(plan)
-    result: dict[str, int | None] = {"applyId": None, "request": None}
+    result: dict[str, object] = {"applyId": None, "request": None}
     code = INCOMPLETE if plan.left else DONE
     if plan.templates and not args.dry_run:
         if await _confirm(args):
             result |= await _apply(admin, args, plan)
         else:
+            remote.print_message(_NAME, "nothing was changed: --yes applies this plan")
             code = REFUSED
     if args.json:
         print_json(_describe(plan) | result)
@@ -164,7 +165,8 @@ def _propose(places: list[Place], existing: dict[str, tuple[str, str]], taken: s
     proposals, names = [], set(taken)
     # Frequent secrets get the names without numbers.
     for text, group in sorted(by_text.items(), key=lambda item: -sum(not each.obstacle for each in item[1])):
-        settings = [each.setting for each in sorted(group, key=lambda it: bool(it.obstacle)) if not each.is_doubtful]
+        votes = dict.fromkeys((each.key, each.setting) for each in group if not each.is_doubtful)
+        settings = [setting for _, setting in votes]  # one long configuration must not decide the name
         reference = existing.get(text) or ("", propose_name(settings, names))
         names.add(reference[1])
         proposals.append(Proposal(reference, text not in existing, group))
@@ -281,14 +283,13 @@ async def _confirm(args: argparse.Namespace) -> bool:
     if args.yes:
         return True
     if args.json or sys.stdin is None or not sys.stdin.isatty():
-        remote.print_message(_NAME, "nothing was changed: add --yes to apply this plan")
         return False
     print("Apply this plan? --rename and --skip change it. [y/N] ", end="", file=sys.stderr, flush=True)
     await anyio.wait_readable(sys.stdin.fileno())  # unlike input(), this ends at a signal
     return sys.stdin.readline().strip().lower() in ("y", "yes")
 
 
-async def _apply(admin: Admin, args: argparse.Namespace, plan: Extraction) -> dict[str, int | None]:
+async def _apply(admin: Admin, args: argparse.Namespace, plan: Extraction) -> dict[str, object]:
     """Send one apply. The server refuses it if a configuration has changed since it was read."""
     revisions = {(it.namespace_id, it.name, it.revision) for it in await values.list_values(admin, args.namespace)}
     for each in plan.listed:

@@ -190,7 +190,7 @@ class Source:
 
     def _replace(self, edits: list[tuple[int, int, str]]) -> str:
         """Return the content with these edits, except those that begin within an earlier or a longer one."""
-        parts, at = [], 0
+        parts, at = list[str](), 0
         for start, end, text in sorted(edits, key=lambda each: (each[0], -each[1])):
             if start >= at:
                 parts += (self._content[at:start], text)

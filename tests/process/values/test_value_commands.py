@@ -45,6 +45,12 @@ def read(nacos: Commands, name: str = "app.yaml", *options: str) -> dict[str, st
     return dict(yaml.safe_load(nacos.ok("config", "get", name, *options)))
 
 
+@pytest.mark.parametrize(("text", "warns"), [(b"a${b}c", True), (b"a#{b", True), (b"}a${b$#", False)])
+def test_secret_that_spring_would_resolve_gets_a_warning(nacos: Commands, text: bytes, warns: bool) -> None:
+    printed = nacos.run("value", "set", "db.password", "--secret", stdin=text)
+    assert (printed.code, "Spring" in printed.err, read(nacos)["word"]) == (0, warns, text.decode())
+
+
 def test_first_values_and_template_reach_a_client(nacos: Commands) -> None:
     nacos.ok("value", "set", "db.host", "10.0.0.5", "--namespace", "prod")
     nacos.ok("value", "set", "db.password", "--secret", "--namespace", "prod", stdin=b'a": #\\\n')
