@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import yaml
+
 from nacos_core.tools import config_apply
 
 if TYPE_CHECKING:
@@ -38,6 +40,8 @@ def test_nacos_is_changed_one_by_one(nacos: Nacos, tmp_path: Path, monkeypatch: 
     assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 0
 
     (configs / "g/old").unlink()
+    items = yaml.safe_load((configs / ".metadata.yml").read_text("utf-8"))["metadata"]  # a listed one is never pruned
+    (configs / ".metadata.yml").write_text(yaml.dump({"metadata": [it for it in items if it["dataId"] != "old"]}))
     (configs / "g/a.yml").write_text("v: 2")
     (folder / "namespaces" / new / "configs").mkdir(parents=True)
     (folder / "namespaces" / new / "configs/n.txt").write_text("n")
