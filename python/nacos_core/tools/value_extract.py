@@ -36,7 +36,6 @@ _NAME: Final = "value extract"
 _GRAY_PATH: Final = "/nacos/v3/console/cs/config/gray"
 _HAS_RELEASE: Final = "it has a gray release, which would keep its own secrets: promote or stop that first"
 _IS_OF_REGISTRY: Final = "the AI registry writes this configuration, so it cannot be a template"
-_DOUBTFUL: Final = "it has the text of {0}, but a harmless key: `--rename GROUP/DATA_ID:LINE={0}` moves it"
 
 
 @dataclass(slots=True)
@@ -103,7 +102,8 @@ async def _make_plan(admin: Admin, args: argparse.Namespace) -> Extraction:
     for source in sources:
         source.find_secrets()
         await anyio.lowlevel.checkpoint()  # for Ctrl-C
-    texts = {place.text for each in sources for place in each.places} | set(secrets.values())
+    # A text with spaces is more likely a phrase that other contents have by chance.
+    texts = {it.text for each in sources for it in each.places if len(it.text.split()) == 1} | set(secrets.values())
     released = await _find_releases(admin, args.namespace)
     for source in sources:
         source.find_copies(texts)
@@ -198,8 +198,9 @@ def _choose(
             if is_skipped or not is_wanted:
                 plan.skipped_count += 1
                 continue
-            if place.is_doubtful and not place.obstacle and not any(old == place.label for old, _ in renames):
-                place.obstacle = _DOUBTFUL.format(proposal.name)
+            if place.is_doubtful and not any(old == place.label for old, _ in renames):
+                remedy = place.obstacle or f"`--rename GROUP/DATA_ID:LINE={proposal.name}` moves it"
+                place.obstacle = f"it has the text of {proposal.name}, but a harmless key; {remedy}"
             if place.obstacle:
                 plan.left.append(place)
                 continue

@@ -160,6 +160,8 @@ def test_text_at_a_harmless_key_moves_only_on_request(nacos: Commands) -> None:
     )
     nacos.ok(*EXTRACT, "--yes", "--rename", rename)
     assert stored(nacos, "copy.yaml") == f"word: ${{{{ {NAME} }}}}"
+    nacos.ok("config", "set", "copy.yaml", "--no-values", f"a: 1 # {SECRET}")
+    assert f"the text of {NAME}, but a harmless key; it is in a comment" in nacos.refused(*EXTRACT, code=5)
 
 
 def test_remaining_secrets_are_named_and_fail_the_command(nacos: Commands) -> None:
