@@ -150,6 +150,9 @@ def test_preview_quotes_a_text_by_its_name(node: NodeProcess, open_view: OpenVie
     page = open_view(f"config?namespace={namespace}&group=G&name=a.yaml", is_small=True)
     page.get_by_role("button", name="Preview result").click()
     expect(page.locator("pre")).to_have_text('motto: "a: b"')
+    append_and_review(page, "\nnew: ${{ gone }}")
+    page.get_by_role("button", name="Publish", exact=True).click()
+    expect(page.locator("dialog").get_by_role("alert").locator("code")).to_contain_text("value set gone")
 
 
 def test_editor_marks_new_references_to_secrets_without_the_right(

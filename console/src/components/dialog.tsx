@@ -8,6 +8,7 @@ import { TextField } from "./fields";
 import { IconButton } from "./icon_button";
 import { NamespaceTag } from "./namespace";
 import { t } from "./texts";
+import { WithCode } from "./with_code";
 
 /** Ids of the namespaces that a dialog is about. Each dialog that changes something in a namespace must name it. */
 type Namespaces = string | readonly string[] | undefined;
@@ -157,7 +158,7 @@ function showMessage({ id, text, title, isError }: Message) {
     <div key={id} class={isError ? "toast error" : "toast"} role={isError ? "alert" : undefined}>
       <span>
         {title && <strong>{title}</strong>}
-        {text}
+        {isError ? <WithCode text={text} /> : text}
       </span>
       <IconButton icon="close" label={t("close")} onClick={() => closeMessage(id)} />
     </div>

@@ -53,8 +53,8 @@ export function RequestView({ id }: { id: number }) {
           <>
             <Summary shown={data} reload={shown.reload} />
             {data.request.namespaces.every((each) => may("r", "config", each)) && (
-              <p>
-                <ActionButton text={t(reveal ? "hide" : "reveal")} icon="key" onClick={() => setReveal(!reveal)} />{" "}
+              <p class="review-secrets">
+                <ActionButton text={t(reveal ? "hide" : "reveal")} icon="key" onClick={() => setReveal(!reveal)} />
                 {reveal && data.changes.some((each) => each.action === "value.set") && <span class="muted">{t("valuesStayHidden")}</span>}
               </p>
             )}
