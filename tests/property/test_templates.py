@@ -40,6 +40,32 @@ def test_only_a_plain_number_stays_a_number(text, is_secret, written):
     assert fill("a: ${{ v }} # ${{ old }}", "yaml", text, is_secret) == f"a: {written} # ${{{{ old }}}}"
 
 
+@pytest.mark.parametrize(
+    ("type", "places"),
+    [
+        *(("yaml", each) for each in ("#@\na: 1", "a: 1 # @\nb: 2", "a: [1, # @\n 2]")),
+        ("toml", "a = 1 #@\nb = 2"),
+        ("properties", "#@\na=1"),
+        ("xml", "<a><!--@-@-->b<!-- c --></a>"),
+    ],
+)
+@given(st.lists(texts, min_size=10, max_size=10))
+def test_value_in_a_comment_changes_nothing_for_readers(type, places, some):
+    template, read = places.replace("@", "${{ v | comment }}"), READERS[type]
+    assert fill(template, type, "p@ss: #1") == places.replace("@", "p@ss: #1")
+    for text in some:
+        assert read(fill(template, type, text)) == read(places.replace("@", "x"))
+
+
+@pytest.mark.parametrize("text", ["a*/b", "/", "*", "", "---", "a\\u"])
+def test_text_that_could_end_a_comment_is_omitted(text):
+    assert fill("/* *${{ v | comment }}/ */ 1", "json", text) == "/* *(omitted)/ */ 1"
+
+
+def test_reference_for_comments_is_quoted_elsewhere():
+    assert fill("a: ${{ v | comment }}", "yaml", "b\nc: 1") == 'a: "b\\nc: 1"'
+
+
 @given(texts)
 def test_password_in_a_url_is_percent_encoded(text):
     url = urlsplit(yaml.safe_load(fill("a: db://ann:${{ v | url }}@h/?p=${{v|url}}", "yaml", text))["a"])

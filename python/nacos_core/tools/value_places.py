@@ -25,7 +25,7 @@ PLACES_COUNT_MAX: Final = 1000
 Texts = Mapping[tuple[str, str], tuple[str, bool]]
 """Values as ``Template.fill`` takes them."""
 
-IN_COMMENT: Final = "it is in a comment, where references are not filled in: delete it"
+IN_COMMENT: Final = "it is in a comment that cannot carry it as a reference: delete it"
 IN_KEY: Final = "no reference can stand there, for example in a key: move it by hand"
 RESPELLED: Final = "a reference would write it with other quotes or escapes: put it into quotes, or move it by hand"
 
@@ -119,6 +119,8 @@ class Source:
             place.obstacle = self.obstacle or self._try_place(place)
             if self._format == DEFAULT_TYPE:
                 place.note = "type text: never quoted"
+            elif place.modifier == "comment":
+                place.note = "in a comment, which gets later texts too"
             elif not is_whole and place.modifier != "url":
                 place.note = "part of a longer text"
 
@@ -164,7 +166,8 @@ class Source:
             return f"a value has at most {VALUE_BYTES_MAX} bytes"
         try:
             if _TRIAL not in _core.Template(self._write([(place, _TRIAL)]).encode(), self._format).references:
-                return IN_COMMENT
+                place.modifier = "comment"
+                return IN_COMMENT if self.build_template([(place, _TRIAL)]) is None else ""
         except ValueError:
             return IN_KEY
         found = place.text

@@ -160,12 +160,12 @@ def test_text_at_a_harmless_key_moves_only_on_request(nacos: Commands) -> None:
     )
     nacos.ok(*EXTRACT, "--yes", "--rename", rename)
     assert stored(nacos, "copy.yaml") == f"word: ${{{{ {NAME} }}}}"
-    nacos.ok("config", "set", "copy.yaml", "--no-values", f"a: 1 # {SECRET}")
+    nacos.ok("config", "set", "copy.yaml", "--no-values", f"a: | # {SECRET}\n  b")
     assert f"the text of {NAME}, but a harmless key; it is in a comment" in nacos.refused(*EXTRACT, code=5)
 
 
 def test_remaining_secrets_are_named_and_fail_the_command(nacos: Commands) -> None:
-    nacos.ok("config", "set", "old.yaml", f"a: 1\n# password: {SECRET}\n")
+    nacos.ok("config", "set", "old.yaml", f"a: 1\n# password: {SECRET}--\n")
     nacos.ok("config", "set", "cipher-a.yaml", f"password: {SECRET}")
     nacos.ok("config", "set", "a.json", f'{{"password": "{SECRET}"}}', "--group", "mcp-tools")
     for name in ("orders.yaml", "plain.yaml"):

@@ -1,5 +1,7 @@
 """The references that ``value extract`` writes, and the places where it can write none."""
 
+import re
+
 import pytest
 
 from nacos_core.migration.model import Config
@@ -42,11 +44,12 @@ def read(name, content):
         ("a.toml", "[a.b.c]\ntoken = '${{ v }}'", "a\\b", "a\\b", "b.c.token"),
         ("a.xml", '<db><property name="password">${{ v }}</property></db>', "a&amp;b", "a&b", "db.password"),
         ("a.properties", "db.password = ${{ v }}", r"a\\b\u00E9", "a\\bé", "db.password"),
+        ("a.yml", "a: 1\n# password: ${{ v | comment }}", "abc", "abc", "password"),
         ("a.conf", "connect with\npassword=${{ v }}", "abc", "abc", "password"),
     ],
 )
 def test_reference_keeps_the_bytes_and_value_has_the_text(name, template, written, text, setting):
-    reference = next(each for each in ("${{ v }}", "${{ v | bare }}", "${{ v | url }}") if each in template)
+    reference = re.search(r"\$\{\{ v .*?}}", template)[0]
     source = read(name, template.replace("${{ '${{' }}", "${{").replace(reference, written))
     [place] = source.places
     assert (place.obstacle, place.text, place.setting) == ("", text, setting)
@@ -56,7 +59,7 @@ def test_reference_keeps_the_bytes_and_value_has_the_text(name, template, writte
 @pytest.mark.parametrize(
     ("name", "content", "reason"),
     [
-        ("a.yml", "a: 1\n# password: abc", IN_COMMENT),
+        ("a.yml", "a: 1\n# password: a--b", IN_COMMENT),
         ("a.yml", "mysql://root:abc@db: 1", IN_KEY),
         ("a.yml", "password: 0123", RESPELLED),
         ("a.json", r'{"password": "a\/b"}', RESPELLED),

@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-_REFERENCE: Final = re.compile(r"\$\{\{ *+(?:[\w-]++/)?\w[\w.-]*+ *+(?:\| *+(?:bare|url) *+)?\}\}", re.ASCII)
+_REFERENCE: Final = re.compile(r"\$\{\{ *+(?:[\w-]++/)?\w[\w.-]*+ *+(?:\| *+\w++ *+)?\}\}", re.ASCII)
 
 
 def find_reference(content: str) -> str:

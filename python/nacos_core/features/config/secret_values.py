@@ -13,7 +13,7 @@ from nacos_core.features.config.secret_patterns import has_hint, scan_text
 from nacos_core.features.config.spellings import Reading, Span, find_known, read_all
 
 REFERENCE: Final = re.compile(
-    r"\$\{\{(?: *+'\$\{\{' *+\}\})?[ \t]*+[\w.:/-]++[ \t]*+(?:\| *+(?:bare|url) *+)?\}\}|\$\{\{ *+'\$\{\{' *+\}\}"
+    r"\$\{\{(?: *+'\$\{\{' *+\}\})?[ \t]*+[\w.:/-]++[ \t]*+(?:\| *+[a-z]++ *+)?\}\}|\$\{\{ *+'\$\{\{' *+\}\}"
 )
 """A reference of a template to a named value, also one whose opening is escaped, or such an opening alone."""
 _DEPTH_MAX: Final = 4

@@ -37,9 +37,15 @@ pub(super) enum Modifier {
     Bare,
     /// The text is a part of a URL.
     Url,
+    /// It is filled in even in a comment.
+    Comment,
 }
 
 impl Marker {
+    pub fn is_for_comments(&self) -> bool {
+        matches!(self.meaning, Meaning::Reference { modifier: Some(Modifier::Comment), .. })
+    }
+
     /// Return what it stands for, before any modifier.
     pub fn value<'a>(&self, values: &[Value<'a>]) -> Value<'a> {
         match self.meaning {
@@ -95,6 +101,7 @@ fn read_meaning(inner: &str) -> Option<Meaning> {
     let (full_name, modifier) = match inner.split_once('|') {
         Some((name, word)) if word.trim_matches(' ') == "bare" => (name, Some(Modifier::Bare)),
         Some((name, word)) if word.trim_matches(' ') == "url" => (name, Some(Modifier::Url)),
+        Some((name, word)) if word.trim_matches(' ') == "comment" => (name, Some(Modifier::Comment)),
         Some(_) => return None,
         None if inner.trim_matches(' ') == "'${{'" => return Some(Meaning::Opening),
         None => (inner, None),

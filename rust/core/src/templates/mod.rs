@@ -54,6 +54,7 @@ enum Piece<'a> {
 #[derive(Debug)]
 enum Place {
     Text,
+    Comment,
     Json(json::Place),
     Properties { is_list: bool },
     Toml(toml::Place),
@@ -66,6 +67,27 @@ enum Place {
 struct Layout {
     scalars: Vec<(Range<usize>, Place)>,
     comments: Vec<Range<usize>>,
+}
+
+impl Layout {
+    /// Drop the markers in comments, unless they are meant for them. Each of those gets a place among the scalars.
+    fn sort_out_comments(&mut self, markers: &mut Vec<Marker>) {
+        let mut places = Vec::new();
+        markers.retain(|marker| {
+            let at = marker.range.start;
+            let comment = self.comments.get(self.comments.partition_point(|comment| comment.end <= at));
+            if comment.is_none_or(|comment| comment.start > at) {
+                return true;
+            }
+            // The comment after the head of a YAML block lies within that scalar.
+            let scalar = self.scalars.get(self.scalars.partition_point(|(scalar, _)| scalar.end <= at));
+            let is_kept = marker.is_for_comments() && scalar.is_none_or(|(scalar, _)| scalar.start > at);
+            places.extend(is_kept.then(|| (marker.range.clone(), Place::Comment)));
+            is_kept
+        });
+        self.scalars.append(&mut places);
+        self.scalars.sort_by_key(|(range, _)| range.start);
+    }
 }
 
 /// A content with the places of its references.
@@ -88,7 +110,7 @@ impl Template {
     /// A reference is malformed, or stands where no value can.
     pub fn parse(text: &str, kind: &str) -> Result<Self, TemplateError> {
         let (mut markers, covered) = markers::find(text);
-        let layout = match kind {
+        let mut layout = match kind {
             "json" => json::scan(&covered),
             "properties" => properties::scan(&covered),
             "toml" => toml::scan(&covered),
@@ -96,10 +118,7 @@ impl Template {
             "yaml" => yaml_scan::scan(&covered),
             _ => Layout { scalars: vec![(0..text.len(), Place::Text)], comments: Vec::new() },
         };
-        markers.retain(|marker| {
-            let after = layout.comments.partition_point(|comment| comment.end <= marker.range.start);
-            layout.comments.get(after).is_none_or(|comment| comment.start > marker.range.start)
-        });
+        layout.sort_out_comments(&mut markers);
         let mut template = Self { text: text.to_owned(), markers, slots: Vec::new(), references: Vec::new() };
         // YAML 1.1 ends a line and a comment at these characters, and YAML 1.2 does not.
         if let Some(at) = text.find(['\u{85}', '\u{2028}', '\u{2029}']).filter(|_| kind == "yaml") {
@@ -144,6 +163,7 @@ impl Template {
             let pieces = self.split(range, values);
             match place {
                 Place::Text => out.push_str(&scalars::join(&pieces)),
+                Place::Comment => out.push_str(scalars::fit_into_comment(&scalars::join(&pieces))),
                 Place::Json(place) => json::write(&mut out, *place, &pieces),
                 Place::Properties { is_list } => properties::write(&mut out, *is_list, &pieces),
                 Place::Toml(place) => toml::write(&mut out, *place, &pieces),

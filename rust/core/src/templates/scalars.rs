@@ -111,3 +111,12 @@ pub(super) fn end_of_string(text: &[u8], mut at: usize, closing: &[u8], has_esca
     }
     None
 }
+
+/// Return the text, or a substitute if it could end a comment of any format, alone or with its neighbors.
+pub(super) fn fit_into_comment(text: &str) -> &str {
+    const DELIMITERS: [char; 5] = ['-', '/', '*', '>', ' '];
+    let is_plain = text.bytes().all(|byte| (b' '..=b'~').contains(&byte) && byte != b'\\');
+    let has_end = text.contains("--") || text.contains("*/");
+    let may_join = text.is_empty() || text.starts_with(DELIMITERS) || text.ends_with(DELIMITERS);
+    if is_plain && !has_end && !may_join { text } else { "(omitted)" }
+}
