@@ -146,10 +146,11 @@ def test_preview_quotes_a_text_by_its_name(node: NodeProcess, open_view: OpenVie
     """Clients publish all contents as text, so the node goes by the extension. The preview must do the same."""
     namespace = phrases.unique("text")
     User(node.port, "").do("POST", VALUE, namespaceId=namespace, name="motto", value="a: b")
-    publish(node, namespace, "a.yaml", "motto: ${{ motto }}", type="text", values="true")
+    User(node.port, "").do("POST", VALUE, namespaceId=namespace, name="key", value="hunter1", secret="true")
+    publish(node, namespace, "a.yaml", "motto: ${{ motto }}\nurl: a:${{ key | url }}@b", type="text", values="true")
     page = open_view(f"config?namespace={namespace}&group=G&name=a.yaml", is_small=True)
     page.get_by_role("button", name="Preview result").click()
-    expect(page.locator("pre")).to_have_text('motto: "a: b"')
+    expect(page.locator("pre")).to_have_text('motto: "a: b"\nurl: a:******@b')
     append_and_review(page, "\nnew: ${{ gone }}")
     page.get_by_role("button", name="Publish", exact=True).click()
     expect(page.locator("dialog").get_by_role("alert").locator("code")).to_contain_text("value set gone")

@@ -2,6 +2,7 @@
 
 from functools import partial
 from typing import Final
+from urllib.parse import quote
 
 import msgspec
 
@@ -313,7 +314,8 @@ async def preview_template(call: Call, asked: ShowPreview) -> Preview:
 
     try:
         await context.background.for_each(parse(key, content, type).references, add)
-        preview.content = Filler(Values(), shown).fill(key, content, type).content.decode()
+        filled = Filler(Values(), shown).fill(key, content, type).content.decode()
+        preview.content = filled.replace(quote(hiding.MASK), hiding.MASK)  # as ``| url`` has encoded it
     except CommandRefused as error:
         preview.error = str(error).replace("/".join(key), "the template")
     return preview
