@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-import yaml
-
 from nacos_core.tools import config_apply
+from support.folders import delete_config
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -39,9 +38,7 @@ def test_nacos_is_changed_one_by_one(nacos: Nacos, tmp_path: Path, monkeypatch: 
     assert (configs / "g/a.yml").read_text() == "v: 1"
     assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 0
 
-    (configs / "g/old").unlink()
-    items = yaml.safe_load((configs / ".metadata.yml").read_text("utf-8"))["metadata"]  # a listed one is never pruned
-    (configs / ".metadata.yml").write_text(yaml.dump({"metadata": [it for it in items if it["dataId"] != "old"]}))
+    delete_config(configs, "g", "old")
     (configs / "g/a.yml").write_text("v: 2")
     (folder / "namespaces" / new / "configs").mkdir(parents=True)
     (folder / "namespaces" / new / "configs/n.txt").write_text("n")

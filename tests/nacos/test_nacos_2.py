@@ -10,6 +10,7 @@ import pytest
 from nacos_core import ServerRefused
 from nacos_core.client import own_writes
 from nacos_core.tools import config_apply
+from support.folders import delete_config
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -82,7 +83,7 @@ def test_folder_is_applied_one_by_one(
     publish(nacos, "old", "old")
     assert nacos.run("config", "export", "--folder", folder, "--namespace", namespace)[::2] == (0, "")
     assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 0
-    (configs / "g/old").unlink()
+    delete_config(configs, "g", "old")
     (configs / "g/a.yml").write_text("v: 2")
     (folder / "namespaces" / new / "configs").mkdir(parents=True)
     (folder / "namespaces" / new / "configs/n.txt").write_text("n")
