@@ -604,7 +604,8 @@ class RaftDriver:
 
     def _complete_writes(self, visible_index: int) -> None:
         waiting = self._invisible_outcomes
-        if waiting and waiting[0][0] <= visible_index and self._now() - waiting[0][3] >= limits.DELAY_SECONDS:
+        has_waited = bool(self.replica.machine.peers) and bool(waiting) and waiting[0][0] <= visible_index
+        if has_waited and self._now() - waiting[0][3] >= limits.DELAY_SECONDS:
             self._record_delay("not all members had applied the change", waiting[0][3])
         while waiting and waiting[0][0] <= visible_index:
             _, complete, outcome, self.completed_write_applied_at = waiting.popleft()
