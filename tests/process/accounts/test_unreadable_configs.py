@@ -112,7 +112,8 @@ def requests_for(place: tuple[str, str, str]) -> Iterator[Request]:
 def order(request: Request) -> tuple[bool, bool]:
     """Send reads first, then writes by ids. Ids come from one counter, so other writes would take the guessed ones."""
     has_ids = bool(request.query.keys() & {"ids", "nid"}) or b"configId" in (request.body or b"")
-    return request.method != "GET", not has_ids
+    is_read = request.method == "GET" or request.path.endswith(("/config/search", "/config/contents", "/config/list"))
+    return not is_read, not has_ids
 
 
 class World:
