@@ -24,6 +24,7 @@ _logger = logging.getLogger(__name__)
 
 RECEIVING_SECONDS: Final = 0.025
 """Interval of ``Callbacks.on_receiving``."""
+_LONG_PIECE_BYTES: Final = 16 * 1024
 
 RequestHandler: TypeAlias = Callable[[Identity, Any], msgspec.Struct | Awaitable[msgspec.Struct]]
 
@@ -170,6 +171,7 @@ class Wire:
         callbacks, sender = self._callbacks, self.peer.node_id
         while data := await self._stream.receive_some(limits.PEER_RECEIVE_BYTES):
             process = callbacks.process_messages or callbacks.process_events
+            frame = None
             try:
                 for frame in self._reader.feed(data):
                     if type(frame) is Notify:
@@ -179,18 +181,19 @@ class Wire:
                         self._handle_frame(frame, nursery)
                 if self._reader.pending_bytes:
                     process = callbacks.process_events
-                    self._report_receiving()
+                    self._report_receiving(is_only_sign=frame is None and len(data) >= _LONG_PIECE_BYTES)
                 else:
                     self._report_at = None
             finally:
                 process()
         nursery.cancel_scope.cancel()
 
-    def _report_receiving(self) -> None:
+    def _report_receiving(self, *, is_only_sign: bool) -> None:
+        """Report a frame that has been arriving for a while, or whose first piece alone may have taken that long."""
         now, report_at = trio.current_time(), self._report_at
         if report_at is None or now >= report_at:
             self._report_at = now + RECEIVING_SECONDS
-            if report_at is not None:
+            if report_at is not None or is_only_sign:
                 self._callbacks.on_receiving(self.peer.node_id)
 
     def _handle_frame(self, frame: "AnyFrame", nursery: trio.Nursery) -> None:
