@@ -28,6 +28,7 @@ from nacos_core.features.config.api import (
 from nacos_core.features.config.change_sets import Applies, ApplyChanges, ApplyWithValues
 from nacos_core.features.config.history import Retention, Setbacks, free_history
 from nacos_core.features.config.quotas import Quotas
+from nacos_core.features.config.reports import ClientReports
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
 from nacos_core.features.config.tasks.masks import MaskGuard
@@ -43,6 +44,7 @@ from nacos_core.server.writes import Step
 
 def _open(host: Host) -> None:
     host.keep(ConfigCommands(host.hub.configs.get))
+    host.keep(ClientReports())
     strictness = host.settings.config_validation
     validator = ContentValidator(strictness, host.context.state, host.process_events, host.open_process)
     host.keep_running("schemas", host.keep(validator).run)
