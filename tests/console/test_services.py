@@ -157,3 +157,22 @@ def test_saving_an_instance_keeps_the_change_of_a_colleague(node: NodeProcess, o
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_text("10.0.0.1:80 is saved")).to_be_visible()
     assert (instances(node, namespace, "weight"), instances(node, namespace, "enabled")) == ([5], [False])
+
+
+def test_many_instances_change_in_one_request(node: NodeProcess, open_view: OpenView) -> None:
+    namespace = phrases.unique("services")
+    for number in range(1, 9):
+        register(node, namespace, "billing", f"10.0.0.{number}")
+    page = open_view(f"service?namespace={namespace}&name=billing")
+    writes: list[str] = []
+    page.on("request", lambda request: None if request.method == "GET" else writes.append(request.url))
+    for action, result, enabled in (("Take offline", "1 of 8", [False] * 7), ("Remove", "1 of 1", [])):
+        page.get_by_label("Select all loaded rows").check()
+        page.get_by_label("Select 10.0.0.8:80").click()
+        page.get_by_role("status").get_by_role("button", name=action).click()
+        if action == "Remove":
+            page.get_by_role("dialog").get_by_role("button", name="Remove").click()
+        expect(page.get_by_text(f"{result} serving")).to_be_visible()
+        expect(page.locator(".selection-bar")).to_have_count(0)
+        assert instances(node, namespace, "enabled") == [*enabled, True]
+    assert len(writes) == 2

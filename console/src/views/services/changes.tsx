@@ -8,8 +8,6 @@ import { isServing } from "./health";
 import { t } from "./texts";
 import { addressOf, areInstances, type Instance, keyOf, nameOf, type ServiceKey } from "./types";
 
-const AT_ONCE_COUNT = 6;
-
 export interface Change {
   enabled?: boolean;
   weight?: number;
@@ -19,7 +17,7 @@ export interface Change {
 /** The last change. The next one waits for it, or two quick clicks would each see another serving instance. */
 let running: Promise<unknown> = Promise.resolve();
 
-/** Change instances. Return false if the user has cancelled. */
+/** Change one instance, or `enabled` of several. Return false if the user has cancelled. */
 export function changeInstances(key: ServiceKey, changed: readonly Instance[], change: Change): Promise<boolean> {
   const result = running.then(() => askAndChange(key, changed, change));
   running = result.catch(() => undefined);
@@ -37,11 +35,13 @@ async function askAndChange(key: ServiceKey, changed: readonly Instance[], chang
     };
     if (!(await confirm(question))) return false;
   }
-  await forEach(changed, (each) => api.put("/nacos/v3/console/ns/instance", { ...nameOf(key, each), ...change }));
+  const [first] = changed;
+  if (first && changed.length === 1) await api.put("/nacos/v3/console/ns/instance", { ...nameOf(key, first), ...change });
+  else await changeAll(key, changed, change.enabled ? "enable" : "disable");
   return true;
 }
 
-/** Remove instances if the user agrees. Return whether this was done. */
+/** Remove one instance, or several persistent ones, if the user agrees. Return whether this was done. */
 export async function removeInstances(key: ServiceKey, removed: readonly Instance[]): Promise<boolean> {
   const [first] = removed;
   if (!first) return false;
@@ -54,9 +54,8 @@ export async function removeInstances(key: ServiceKey, removed: readonly Instanc
     isDangerous: true,
   };
   if (!(await confirm(question))) return false;
-  await forEach(removed, (each) =>
-    api.delete("/nacos/v3/admin/ns/instance", { ...nameOf(key, each), ephemeral: each.ephemeral }),
-  );
+  if (count === 1) await api.delete("/nacos/v3/admin/ns/instance", { ...nameOf(key, first), ephemeral: first.ephemeral });
+  else await changeAll(key, removed, "remove");
   toast(count === 1 ? t("removed", { name }) : t("removedMany", { count }));
   return true;
 }
@@ -79,9 +78,8 @@ async function areLastServing(key: ServiceKey, instances: readonly Instance[]): 
   return serving.length > 0 && serving.every((each) => keys.has(keyOf(each)));
 }
 
-/** Call an action for each item, a few at a time. */
-async function forEach<T>(items: readonly T[], action: (item: T) => Promise<unknown>): Promise<void> {
-  for (let first = 0; first < items.length; first += AT_ONCE_COUNT) {
-    await Promise.all(items.slice(first, first + AT_ONCE_COUNT).map(action));
-  }
+/** Send one request, so that a closed tab does not leave some of the instances as they were. */
+function changeAll(key: ServiceKey, changed: readonly Instance[], operation: "enable" | "disable" | "remove") {
+  const instances = JSON.stringify(changed.map(({ ip, port, clusterName }) => ({ ip, port, clusterName })));
+  return api.post("/nacos/v3/console/ns/instance/batch", { ...key, operation, instances });
 }

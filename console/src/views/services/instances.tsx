@@ -203,7 +203,7 @@ function SelectionBar({ serviceKey, selection, change, reload }: SelectionBarPro
       <span class="space" />
       <ActionButton text={t("turnOn")} onClick={set(true)} />
       <ActionButton text={t("turnOff")} onClick={set(false)} />
-      {selected.every(isRemovable) && (
+      {selected.every((each) => (selected.length === 1 ? isRemovable(each) : !each.ephemeral)) && (
         <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />
       )}
       <button type="button" onClick={clear}>

@@ -1,25 +1,28 @@
-"""Endpoints that change the metadata of several instances (docs/protocol/http.md sections 2 and 6.2)."""
+"""Endpoints that change several instances (docs/protocol/http.md sections 2 and 6.2)."""
 
 from typing import Final
 
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.naming.api.instances import find_registered, read_instances
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.naming.api.instances import build_update, find_registered, read_instances
 from nacos_core.features.naming.api.parameters import (
     INSTANCE_METADATA,
     SERVICE,
     change_service,
     decode_json,
+    encode_change,
     grouped,
     instance_metadata,
     is_null,
     may_read_services,
 )
 from nacos_core.features.naming.changes import InstanceName, MergeMetadata, Pairs, StripMetadata
-from nacos_core.features.naming.model import Instance
+from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent
+from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, write_instances
 from nacos_core.server.call import Call, Deferred
-from nacos_core.server.endpoint import ADMIN, DELETE, PUT, endpoint
+from nacos_core.server.endpoint import ADMIN, DELETE, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.writers import RequestError
@@ -28,6 +31,9 @@ BATCH_PAIRS_COUNT_MAX: Final = 100_000
 """Instances of a batch times the keys of its metadata. Every member applies a batch in one step."""
 _EXPLAINED_COUNT_MAX: Final = 200
 """A removal of more pairs is not checked for having an effect, because each check scans the service."""
+SELECTED_COUNT_MAX: Final = 10_000
+"""Instances that one request takes offline, brings online or removes."""
+_WRITES_AT_ONCE_COUNT: Final = 64
 
 
 class _ListedInstance(msgspec.Struct, rename="camel"):
@@ -97,6 +103,40 @@ def strip_metadata(call: Call, asked: Batch) -> Deferred:
         text = f"nothing was removed: '{shown[0][1]}' comes from the registration, so register the instance without it"
         raise RequestError(400, INSTANCE_METADATA, text)
     return _change(call, asked, chosen, StripMetadata(_names(chosen), keys))
+
+
+class Selected(Parameters):
+    service: Key = SERVICE
+    operation: str = text("operation", "enable, disable, or remove for persistent instances.", required=ALWAYS)
+    instances: list[_ListedInstance] = converted(
+        Input("instances", "JSON list of objects with `ip`, `port` and `clusterName`.", "json"), _read_batch, []
+    )
+
+
+@endpoint(POST("/nacos/v3/console/ns/instance/batch"), access="permission", response=str)
+async def change_selected(call: Call, asked: Selected) -> str:
+    """Take instances offline, bring them online, or remove them. The node goes on if the caller disconnects."""
+    if asked.operation not in ("enable", "disable", "remove"):
+        raise RequestError(400, VALIDATION, "Param 'operation' must be enable, disable or remove.")
+    if not 0 < len(asked.instances) <= SELECTED_COUNT_MAX:
+        raise RequestError(400, VALIDATION, f"Param 'instances' must list 1 to {SELECTED_COUNT_MAX} instances.")
+    commands: list[ChangeMetadata | DeregisterPersistent] = []
+
+    def add(listed: _ListedInstance) -> None:
+        name = InstanceName(listed.ip, listed.port, listed.cluster_name or DEFAULT_CLUSTER)
+        registered = find_registered(call, asked.service, name.ip, name.port)
+        own = [each for each in registered if each.cluster == name.cluster_name]
+        if asked.operation == "remove":
+            commands.extend(DeregisterPersistent(*asked.service, write_instances(it)) for it in own if not it.ephemeral)
+        else:
+            change = build_update(call, name, own, asked.operation == "enable", None, None)
+            commands.append(ChangeMetadata(*asked.service, encode_change(change, VALIDATION)))
+
+    await call.context.background.for_each(asked.instances, add)
+    for result in await call.context.writes.apply_all(commands, call.request, _WRITES_AT_ONCE_COUNT):
+        if isinstance(result, NacosCoreError):
+            raise result
+    return "ok"
 
 
 _KINDS: Final = {True: "ephemeral", False: "persist"}

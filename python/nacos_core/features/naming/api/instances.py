@@ -215,7 +215,7 @@ def _find(call: Call, key: Key, name: InstanceName) -> dict[str, object]:
 def _update(call: Call, asked: ChangedInstance, name: InstanceName) -> Deferred:
     registered = find_registered(call, asked.service, name.ip, name.port)
     own = [each for each in registered if each.cluster == name.cluster_name]
-    change = _build_update(call, asked, name, own)
+    change = build_update(call, name, own, asked.enabled, asked.weight, asked.metadata)
     code = VALIDATION if _is_weight_valid(change.weight) else WEIGHT
     if registered and not own:
         encode_change(change, code)  # an invalid value is the better explanation
@@ -231,13 +231,19 @@ def _is_weight_valid(weight: float | None) -> bool:
     return weight is None or 0 <= weight <= 10000
 
 
-def _build_update(call: Call, asked: ChangedInstance, name: InstanceName, own: list[Instance]) -> UpdateInstance:
+def build_update(
+    call: Call,
+    name: InstanceName,
+    own: list[Instance],
+    enabled: bool | None,
+    weight: float | None,
+    metadata: Pairs | None,
+) -> UpdateInstance:
     """Build the change. Of a whole form it leaves out the values that only repeat the registration ``own``.
 
     Consoles and SDKs send all fields with each switch. Repeated ones would override the registration of the next
     release at the address. ``enabled=false`` and ``weight=0`` always stay, because losing them would bring traffic.
     """
-    enabled, weight, metadata = asked.enabled, asked.weight, asked.metadata
     if len(own) != 1:
         return UpdateInstance(name, enabled=enabled, weight=weight, metadata=metadata)
     is_form = None not in (enabled, weight, metadata) or call.request.path.startswith("/nacos/v3/console/")
