@@ -40,6 +40,8 @@ class User(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     data_id: str
     release: str
     """Name of the gray release; empty for the formal version."""
+    hidden_by: list[str] = []
+    """Gray releases of this formal version that do not refer to the value. Their clients do not get its changes."""
 
     @property
     def key(self) -> Key:

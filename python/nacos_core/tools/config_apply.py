@@ -321,6 +321,8 @@ async def undo(args: argparse.Namespace) -> int:
     async with administer(args, DEFAULT_NAMESPACE) as admin:
         keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in changes}
         await config_gray.warn_of_changed(admin, keys, "config undo")
+        names = [(each["namespaceId"], each["name"]) for each in found.get("values", [])]
+        await config_gray.warn_of_values(admin, names, "config undo")
     return DONE
 
 

@@ -3,7 +3,7 @@
 import argparse
 import hashlib
 import sys
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
@@ -19,6 +19,7 @@ from nacos_core.tools.remote import DONE, administer, print_json, print_line, pr
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
+    from nacos_core.client.values import User
 
 SUMMARY: Final = "list, start, promote and stop gray releases, which only some clients get"
 _CONFIG: Final = "/nacos/v3/admin/cs/config"
@@ -119,8 +120,27 @@ async def _find_all(admin: "Admin", namespace: str) -> list[tuple[Key, str]]:
         return []
 
 
+async def warn_of_values(admin: "Admin", changed: Iterable[tuple[str, str]], command: str) -> None:
+    """Print a warning for each gray release that hides a change of the values with these namespaces and names."""
+    from nacos_core.client import values
+
+    for namespace, name in changed:
+        with suppress(NacosCoreError):  # the change has succeeded, and may have removed the value
+            for text in describe_hidden((await values.read_value(admin, namespace, name)).users):
+                remote.print_message(command, text)
+
+
+def describe_hidden(users: Iterable["User"]) -> list[str]:
+    """Return a warning for each gray release whose clients do not get the change of a value with these users."""
+    return [_describe_running(each.key, name) for each in users for name in each.hidden_by]
+
+
 def _warn(command: str, key: Key, name: str) -> None:
-    remote.print_message(command, f"the gray release {name} of {'/'.join(key)} runs, and its clients keep its content")
+    remote.print_message(command, _describe_running(key, name))
+
+
+def _describe_running(key: Key, name: str) -> str:
+    return f"the gray release {name} of {'/'.join(key)} runs, and its clients keep its content"
 
 
 async def list_changes(admin: "Admin", args: argparse.Namespace) -> list[dict[str, Any]] | None:

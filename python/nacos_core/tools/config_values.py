@@ -16,6 +16,7 @@ from nacos_core.migration.model import Config
 from nacos_core.migration.server import run_all
 from nacos_core.testing.seed_folder import SeedFolder, locate_values
 from nacos_core.testing.seed_values import SeedValue, ValueKey
+from nacos_core.tools.config_gray import describe_hidden
 from nacos_core.tools.value_input import describe_setting
 
 _CONTENTS_PATH: Final = "/nacos/v3/console/cs/config/contents"
@@ -137,6 +138,7 @@ async def fill_in(
     known = [each.key for each in plan.steps if each.old is not None and each.old.users_count]
     for name, found in zip(known, await run_all(lambda name: values.read_value(admin, *name), known), strict=True):
         plan.users[name] = [each for each in found.users if _stays(each, changed)]
+    plan.warnings += dict.fromkeys(describe_hidden(each for users in plan.users.values() for each in users))
     refilled = {each.key for users in plan.users.values() for each in users if each.key in unchanged}
     templates = {key: each for key, each in changed.items() if each and each.values}
     templates |= {key: unchanged[key] for key in sorted(refilled) if unchanged[key].values}

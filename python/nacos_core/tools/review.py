@@ -77,7 +77,11 @@ async def _run(args: "argparse.Namespace") -> int:
             print_json(shown) if args.json else _print(shown)
             return DONE
         if args.command == "approve":
-            if args.revision is None and not _confirm(args, await admin.request("GET", _PATH, id)):
+            shown = await admin.request("GET", _PATH, id)
+            if args.revision is not None:  # a release may have begun since the user has read the request
+                for text in (text for each in shown["changes"] for text in _describe_releases(each)):
+                    remote.print_message("review approve", text)
+            elif not _confirm(args, shown):
                 remote.print_message("review approve", "nothing was approved")
                 return remote.REFUSED
             id["revision"] = str(args.revision)
@@ -146,12 +150,20 @@ def _describe_change(change: dict[str, Any]) -> str:
     return f"{change['action']} {name}{release}"
 
 
+def _describe_releases(change: dict[str, Any]) -> list[str]:
+    effect = "runs, and its clients do not get this change" if change["remains"] else "ends with the removal"
+    name = "{namespaceId}/{groupName}/{dataId}".format(**change)
+    return [f"the gray release {each} of {name} {effect}" for each in change.get("runningReleases", ())]
+
+
 def _print(shown: dict[str, Any]) -> None:
     """Print a request. Control characters are escaped, so that a content cannot hide a part of the difference."""
     request = shown["request"]
     print_line(f"request {request['id']}, revision {request['revision']}: {_describe_state(request)}")
     lines = [(name, request[name]) for name in ("author", "message", "reviewer", "comment")]
-    for name, text in (*lines, *(("also", each) for each in shown["notes"])):
+    lines += (("also", each) for each in shown["notes"])
+    lines += (("warning", text) for each in shown["changes"] for text in _describe_releases(each))
+    for name, text in lines:
         if text:
             print_line(f"{name + ':':9} {text}")
     for each in shown["changes"]:

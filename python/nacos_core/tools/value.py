@@ -14,7 +14,7 @@ from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.features.values.changes import check_name
 from nacos_core.tools import remote, review_options, value_input
-from nacos_core.tools.config_gray import format_time
+from nacos_core.tools.config_gray import describe_hidden, format_time
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table
 from nacos_core.tools.value_input import describe_setting
@@ -182,6 +182,9 @@ def _read_terms(args: argparse.Namespace) -> dict[str, str]:
 
 def _print_change(args: argparse.Namespace, changed: values.Changed) -> None:
     is_dry_run, name = getattr(args, "dry_run", False), f"{args.namespace}/{args.name}"
+    if args.command in ("set", "rollback") and (changed.apply_id is not None or is_dry_run):
+        for text in describe_hidden(changed.users):
+            remote.print_message(f"value {args.command}", text)
     if args.json:
         print_json(msgspec.to_builtins(changed))
         return

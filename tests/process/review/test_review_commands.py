@@ -143,3 +143,14 @@ def test_skill_is_reviewed_once_the_registry_is_protected(shell: Shell, tmp_path
     shell.approve(id)
     assert "Read all of it." in shell.do("bob", f"ai get skill pdf --namespace {namespace}")
     assert shell.do("nacos", f"namespace protect {namespace} --ai off").startswith(f"{namespace} is protected;")
+
+
+def test_hidden_fix_is_named_to_author_and_reviewer(shell: Shell) -> None:
+    """The release begins after the reviewer has read the first request."""
+    id = shell.request("config set a.yaml", "threads: 2")
+    shell.do("nacos", "config gray start a.yaml", "threads: 9", "--percent", "100", "--override", "trial")
+    warning = f"the gray release percent of {shell.namespace}/DEFAULT_GROUP/a.yaml runs, and its clients do not get"
+    assert "1 gray release will not get" in shell.do("ann", "config set a.yaml", "threads: 3", "--review", "fix")
+    assert warning in shell.do("bob", f"review show {id}")
+    code, _, errors = shell.run("bob", f"review approve {id} --revision 1")
+    assert (code, warning in errors) == (0, True)

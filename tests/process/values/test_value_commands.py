@@ -276,3 +276,14 @@ def test_secret_needs_the_right_to_use_it_and_a_review() -> None:
         )
         admin.ok("review", "approve", id, "--revision", "1")
         assert read(ann)["word"] == "rotated-9z"
+
+
+def test_release_without_the_value_is_named_wherever_it_changes(nacos: Commands, tmp_path: Path) -> None:
+    nacos.ok("config", "gray", "start", "app.yaml", "--values", "--tag", "follows", "host: ${{ db.host }}")
+    nacos.ok("config", "gray", "start", "app.yaml", "--values", "--percent", "100", "word: ${{ db.password }}")
+    (tmp_path / "values.yaml").write_text("db.host: db3\n")
+    changed = nacos.run("value", "set", "db.host", "db2", "--json")
+    undone = nacos.run("config", "undo", str(changed.json()["applyId"]))
+    for printed in (changed, undone, nacos.run("config", "plan", str(tmp_path))):
+        assert "the gray release percent of public/DEFAULT_GROUP/app.yaml runs" in printed.err
+        assert "follows" not in printed.err

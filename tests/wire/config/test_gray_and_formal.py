@@ -217,10 +217,12 @@ def test_approved_removal_ends_the_releases_that_its_request_names() -> None:
     with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as running:
         team = Team(TimedNode(running).port)
         team.force("threads: 9\n", betaIps=INSIDE)
-        (note,) = team.bob.show(team.ann.request("threads: 2\n"))["notes"]
-        assert note == "the gray release beta of prod/G/a.yaml runs, and its clients do not get this change"
+        opened = team.ann.publish("threads: 2\n", review="open", changeMessage="fix")
+        assert "the clients of 1 gray release will not get the change" in opened.json["message"]
+        assert team.bob.show(id_of(opened))["changes"][0]["runningReleases"] == ["beta"]
+        assert team.bob.show(team.ann.request("threads: 3\n", betaIps=INSIDE))["changes"][0]["runningReleases"] == []
         id = id_of(team.ann.ask("DELETE", CONFIG, **KEY, review="open", changeMessage="unused"))
-        assert team.bob.show(id)["notes"] == ["the gray release beta of prod/G/a.yaml ends with the removal"]
+        assert team.bob.show(id)["changes"][0]["runningReleases"] == ["beta"]
         assert len(team.bob.do("GET", f"{CONFIG}/gray/list", **KEY)) == 1
         assert team.bob.approve(id).status == 200
         assert team.bob.do("GET", f"{CONFIG}/gray/list", **KEY) == []

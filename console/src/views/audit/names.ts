@@ -130,11 +130,18 @@ function wordOfAction(action: string): string | undefined {
   return wordOf(ACTIONS, action.replace(/\.values$/, ""));
 }
 
+/** The details of an apply start with the number of its changes. */
+function withCounts(text: string): string {
+  return text.replace(/(?<=^| )(\d+) changed(?:, takes back apply (\d+))?(?=:|$)/, (_, count: string, id?: string) =>
+    t(id ? "undoneCount" : "changedCount", { count: Number(count), id: id ?? "" }),
+  );
+}
+
 /** Return a text that may start with an action and its object, with words for them. */
 export function withAction(text: string): string {
   const [action, rest] = split(text);
   const word = wordOfAction(action);
-  return word ? `${word} · ${withKind(rest)}` : text;
+  return word ? `${word} · ${withKind(withCounts(rest))}` : text;
 }
 
 /** Return the action of an entry, and its details without the part that the action already says. */
@@ -143,7 +150,7 @@ export function actionOf({ action, detail = "" }: Entry): { action: string; deta
   const change = action === METADATA ? wordOf(CHANGES, kind) : undefined;
   if (change) return { action: change, detail: rest.replace(/ cluster=DEFAULT(?= |$)/, "") };
   const hasKind = /^(gray|role|token)\./.test(action);
-  return { action: wordOfAction(action) ?? action, detail: hasKind ? withKind(detail) : detail };
+  return { action: wordOfAction(action) ?? action, detail: hasKind ? withKind(detail) : action.startsWith("config.apply") ? withCounts(detail) : detail };
 }
 
 /** Return the name of the object, and for configurations, services and values their place. */

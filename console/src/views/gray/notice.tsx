@@ -63,6 +63,30 @@ export function hasNewRelease(shown: GrayReleases, found: GrayReleases): boolean
   return found.running.some(({ release }) => !names.has(release.grayName));
 }
 
+/** A change whose running gray releases the node has named. */
+export interface Hidden extends ConfigKey {
+  releases: readonly string[];
+  /** The releases end with it. */
+  isRemoval?: boolean;
+}
+
+/** Say the same as `GrayNotice`, for releases that the node has named. */
+export function HiddenNotice({ changes }: { changes: readonly Hidden[] }) {
+  const lines = changes.flatMap((each) => each.releases.map((name) => ({ ...each, name })));
+  if (!lines.length) return null;
+  return (
+    <div class="notice" role="alert">
+      <ul class="gray-notice" tabIndex={0}>
+        {lines.map(({ namespaceId: namespace, groupName: group, dataId, name, isRemoval }) => (
+          <li key={[namespace, group, dataId, name].join("\n")}>
+            {namespace} / {group} / {dataId}: <strong>{t(isRemoval ? "someLoseIt" : "someMissIt", { name })}</strong>
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}
+
 /** Say which clients will not get a change. With `isRemoval`, say that their release ends. */
 export function GrayNotice({ of, isRemoval = false }: { of: GrayReleases; isRemoval?: boolean }) {
   if (of.failure !== undefined) {

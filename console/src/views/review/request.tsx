@@ -12,6 +12,7 @@ import { fullTime } from "../../components/time";
 import { isAdministrator, may, session } from "../../session";
 import { kindName } from "../ai/resources";
 import { withAction } from "../audit/names";
+import { HiddenNotice } from "../gray/notice";
 import "./review.css";
 import { t } from "./texts";
 import { TimeField } from "./time_field";
@@ -110,12 +111,23 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
       {state === "open" && whyNotReviewer && !isStale && (
         <p class="muted">{isOwn ? t("waits") : t("notReviewer", { why: whyNotReviewer })}</p>
       )}
+      <Releases changes={changes} />
       <dl class="review-facts">
         {facts.filter(([, text]) => text).map(([name, text]) => [<dt>{name}</dt>, <dd>{text}</dd>])}
       </dl>
       {step && <StepDialog step={step} request={request} onClose={close} />}
     </>
   );
+}
+
+function Releases({ changes }: Pick<Shown, "changes">) {
+  return <HiddenNotice changes={changes.map((each) => ({ ...each, releases: each.runningReleases, isRemoval: !each.remains }))} />;
+}
+
+/** A gray release may have begun since the page was loaded. */
+function LatestReleases({ id }: { id: number }) {
+  const latest = useData((signal) => api.get(PATH, { id }, signal), [id]);
+  return latest.isLoading ? null : <Show of={latest}>{({ changes }) => <Releases changes={changes} />}</Show>;
 }
 
 function StepDialog({ step, request, onClose }: { step: Step; request: Request; onClose: () => void }) {
@@ -138,6 +150,7 @@ function StepDialog({ step, request, onClose }: { step: Step; request: Request; 
       actions={<ActionButton text={t(step)} kind="primary" isDisabled={Number.isNaN(atMs)} onClick={finish} />}
     >
       {step === "approve" && <p>{effect}</p>}
+      {step === "approve" && <LatestReleases id={id} />}
       {step === "schedule" && request.state === "scheduled" && <p>{t("scheduleText")}</p>}
       {step === "schedule" ? <TimeField onInput={setAtMs} /> : <TextField label={t("comment")} value={comment} onInput={setComment} />}
     </Dialog>

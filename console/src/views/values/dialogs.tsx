@@ -10,6 +10,7 @@ import { referenceTo } from "../../components/references";
 import { fullTime } from "../../components/time";
 import { namespaceName, session } from "../../session";
 import { MessageField } from "../configs/message";
+import { HiddenNotice } from "../gray/notice";
 import { t } from "./texts";
 import { Users } from "./users";
 import { isTooLong, ValueField } from "./value_field";
@@ -65,6 +66,7 @@ function Touched({ details }: { details: Details }) {
     <div class="value-touched">
       <strong>{t("touches", { count })}</strong>
       <Users details={details} />
+      <HiddenNotice changes={details.users.map((each) => ({ ...each, releases: each.hiddenBy }))} />
     </div>
   );
 }

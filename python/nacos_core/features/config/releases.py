@@ -1,5 +1,6 @@
 """Looks up the stored gray releases of a configuration."""
 
+from collections.abc import Container
 from typing import TYPE_CHECKING
 
 from nacos_core.common.names import Key
@@ -11,3 +12,12 @@ if TYPE_CHECKING:
 def find_release(configs: "Configs", key: Key, name: str) -> "GrayView | None":
     """Return the gray release with this name."""
     return next((each for each in configs.grays(*key) if each.name == name), None)
+
+
+def find_unchanged(configs: "Configs", key: Key, changed: Container[tuple[Key, str]] = ()) -> list[str]:
+    """Return the names of the gray releases that hide a change of the formal version from their clients.
+
+    Args:
+        changed: keys and names of the releases that change together with it.
+    """
+    return [each.name for each in configs.grays(*key) if (key, each.name) not in changed]

@@ -1,6 +1,6 @@
 """Finds out what commands change: which configurations, and from which version to which."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
@@ -11,7 +11,7 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.config.releases import find_release
+from nacos_core.features.config.releases import find_release, find_unchanged
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command, walk
@@ -50,6 +50,7 @@ _ACTIONS: Final[dict[type, Action]] = {
     config.RemoveGray: "gray.remove",
     config.PromoteGray: "gray.promote",
 }
+_OF_CONTENT: Final = ("publish", "remove", "rollback", "value.fill")
 
 
 class ReviewCommand(Command, frozen=True):
@@ -150,6 +151,14 @@ def find_edits(state: "StateMachine", commands: Iterable[Command]) -> list[Edit]
         if room < 0:
             raise CommandRefused(f"the old and new contents exceed {REQUESTS_BYTES_MAX >> 20} MiB: split the change")
     return edits
+
+
+def find_running(configs: "Configs", edits: Sequence[Edit]) -> Iterator[list[str]]:
+    """Yield for each edit the gray releases whose clients would not get it, or that would end with its removal."""
+    changed = {(each.key, each.release) for each in edits}
+    for each in edits:
+        is_formal = each.action == "gray.promote" or (each.action in _OF_CONTENT and not each.release)
+        yield find_unchanged(configs, each.key, changed) if is_formal else []
 
 
 def _find_edits_of(state: "StateMachine", command: Command) -> Iterator[Edit]:

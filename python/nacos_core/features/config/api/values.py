@@ -14,6 +14,7 @@ from nacos_core.features.config.api.applies import apply_checked, prepare_apply
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE_INPUT, read_namespace
 from nacos_core.features.config.api.value_changes import WantedValue, build_change, check_right, has_right
 from nacos_core.features.config.change_sets import ApplyWithValues
+from nacos_core.features.config.releases import find_unchanged
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
@@ -74,6 +75,8 @@ class ValueUser(msgspec.Struct, rename="camel"):
     data_id: str
     release: str
     """Name of the gray release; empty for the formal version."""
+    hidden_by: list[str]
+    """Gray releases of this formal version that do not refer to the value. Their clients do not get its changes."""
 
 
 class ValueDetails(msgspec.Struct, rename="camel"):
@@ -379,10 +382,12 @@ async def _describe(call: Call, value: Value, users_count: int) -> NamedValue:
 async def _find_users(call: Call, reference: str) -> tuple[list[ValueUser], int]:
     """Return the users of a value that the caller may view, and the number of all."""
     found, visible = call.context.hub.configs.find_users({reference}), list[ValueUser]()
+    releases = {(each[:3], each[3]) for each in found if each[3]}
 
     def add(user: tuple[str, str, str, str]) -> None:
         if may_view(call.context, call.request, user[:3]):
-            visible.append(ValueUser(*user))
+            hiding_releases = [] if user[3] else find_unchanged(call.context.hub.configs, user[:3], releases)
+            visible.append(ValueUser(*user, hiding_releases))
 
     await call.context.background.for_each(found, add)
     return visible, len(found)

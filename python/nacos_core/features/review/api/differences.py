@@ -42,6 +42,8 @@ class ReviewedChange(msgspec.Struct, rename="camel"):
     """Of the content or the files, as ``diff -u`` prints it."""
     resource_type: str
     """The kind of a resource; empty for a configuration."""
+    running_releases: list[str] = []
+    """While the request is pending: gray releases whose clients will not get this change. A removal ends them."""
 
 
 def measure(edit: Edit) -> int:

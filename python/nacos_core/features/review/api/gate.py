@@ -23,7 +23,7 @@ from nacos_core.features.review.commands import (
     SaveRequest,
     SaveResourceRequest,
 )
-from nacos_core.features.review.edits import find_edits, find_plain, permission_key
+from nacos_core.features.review.edits import find_edits, find_plain, find_running, permission_key
 from nacos_core.features.review.state import RESOURCES_VERSION, Reach, Reviews, explain_protection
 from nacos_core.replication.commands import Command, encode
 from nacos_core.replication.versions import VersionState
@@ -157,7 +157,13 @@ class ReviewGate:
             news = f"is a draft; `nacos-core review submit {saved}` asks for its review"
         else:
             news = f"waits for a second person: nacos-core review show {saved}"
-        return Submitted(saved, stage, f"request {saved} {news}")
+        return Submitted(saved, stage, f"request {saved} {news}{self._warn_of_releases(saved)}")
+
+    def _warn_of_releases(self, id: int) -> str:
+        saved = self._context.state[Reviews].get(id)
+        edits = [each for each in saved.edits if each.action != "remove"] if saved else []
+        count = sum(map(len, find_running(self._context.hub.configs, edits)))
+        return f" (the clients of {count} gray release{'s' * (count > 1)} will not get the change)" if count else ""
 
 
 def reviews_resources(context: "Context") -> bool:

@@ -12,7 +12,7 @@ from nacos_core.features.config.rules import read_message
 from nacos_core.features.review.api import differences
 from nacos_core.features.review.api.gate import check_not_early, check_time, require_user
 from nacos_core.features.review.commands import ApproveRequest, RejectRequest, ReviseRequest, WithdrawRequest
-from nacos_core.features.review.edits import Edit
+from nacos_core.features.review.edits import Edit, find_running
 from nacos_core.features.review.resources import is_visible
 from nacos_core.features.review.state import PENDING, Request, Reviews, Stage
 from nacos_core.features.values.state import Values
@@ -120,26 +120,17 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
             call.note("config.reveal", object, detail)
     summary, why = _summarize(call, request), _find_why_not_reviewer(call, request)
     changes = []
-    for each in request.edits:
+    for each, releases in zip(request.edits, find_running(call.context.hub.configs, request.edits), strict=True):
         if each.action != "value.fill":
             known = call.context.state[Values].secret_texts(each.key[0])
             changes.append(await call.compute(differences.measure(each), differences.show, each, asked.reveal, known))
         elif _may_view(call, each):
             changes.append(differences.show(each, reveals=True))
-    return ShownRequest(summary, changes, [*request.notes, *_describe_releases(call, request)], why)
-
-
-def _describe_releases(call: Call, request: Request) -> list[str]:
-    """Describe the effect of a pending request on each running gray release."""
-    if request.stage not in PENDING:
-        return []
-    return [
-        f"the gray release {release.name} of {'/'.join(edit.key)} "
-        + ("ends with the removal" if edit.after is None else "runs, and its clients do not get this change")
-        for edit in request.edits
-        if edit.action in ("publish", "remove", "rollback")
-        for release in call.context.hub.configs.grays(*edit.key)
-    ]
+        else:
+            continue
+        if request.stage in PENDING:
+            changes[-1].running_releases = releases
+    return ShownRequest(summary, changes, request.notes, why)
 
 
 class Revision(Parameters):
