@@ -1166,6 +1166,12 @@ class Configs:
         """Return the number of gray releases of all configs."""
     def gray_keys(self) -> list[tuple[str, str, str]]:
         """Return the keys that have gray releases, with or without a formal version, in any order."""
+    def take_readers(self, name: str, keys: Sequence[tuple[str, str, str]]) -> list[list[tuple[str, str]]]:
+        """Return for each key the clients that have read its gray release `name` since the last call.
+
+        Each is an address and the id of a gRPC connection, which is empty for HTTP. From now on, the core notes the
+        readers of only these releases.
+        """
     def get_for_client(
         self,
         namespace: str,

@@ -212,6 +212,10 @@ pub const SEARCH_SKIP_COUNT: usize = 16 * 1024;
 pub const GRAYS_PER_CONFIG_COUNT_MAX: usize = 10;
 /// Maximum number of addresses in one gray release.
 pub const GRAY_ADDRESSES_COUNT_MAX: usize = 1000;
+/// Readers of one gray release that are noted until Python takes them.
+pub const GRAY_READERS_COUNT_MAX: usize = 10_000;
+/// Longest address of such a reader. Clients report their address themselves.
+pub const GRAY_READER_BYTES_MAX: usize = 64;
 /// Longest text of the rule of a gray release.
 pub const GRAY_RULE_BYTES_MAX: usize = 64 * 1024;
 /// Longest tag of a gray release.

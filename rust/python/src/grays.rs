@@ -192,6 +192,12 @@ impl Configs {
             .collect()
     }
 
+    #[expect(clippy::needless_pass_by_value, reason = "PyO3 converts the list")]
+    fn take_readers(&self, name: &str, keys: Vec<(String, String, String)>) -> Vec<Vec<(String, String)>> {
+        let keys: Vec<_> = keys.iter().map(|(namespace, group, name)| (&**namespace, &**group, &**name)).collect();
+        self.lock().configs_mut().take_readers(name, &keys)
+    }
+
     #[pyo3(signature = (namespace, group, data_id, *, client_ip, tag = None, by_tag = false))]
     fn get_for_client(
         &self,
@@ -205,7 +211,7 @@ impl Configs {
         let client = || ClientContext { ip: client_ip, tag, labels: None };
         let hub = self.lock();
         let key = ResourceKey::new((namespace, group, data_id));
-        let selected = hub.configs().config_for(key.parts(), by_tag, client)?;
+        let selected = hub.configs().read_config(key.parts(), by_tag, "", client)?;
         Some((ConfigView::new(&key, selected.config), selected.gray.map(|gray| GrayView::new(&key, gray))))
     }
 

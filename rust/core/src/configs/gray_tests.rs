@@ -355,3 +355,19 @@ fn previous_event_belongs_to_the_same_version() {
     assert_eq!([before(1), before(6)], [Some(6), Some(1)], "1 is also the id of the config");
     assert_eq!([before(7), before(5)], [Some(5), None]);
 }
+
+#[test]
+fn readers_are_noted_only_for_watched_releases() {
+    let mut configs = filled();
+    let read = |configs: &Configs, ip, id| assert!(configs.read_config(KEY, false, id, || at(ip)).is_some());
+    read(&configs, "10.0.0.1", "too early");
+    assert_eq!(configs.take_readers("beta", &[KEY]), [vec![]]);
+    for (ip, id) in [("10.0.0.1", "c1"), ("10.0.0.1", "c1"), ("::1", ""), ("10.0.0.2", "another version")] {
+        read(&configs, ip, id);
+    }
+    let readers = vec![("10.0.0.1".to_owned(), "c1".to_owned()), ("::1".to_owned(), String::new())];
+    assert_eq!(configs.take_readers("beta", &[OTHER, KEY]), [vec![], readers]);
+    assert!(configs.take_readers("beta", &[]).is_empty());
+    read(&configs, "10.0.0.1", "too late");
+    assert_eq!(configs.take_readers("beta", &[KEY]), [vec![]]);
+}

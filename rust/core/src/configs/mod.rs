@@ -10,6 +10,7 @@ mod pages;
 mod pattern;
 mod publish;
 mod quota;
+mod readers;
 mod rollback;
 mod rule;
 mod search;
@@ -27,6 +28,7 @@ pub use model::{ATTRIBUTES, Attribute, Config, Md5, StoredConfig};
 pub use pattern::Pattern;
 pub use publish::{Publication, Published};
 pub use quota::{OverQuota, Quota, QuotaDefaults};
+pub use readers::Reader;
 pub use rollback::{RollbackRefused, RolledBack};
 pub use rule::{ClientContext, Labels, Rule, RuleError};
 pub use search::{Filter, Found, Order, Search};
@@ -41,6 +43,7 @@ use history::{Events, History};
 use listeners::{Listener, ListeningConnection};
 use pages::Pages;
 use quota::{Counts, Quotas};
+use readers::WatchedRelease;
 use slab::Slab;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -79,6 +82,8 @@ pub struct Configs {
     history: History,
     /// Number of gray releases of all configs.
     gray_count: usize,
+    /// One for each active rollout. They are not part of the replicated state.
+    watched_releases: Vec<WatchedRelease>,
     connections: Slab<ListeningConnection>,
     connection_index: HashMap<u64, u32, FixedState>,
     /// Links from connections (owners) to entries (subjects).
@@ -103,6 +108,7 @@ impl Configs {
             quotas: Quotas::default(),
             history: History::default(),
             gray_count: 0,
+            watched_releases: Vec::new(),
             connections: Slab::new(),
             connection_index: HashMap::default(),
             listeners: Links::default(),

@@ -88,7 +88,9 @@ pub(crate) fn query(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
         return Some(Outcome::Denied(denied));
     }
     let client = || ClientContext { tag: tag.or(call.client_context().tag), ..call.client_context() };
-    let SelectedConfig { config, gray } = state.stores.configs.config_for(key, tag.is_some(), client)?;
+    let connection_id = &call.client.connection_id;
+    let SelectedConfig { config, gray } =
+        state.stores.configs.read_config(key, tag.is_some(), connection_id, client)?;
     let body = &mut state.body;
     let is_modified = request.local_md5.as_deref() != Some(config.md5());
     if is_modified {

@@ -61,7 +61,7 @@ pub fn write_v1<'a>(
     by_tag: bool,
     client: impl FnOnce() -> ClientContext<'a>,
 ) -> Option<Head> {
-    let SelectedConfig { config, gray } = state.stores.configs.config_for(key, by_tag, client)?;
+    let SelectedConfig { config, gray } = state.stores.configs.read_config(key, by_tag, "", client)?;
     state.body.extend_from_slice(&config.content);
     Some(responses::config_head(config, gray, &mut state.date_cache))
 }
@@ -88,7 +88,7 @@ pub fn write_v3<'a>(
     by_tag: bool,
     client: impl FnOnce() -> ClientContext<'a>,
 ) -> Option<Head> {
-    let SelectedConfig { config, gray } = state.stores.configs.config_for(key, by_tag, client)?;
+    let SelectedConfig { config, gray } = state.stores.configs.read_config(key, by_tag, "", client)?;
     let body = &mut state.body;
     body.extend_from_slice(
         b"{\"code\":0,\"message\":\"success\",\"data\":{\"resultCode\":200,\"errorCode\":0,\"message\":null,\"requestId\":null,\"content\":",
