@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 from nacos_core.features.accounts.commands import BindRole, PermitRole
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, Transaction
 from nacos_core.features.locks.commands import ReleaseLock
+from nacos_core.features.webhooks.commands import Announce
+from nacos_core.features.webhooks.events import Event
 from nacos_core.node.features import FEATURES, ROUTES
 from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION, RELEASES
 from nacos_core.settings import OPTIONS
@@ -60,6 +62,7 @@ NEWER_FIELDS: dict[str, list[Command]] = {
         PermitRole("dev", "dev:*:value/*", "r"),
     ],
     "freeing a `REENTRANT` or `NON_REENTRANT` lock as an administrator": [ReleaseLock("a", kind="REENTRANT")],
+    "the webhook event [`client.rejected`](delivery.md)": [Announce(Event("client.rejected", 0, "", ""))],
 }
 """The same for fields, with examples. Each definition of ``needed_version`` is here."""
 

@@ -10,7 +10,7 @@ from console.conftest import accessibility_errors
 from console.test_configs import publish
 from support.patience import PATIENCE_S
 from wire import phrases
-from wire.client import GrpcConnection
+from wire.client import GrpcConnection, call_http
 from wire.config.test_console_configs import md5
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ def test_client_is_behind_until_it_has_the_new_version(node: NodeProcess, open_v
         page = open_view(f"delivery?name={name}")
         expect(page.get_by_text("No client listens")).to_be_visible()
         load()
-        expect(page.get_by_text("All up to date")).to_be_visible(timeout=REFRESHED_MS)
+        expect(page.get_by_text("1 received")).to_be_visible(timeout=REFRESHED_MS)
         publish(node, "public", name, "port: 2\n", **group)
         expect(page.get_by_text("1 behind")).to_be_visible(timeout=REFRESHED_MS)
         assert accessibility_errors(page) == []
@@ -48,10 +48,10 @@ def test_client_is_behind_until_it_has_the_new_version(node: NodeProcess, open_v
         expect(page.get_by_text("Compare with the current version")).to_be_visible()
         assert accessibility_errors(page) == []
         load()
-        expect(row).to_contain_text("Up to date", timeout=REFRESHED_MS)
+        expect(row).to_contain_text("Received", timeout=REFRESHED_MS)
 
 
-def test_silent_member_prevents_all_up_to_date(node: NodeProcess, open_view: OpenView) -> None:
+def test_silent_member_is_shown_as_unknown(node: NodeProcess, open_view: OpenView) -> None:
     name = phrases.unique("silent")
     publish(node, "public", name, "a", groupName=phrases.GROUP)
 
@@ -64,7 +64,7 @@ def test_silent_member_prevents_all_up_to_date(node: NodeProcess, open_view: Ope
         client.set_up()
         client.call("ConfigBatchListenRequest", phrases.listen((name, md5("a"))))
         page = open_view(f"delivery?name={name}")
-        expect(page.get_by_text("All up to date")).to_be_visible()
+        expect(page.get_by_text("1 received")).to_be_visible()
         page.route("**/delivery/list?*", add_silent_member)
         try:
             page.reload()
@@ -72,3 +72,32 @@ def test_silent_member_prevents_all_up_to_date(node: NodeProcess, open_view: Ope
             expect(page.get_by_role("row", name=name)).to_contain_text("Not all are known")
         finally:
             page.unroute_all(behavior="ignoreErrors")
+
+
+def test_only_applied_version_is_green(node: NodeProcess, open_view: OpenView) -> None:
+    name = phrases.unique("reported")
+    publish(node, "public", name, "a", groupName=phrases.GROUP)
+
+    def report(ip: str, outcome: str) -> None:
+        form = {"dataId": name, "groupName": phrases.GROUP, "md5": md5("a"), "outcome": outcome, "ip": ip}
+        form["reason"] = "pool: <b>expected int</b>"
+        assert call_http(node.port, "POST", "/nacos/v3/client/cs/config/report", form=form).status == 200
+
+    with GrpcConnection(node.grpc_port) as client:
+        client.set_up(client_ip="10.8.0.1")
+        client.call("ConfigBatchListenRequest", phrases.listen((name, md5("a"))))
+        page = open_view(f"delivery?name={name}")
+        expect(page.get_by_text("1 received")).to_be_visible()
+        expect(page.locator(".view .tag.good")).to_have_count(0)
+        report("10.8.0.1", "applied")
+        page.reload()
+        expect(page.locator(".view .tag.good")).to_have_text("All applied")
+        report("10.8.0.1", "rejected")
+        report("10.8.0.2", "rejected")
+        page.reload()
+        expect(page.get_by_text("2 rejected")).to_be_visible()
+        page.get_by_role("link", name=name).click()
+        expect(page.get_by_role("row", name="10.8.0.1")).to_contain_text("Rejected")
+        alert = "pool: <b>expected int</b> · 10.8.0.1, 10.8.0.2 (does not listen)"
+        expect(page.get_by_role("alert")).to_contain_text(alert)
+        assert accessibility_errors(page) == []

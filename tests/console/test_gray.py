@@ -69,7 +69,7 @@ def test_dialogs_name_the_clients_that_miss_a_change(node: NodeProcess, open_vie
             client.call("ConfigBatchListenRequest", {"listen": True, "configListenContexts": [listened]})
         page = open_view(f"delivery?namespace={namespace}")
         expect(page.get_by_role("row", name="a.yaml")).to_contain_text("Gray release")
-        expect(page.get_by_text("All up to date")).to_have_count(0)
+        expect(page.get_by_text("received")).to_have_count(0)
 
         def check_dialog(button: str, result: str) -> None:
             page.get_by_role("button", name=button).click()

@@ -16,6 +16,7 @@ from fastapi import FastAPI
 
 from nacos_core import AlreadyExists, CasMismatch, Instance, LockTimeout
 from nacos_core.client import own_writes
+from nacos_core.client.connection import Connection
 from nacos_core.integrations.asgi import Registration
 from nacos_core.integrations.httpx import ServiceTransport
 from support.patience import PATIENCE_S
@@ -112,6 +113,26 @@ def test_settings_load_after_a_publication_and_reload(nacos: Nacos, client: Any)
         wait_until(lambda: settings.value == Pool(2, "b"))
         other.config.remove("base.yaml")
         wait_for(states, lambda config: config is None)
+
+
+@pytest.mark.live
+def test_reports_are_not_sent_to_nacos(nacos: Nacos, client: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The node that takes the place of Nacos in `make test` gets them."""
+    sent, errors, call = set(), [], Connection.call
+
+    async def record(connection: Connection, type: str, *rest: Any) -> bytes:
+        sent.add(type)
+        return await call(connection, type, *rest)
+
+    monkeypatch.setattr(Connection, "call", record)
+    client.config.publish("reported.yaml", "size: 1")
+    settings = client.config.live("reported.yaml", Pool, on_error=errors.append)
+    client.config.publish("reported.yaml", "size: many")
+    wait_until(lambda: errors)
+    client.config.report(client.config.get("reported.yaml"), rejection="no number")
+    assert settings.value == Pool(1)
+    usual = {"ConfigPublishRequest", "ConfigQueryRequest", "ConfigBatchListenRequest", "HealthCheckRequest"}
+    assert sent - usual - {"MemberStandingRequest"} == (set() if nacos.is_real else {"ConfigReportRequest"})
 
 
 @pytest.mark.live

@@ -205,6 +205,7 @@ class BlockingConfigClient(_Part[ConfigClient]):
     live = blocking(ConfigClient.live, then=_remember)
     publish = blocking(ConfigClient.publish)
     remove = blocking(ConfigClient.remove)
+    report = blocking(ConfigClient.report)
     watch = blocking_iterator(ConfigClient.watch)
 
 

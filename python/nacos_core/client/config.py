@@ -18,12 +18,15 @@ from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused
 from nacos_core.client.live import Layers, LiveSettings
 from nacos_core.client.model import Config as Config
 from nacos_core.client.own_writes import OwnWrites
+from nacos_core.client.reasons import explain_failure
+from nacos_core.client.reports import Reporter, Verdict
 from nacos_core.client.session import GrpcResponse, Session
 from nacos_core.client.values import require_values
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
 from nacos_core.features.config.contents import read_content
+from nacos_core.features.config.reports import REASON_CHARACTERS_MAX
 from nacos_core.features.config.rules import NO_CONTENT_MD5
 
 _logger = logging.getLogger(__name__)
@@ -36,6 +39,10 @@ _BUSY: Final = "requested file is being modified"
 """The text of Nacos. Its code is also that of an invalid request."""
 _BUSY_TRIES: Final = 20
 _BUSY_PAUSE_SECONDS: Final = 0.05
+_HANDLING_SECONDS: Final = 10.0
+"""A later exception in the block of a watch is not held against the version."""
+_PROGRAM: Final = "program"
+"""Owner of the verdicts that are not those of live settings."""
 
 
 class _ConfigResponse(GrpcResponse, rename="camel"):
@@ -88,6 +95,7 @@ class ConfigClient:
         self._watched: dict[tuple[str, str], _Watched] = {}
         self._has_work = anyio.Event()
         self._own_writes = OwnWrites[Config | None](session)
+        self._reporter = Reporter(session, self._tenant, tasks)
 
     def __repr__(self) -> str:
         return f"<nacos_core.client.ConfigClient namespace={self._namespace!r}>"
@@ -192,12 +200,49 @@ class ConfigClient:
         The value is None while the configuration does not exist. A slow consumer skips intermediate versions. Changes
         made while no server is reachable are reported after the next connection.
 
+        An exception that leaves the block while the program handles a version is reported to the server as a rejection
+        of that version, with only the name of its class. To report a success, call ``report``.
+
         Raises:
             Unreachable, ServerRefused: as ``get``, on entering the block.
         """
         config = await self.get(data_id, group=group)
+        in_hand: list[tuple[str, float]] = []
+        """The MD5 of the version that the program handles, and since when."""
         with self._watch([(group, data_id, config)], lambda watched: watched[0].config) as value:
-            yield value
+            value.on_ask = in_hand.clear
+            value.on_take = lambda taken: in_hand.append((taken.md5 if taken else "", anyio.current_time()))
+            try:
+                yield value
+            except Exception as error:
+                is_of_server = isinstance(error, NacosCoreError) and not isinstance(error, InvalidSettings)
+                if in_hand and not is_of_server and anyio.current_time() - in_hand[-1][1] < _HANDLING_SECONDS:
+                    verdict = Verdict(in_hand[-1][0], explain_failure("the block of a watch", error))
+                    self._reporter.note(_PROGRAM, (group, data_id), verdict)
+                    await self._reporter.flush()
+                raise
+
+    async def report(self, config: Config, *, rejection: str | None = None) -> None:
+        """Report that the program has applied or rejected a version. ``live`` does this itself.
+
+        The client repeats the report after each new connection. It waits at most 1 s, raises no error of the server,
+        and sends nothing to Nacos.
+
+        Args:
+            rejection: why the program does not use the version; None if it does. The text is sent as it is, so it must
+                not quote a value.
+
+        Raises:
+            SettingsError: ``config`` is no configuration of this namespace, or ``rejection`` is no text.
+        """
+        if not isinstance(config, Config) or config.namespace != self._namespace:
+            raise SettingsError(f"report needs a Config of the namespace {self._namespace}, from get or watch")
+        if not isinstance(rejection, str | None):
+            raise SettingsError(f"rejection must be a text without any value, got a {type(rejection).__name__}")
+        # The server marks the cut. A surrogate could not be encoded.
+        reason = rejection and rejection[: REASON_CHARACTERS_MAX + 1].encode(errors="replace").decode()
+        self._reporter.note(_PROGRAM, (config.group, config.data_id), Verdict(config.md5, reason))
+        await self._reporter.flush()
 
     async def live(
         self,
@@ -212,6 +257,8 @@ class ConfigClient:
         on_error: Callable[[InvalidSettings], object] | None = None,
     ) -> LiveSettings[Value]:
         """Load typed settings, and reload them after each change. Invalid content keeps the last valid value.
+
+        The client reports to the server whether each version is applied or rejected, without any value.
 
         Args:
             data_ids: one configuration, or several of which later ones override earlier ones. ``GROUP/DATA_ID`` names

@@ -41,6 +41,10 @@ class _Push(msgspec.Struct, rename="camel"):
     request_id: str | int | None = None
 
 
+class _SetupAck(msgspec.Struct, rename="camel"):
+    ability_table: dict[str, object] | None = None
+
+
 class _Reset(msgspec.Struct, rename="camel"):
     server_ip: str | None = None
     server_port: str | int | None = None
@@ -84,6 +88,8 @@ class Connection:
         """Set when the server has asked the client to use another one, and when the connection has ended."""
         self.redirect: tuple[str, str] | None = None
         """Host and HTTP port of the server to which this server redirects the client."""
+        self.abilities: set[str] = set()
+        """The optional requests that the server has announced."""
 
     @property
     def is_usable(self) -> bool:
@@ -217,6 +223,9 @@ class Connection:
     def _push(self, type: str, body: bytes) -> None:
         try:
             request_id = msgspec.json.decode(body, type=_Push).request_id
+            if type == "SetupAckRequest":
+                table = msgspec.json.decode(body, type=_SetupAck).ability_table or {}
+                self.abilities = {name for name, is_present in table.items() if is_present is True}
             self._on_push(type, body)
         except msgspec.MsgspecError as error:
             _logger.warning("ignoring invalid push of type %s: %s", type, error)

@@ -95,7 +95,9 @@ def _split(value: object, kind: Any) -> object:
     if not isinstance(origin, type):
         return value
     if isinstance(value, dict):
-        fields = dict.fromkeys(value, arguments[-1]) if arguments and issubclass(origin, Mapping) else _fields(origin)
+        fields = (
+            dict.fromkeys(value, arguments[-1]) if arguments and issubclass(origin, Mapping) else list_fields(origin)
+        )
         value.update({name: _split(value[name], fields[name]) for name in value.keys() & fields})
     elif isinstance(value, list) and arguments:
         return [_split(each, arguments[0]) for each in value]
@@ -104,7 +106,7 @@ def _split(value: object, kind: Any) -> object:
     return value
 
 
-def _fields(kind: type) -> dict[str, Any]:
+def list_fields(kind: type) -> dict[str, Any]:
     """Return the types of the fields of a class, by their names in a document."""
     if (fields := getattr(kind, "__pydantic_fields__", None)) is not None:
         return {each.alias or name: each.annotation for name, each in fields.items()}

@@ -15,6 +15,7 @@ from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.remedies import PATH_REMEDY
 from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, Response, Session
 from nacos_core.errors import OutcomeUnknown
+from nacos_core.features.config import reports
 
 if TYPE_CHECKING:
     import httpx
@@ -43,6 +44,10 @@ class FallbackSession(Session):
         super().__init__(**options)
         self._writes_as_user = writes_as_user
         self._grpc_failure: Unreachable | None = None
+
+    def find_connection(self, ability: str) -> Connected | None:
+        """Return no connection for reports: a command only shows a version, so its failure is no rejection."""
+        return None if ability == reports.ABILITY else super().find_connection(ability)
 
     async def request(
         self,

@@ -2,19 +2,20 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import AbstractContextManager
 from functools import partial, reduce
 from inspect import isawaitable
-from typing import Final, Generic, Protocol, TypeVar
+from typing import Final, Generic, NamedTuple, Protocol, TypeVar
 
 import anyio
 from anyio.abc import TaskGroup
 
-from nacos_core.client import documents, threads
+from nacos_core.client import documents, reasons, threads
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
 from nacos_core.client.model import Config
+from nacos_core.client.reports import Reporter, Verdict
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
 from nacos_core.common.spelling import most_similar
@@ -31,12 +32,25 @@ _logger = logging.getLogger(__name__)
 class Source(Protocol):
     """The configurations of a client."""
 
+    _reporter: Reporter
+
     async def get(self, data_id: str, *, group: str) -> Config | None:
         """See ``ConfigClient.get``."""
 
     def _follow(
         self, known: Sequence[tuple[str, str, Config | None]]
     ) -> AbstractContextManager[LatestValue[Layers]]: ...
+
+
+class _Refusal(NamedTuple):
+    """Why versions are not valid."""
+
+    error: InvalidSettings
+    """For the program and its log."""
+    reason: str
+    """For the server."""
+    layer: int | None = None
+    """The configuration that is invalid by itself."""
 
 
 class LiveSettings(Generic[Value]):
@@ -78,6 +92,9 @@ class LiveSettings(Generic[Value]):
         self._seen: Layers = ()
         """The versions that were tried last."""
         self._good: Layers = ()
+        self._callback_failure: str | None = None
+        """The reason if ``on_change`` has failed with the present value."""
+        self._verdicts: dict[tuple[str, str], Verdict] = {}
         self._is_closed = False
         self._calls_in_thread = False
         self._stop: Callable[[], object] = lambda: None
@@ -93,29 +110,35 @@ class LiveSettings(Generic[Value]):
     async def _load(self, source: Source, cache: Cache, namespace: str) -> None:
         """Set the first value: from the servers, or else the last valid one in the cache."""
         failure: InvalidSettings | Unreachable
+        refusal = None
         try:
             self._seen = tuple([await source.get(data_id, group=group) for group, data_id in self._keys])
             for name, config in zip(self._names, self._seen, strict=True):
                 if config is None and name not in self._optional and not await self._recall(cache, namespace):
                     raise NotFound(f"there is no configuration {name} in the namespace {namespace}", 404)
-            await self._accept(self._seen, cache, namespace)
-            if any(each is not None and each.is_stale for each in self._seen):
-                self._warn_of_cache()
-            return
-        except (InvalidSettings, Unreachable) as error:
+        except Unreachable as error:
             failure = error
-        good = await self._recall(cache, namespace)
-        if good is None:
-            raise failure
-        try:
-            self.value = await self._create(good)
-        except InvalidSettings:  # the class has changed since
-            raise failure from None
-        self._good = good
-        if isinstance(failure, InvalidSettings):
-            await self._report(failure)
         else:
-            self._seen = good
+            refusal = await self._accept(self._seen, cache, namespace)
+            if refusal is None:
+                self._judge(source, range(len(self._keys)), None)
+                if any(each is not None and each.is_stale for each in self._seen):
+                    self._warn_of_cache()
+                return
+            failure = refusal.error
+        good = await self._recall(cache, namespace)
+        if good is not None and not isinstance(value := await self._create(good), _Refusal):  # the class may be new
+            self.value, self._good = value, good
+        if refusal is not None:
+            await self._reject(source, refusal)
+        if not self._good:
+            self._forget(source)
+            raise failure
+        if refusal is not None:
+            await self._announce(refusal.error)
+        else:
+            self._seen = self._good
+            self._judge(source, range(len(self._keys)), None)
             self._warn_of_cache()
 
     def _warn_of_cache(self) -> None:
@@ -130,25 +153,67 @@ class LiveSettings(Generic[Value]):
 
     async def _run(self, source: Source, cache: Cache, namespace: str, scope: anyio.CancelScope) -> None:
         known = [(*key, config) for key, config in zip(self._keys, self._seen, strict=True)]
-        with scope, source._follow(known) as changes:
-            async for layers in changes:
-                if self._is_closed or _identify(layers) == _identify(self._seen):
-                    continue
-                before = self.value
-                try:
-                    await self._accept(layers, cache, namespace)
-                except InvalidSettings as error:
-                    self._seen = layers
-                    await self._report(error)
-                    continue
-                if _differ(self.value, before):
-                    _logger.info("reloaded the settings %s", ", ".join(self._names))
-                    await self._call(self._on_change, self.value)
+        for key, verdict in self._verdicts.items():  # after a fork, the client is a new one
+            source._reporter.note(self, key, verdict)
+        try:
+            with scope, source._follow(known) as changes:
+                async for layers in changes:
+                    if not self._is_closed and _identify(layers) != _identify(self._seen):
+                        await self._reload(source, layers, cache, namespace)
+        finally:
+            self._forget(source)
 
-    async def _accept(self, layers: Layers, cache: Cache, namespace: str) -> None:
+    async def _reload(self, source: Source, layers: Layers, cache: Cache, namespace: str) -> None:
+        before, earlier = self.value, self._good
+        if refusal := await self._accept(layers, cache, namespace):
+            self._seen = layers
+            await self._reject(source, refusal)
+            await self._announce(refusal.error)
+            return
+        if _differ(self.value, before):
+            _logger.info("reloaded the settings %s", ", ".join(self._names))
+            error = await self._call(self._on_change, self.value)
+            self._callback_failure = None if error is None else reasons.explain_failure("on_change", error)
+        if self._callback_failure is None:
+            self._judge(source, range(len(layers)), None)
+        else:
+            self._judge(source, _find_changed(earlier, layers), self._callback_failure)
+
+    async def _accept(self, layers: Layers, cache: Cache, namespace: str) -> _Refusal | None:
         value = await self._create(layers)
+        if isinstance(value, _Refusal):
+            return value
         await cache.save(_CACHE, self._cache_key(namespace), layers)
         self.value, self.error, self._good, self._seen = value, None, layers, layers
+        return None
+
+    async def _reject(self, source: Source, refusal: _Refusal) -> None:
+        """Report the versions that cause a refusal. A valid change beside an invalid one gets no report."""
+        good, seen = self._good, self._seen
+        changed = _find_changed(good, seen)
+        causes = {} if refusal.layer is None else {refusal.layer: refusal.reason}
+        if good and len(changed) > 1:
+            for index in changed:
+                trial = await self._create((*good[:index], seen[index], *good[index + 1 :]))
+                if isinstance(trial, _Refusal):
+                    causes[index] = trial.reason
+        present = [index for index in changed if good or seen[index] is not None]
+        for index, reason in (causes or dict.fromkeys(present, refusal.reason)).items():
+            self._judge(source, [index], reason)
+        if good and self._callback_failure is None:
+            self._judge(source, [index for index in range(len(seen)) if index not in changed], None)
+        await source._reporter.flush()  # the program may end now
+
+    def _judge(self, source: Source, indexes: Iterable[int], rejection: str | None) -> None:
+        """Report that some of the versions that were tried last are applied, or why they are rejected."""
+        for index in indexes:
+            key, config = self._keys[index], self._seen[index]
+            self._verdicts[key] = Verdict("" if config is None else config.md5, rejection)
+            source._reporter.note(self, key, self._verdicts[key])
+
+    def _forget(self, source: Source) -> None:
+        for key in self._keys:
+            source._reporter.forget(self, key)
 
     async def _recall(self, cache: Cache, namespace: str) -> Layers | None:
         return await cache.load(_CACHE, self._cache_key(namespace), Layers)
@@ -158,49 +223,64 @@ class LiveSettings(Generic[Value]):
         names = " ".join(f"{group}/{data_id}" for group, data_id in self._keys)
         return namespace, f"{getattr(self._schema, '__qualname__', '')} {self._section}", names
 
-    async def _create(self, layers: Layers) -> Value:
+    async def _create(self, layers: Layers) -> Value | _Refusal:
         # In a thread: a large content or a slow validator must not delay the connection.
         return await anyio.to_thread.run_sync(self._build, layers, abandon_on_cancel=True)
 
-    def _build(self, layers: Layers) -> Value:
+    def _build(self, layers: Layers) -> Value | _Refusal:
         parsed, place = [], ""
+        layer: int | None = None
+        reason: str | Callable[[InvalidSettings], str] = ""
+        """Of a failure in the present stage."""
         try:
-            for place, config in zip(self._names, layers, strict=True):
+            for layer, config in enumerate(layers):
+                place = self._names[layer]
                 if config is not None:
+                    reason = "its format is unknown"
                     format = self._format or documents.choose_format(config.data_id, config.type)
+                    reason = partial(reasons.explain_syntax, format=format)
                     parsed.append(documents.parse(config.text, format))
                     if format == "properties":
                         documents.split_lists(parsed[-1], self._section, self._schema)
                 elif place not in self._optional:
+                    reason = "the application needs this configuration"
                     raise InvalidSettings("it was removed")
-            place = ", ".join(self._names)
+            place, layer = ", ".join(self._names), None
+            reason = f"there is no section {self._section}"
             document = documents.select(reduce(documents.merge, parsed), self._section) if parsed else {}
+            reason = partial(reasons.explain_mismatch, schema=self._schema)
             value = self._validate(document)
         except InvalidSettings as error:
-            raise InvalidSettings(f"invalid settings in {place}: {error}") from None
+            failure = InvalidSettings(f"invalid settings in {place}: {error}")
+            return _Refusal(failure, reason if isinstance(reason, str) else reason(error), layer)
         except Exception as error:  # of the class's own checks
-            raise InvalidSettings(f"invalid settings in {place}: its class raises {type(error).__name__}") from error
+            failure = InvalidSettings(f"invalid settings in {place}: its class raises {type(error).__name__}")
+            failure.__cause__ = error
+            return _Refusal(failure, reasons.explain_failure("the class of the settings", error), layer)
         known = documents.list_names(self._schema)
         for name in sorted(map(str, document.keys() - known)):
             if similar := most_similar(name, {*known} - document.keys(), 0.8):
                 _logger.warning("ignoring %r in %s; did you mean %s?", name, place, similar)
         return value
 
-    async def _report(self, error: InvalidSettings) -> None:
+    async def _announce(self, error: InvalidSettings) -> None:
         self.error = error
         _logger.error("%s; keeping the last valid settings", error, exc_info=error.__cause__)
         await self._call(self._on_error, error)
 
-    async def _call(self, callback: Callable[..., object] | None, argument: object) -> None:
+    async def _call(self, callback: Callable[..., object] | None, argument: object) -> Exception | None:
+        """Run a callback, and return its exception."""
         if callback is None:
-            return
+            return None
         try:
             if self._calls_in_thread:  # so that it can use the blocking client
                 await threads.run_callback(partial(_call_to_end, callback), argument)
             elif isawaitable(result := callback(argument)):
                 await result
-        except Exception:
+        except Exception as error:
             _logger.exception("a callback of the settings %s has failed", ", ".join(self._names))
+            return error
+        return None
 
 
 def _call_to_end(callback: Callable[..., object], argument: object) -> None:
@@ -221,6 +301,11 @@ def _differ(new: object, old: object) -> bool:
         return bool(new != old)
     except Exception:  # as for fields with arrays of NumPy
         return True
+
+
+def _find_changed(old: Layers, new: Layers) -> list[int]:
+    """Return the indexes of the versions that differ; all if there are no old ones."""
+    return [index for index, each in enumerate(new) if not old or _identify((each,)) != _identify((old[index],))]
 
 
 def _identify(layers: Layers) -> list[tuple[str, str] | None]:

@@ -137,6 +137,16 @@ class Session:
         """Return the sequence number of the current connection; 0 if there is none."""
         return 0 if self._current is None else self._current.number
 
+    @property
+    def application(self) -> str:
+        """Return the name that the program has given itself, or an empty text."""
+        return self._labels.get("AppName", "")
+
+    def find_connection(self, ability: str) -> Connected | None:
+        """Return the current connection if its server has announced an ability. This sends no request."""
+        current = self._current
+        return current if current is not None and ability in current.connection.abilities else None
+
     async def run(self) -> None:
         """Connect and reconnect, forever."""
         pause_seconds = CLIENT_BACK_OFF_SECONDS

@@ -170,12 +170,16 @@ def blocking_iterator(
             changes = Changes(loop, loop.wait_for(_enter(manager)))
         except NacosCoreError as error:
             raise error.with_traceback(None) from None
+        failure = None
         try:
             yield changes
+        except Exception as error:
+            failure = error
+            raise
         finally:
             with suppress(loop.end_error):
                 loop.wait_for(changes._end())
-                loop.wait_for(_leave(manager))
+                loop.wait_for(_leave(manager, failure))
 
     original = signature(method)
     (state,) = [each for values in get_args(original.return_annotation)[:1] for each in get_args(values)] or [Any]
@@ -189,5 +193,5 @@ async def _enter(manager: AbstractAsyncContextManager[Result]) -> Result:
     return await manager.__aenter__()
 
 
-async def _leave(manager: AbstractAsyncContextManager[object]) -> None:
-    await manager.__aexit__(None, None, None)
+async def _leave(manager: AbstractAsyncContextManager[object], failure: Exception | None = None) -> None:
+    await manager.__aexit__(None if failure is None else type(failure), failure, None)

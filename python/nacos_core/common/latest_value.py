@@ -31,6 +31,9 @@ class LatestValue(Generic[State]):
         self._read = read
         self._changed = new_event()
         self._changed.set()
+        self.on_ask: Callable[[], None] = lambda: None
+        """Called when the consumer asks for the next value, so it has finished with the last one."""
+        self.on_take: Callable[[State], None] = lambda state: None
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self._read()!r}>"
@@ -43,6 +46,9 @@ class LatestValue(Generic[State]):
         return self
 
     async def __anext__(self) -> State:
+        self.on_ask()
         await self._changed.wait()
         self._changed = self._new_event()
-        return self._read()
+        state = self._read()
+        self.on_take(state)
+        return state

@@ -16,7 +16,7 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.config.rules import known_type
 from nacos_core.system.atomic_file import replace_atomically
-from nacos_core.tools import config_attributes, config_content, config_gray, remote, review_options
+from nacos_core.tools import config_attributes, config_content, config_delivery, config_gray, remote, review_options
 from nacos_core.tools.config_gray import format_time, key_of
 from nacos_core.tools.namespace import add_namespace
 from nacos_core.tools.parser import Parser
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from nacos_core.client import Config
     from nacos_core.client.admin import Admin, HistoryEvent
 
-_COMMANDS: Final = "get|set|remove|list|watch|history|rollback|diff|gray|export|import|plan|apply|applies|undo"
+_COMMANDS: Final = "get|set|remove|list|watch|delivery|history|rollback|diff|gray|export|import|plan|apply|applies|undo"
 _SHOWN_COUNT: Final = 10
 """Maximum number of configurations listed per reason after an import."""
 _NAMESPACE_ABSENT: Final = 22001
@@ -91,6 +91,7 @@ def build_parser() -> Parser:
     listing.add_argument("--application", default="")
     listing.add_argument("--type", default="", help="separated by commas")
     command("watch", "print the content now and after each change, until interrupted", "data_id")
+    command("delivery", config_delivery.SUMMARY, "data_id")
     history = command("history", "list the history of a configuration, newest event first", "data_id")
     history.add_argument("--count", type=int, default=100, help="maximum number of events (%(default)s)")
     rollback = command("rollback", "publish the version that `get --event` prints", "data_id")
@@ -187,6 +188,7 @@ def main(arguments: list[str]) -> int:
         "remove": _remove,
         "list": _list,
         "watch": _watch,
+        "delivery": config_delivery.show,
         "history": _history,
         "rollback": _roll_back,
         "diff": _difference,

@@ -51,6 +51,7 @@ FOR_ALL_USERS = {
         for path in ("config/search", "config/contents", "config/delivery/list", "config/gray/all", "history/changes")
     ),
 }
+REPORT = "/nacos/v3/client/cs/config/report"
 BY_IDS = {
     *(
         ("POST", f"/nacos/v3/{api}/cs/config/{operation}")
@@ -143,7 +144,7 @@ def test_user_without_permissions_is_refused_by_all_routes(node: NodeProcess, ac
 def test_read_and_write_permissions_are_separate(node: NodeProcess, accounts: Accounts, action: str) -> None:
     answers = request_all(node, accounts.add(f"all-{action}", all=action))
     for (method, path), answer in answers.items():
-        is_read = method == "GET" or path == phrases.V1_LISTEN or (method, path) in SEARCHES
+        is_read = method == "GET" or path in (phrases.V1_LISTEN, REPORT) or (method, path) in SEARCHES
         is_for_users = api.ACCESS[method, path] == "permission" and is_read == (action == "r")
         is_for_users &= (method, path) not in NEED_BOTH
         is_of_namespaces = method == "GET" and "/namespace" in path and "prometheus" not in path
@@ -159,7 +160,7 @@ def test_reader_role_reads_everything_and_changes_nothing(node: NodeProcess, acc
     refused = {route for route, answer in answers.items() if answer.status == 403}
     changes = {(method, path) for method, path in answers if method != "GET" and path != phrases.V1_LISTEN}
     assert refused - changes == NOT_FOR_READERS
-    assert changes - refused - BY_IDS == SEARCHES
+    assert changes - refused - BY_IDS == {*SEARCHES, ("POST", REPORT)}
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         lock = {"key": "of-support", "lockType": "NACOS_LOCK", "expiredTime": 1000}

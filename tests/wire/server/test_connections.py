@@ -28,6 +28,7 @@ def test_abilities_are_sent_only_to_clients_that_sent_theirs(timed_node: TimedNo
             "supportPersistentInstanceByGrpc",
             "fuzzyWatch",
             "lock",
+            "configReports",
             "mcp",
             "mcpDraftRelease",
             "agent",

@@ -1,4 +1,4 @@
-/** Configurations that clients listen to, those with outdated clients first. */
+/** Configurations that clients listen to, those with rejections and outdated clients first. */
 
 import { ALL_NAMESPACES, href, namespace, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
@@ -71,21 +71,30 @@ function place(row: Summary, column: string): string | number {
     name: row.dataId,
     group: row.groupName,
     clients: row.clientCount,
-    state: row.exists ? row.behindCount : Infinity,
+    state: row.exists && !row.rejectedCount ? row.behindCount : Infinity,
     time: row.modifyTime,
   };
   return places[column] ?? "";
 }
 
-/** Only a configuration whose clients are all known, and all have the formal version, is green. */
+/** Only a configuration whose clients are all known, and have all applied the formal version, is green. */
 function State({ row, isComplete }: { row: Summary; isComplete: boolean }) {
   const problems = [
+    row.rejectedCount > 0 && <span class="tag bad">{t("rejectedCount", { count: row.rejectedCount })}</span>,
     !row.exists && <span class="tag bad">{t("missing")}</span>,
     row.exists && row.behindCount > 0 && <span class="tag warn">{t("behindCount", { count: row.behindCount })}</span>,
     row.grayCount > 0 && <span class="tag warn">{t("withGray")}</span>,
   ].filter(Boolean);
   if (problems.length) return <>{problems.flatMap((each) => [each, " "])}</>;
-  return isComplete ? <span class="tag good">{t("allCurrent")}</span> : <span class="tag">{t("knownCurrent")}</span>;
+  if (!isComplete) return <span class="tag">{t("knownCurrent")}</span>;
+  const receivedCount = row.clientCount - row.appliedCount;
+  if (receivedCount <= 0) return <span class="tag good">{t("allApplied")}</span>;
+  return (
+    <span class="tag" title={t("receivedText")}>
+      {row.appliedCount > 0 && `${t("appliedCount", { count: row.appliedCount })} · `}
+      {t("receivedCount", { count: receivedCount })}
+    </span>
+  );
 }
 
 function columnsOf(hasNamespace: boolean, isComplete: boolean): Column<Summary>[] {

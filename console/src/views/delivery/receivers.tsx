@@ -1,4 +1,4 @@
-/** The clients that listen to a configuration: which version each has, and which are behind since when. */
+/** The clients that listen to a configuration: which version each has, and what each has done with it. */
 
 import { href, namespace, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
@@ -10,6 +10,7 @@ import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";
 import { readsAll } from "../../session";
+import { Rejections } from "./rejections";
 import { SilentMembers } from "./silent";
 import { t } from "./texts";
 import "./receivers.css";
@@ -22,6 +23,7 @@ const REFRESH_SECONDS = 3;
 /** Clients need a moment to load a new version. They are shown as behind after it. */
 const LOADING_MS = 10_000;
 const MD5_LENGTH = 8;
+const STATES: readonly Receiver["state"][] = ["rejected", "behind", "received", "applied"];
 
 export default function Receivers() {
   const key = { namespaceId: namespace(), groupName: queryValue("group"), dataId: queryValue("name") };
@@ -39,6 +41,7 @@ export default function Receivers() {
         <ConfigTabs group={key.groupName} name={key.dataId} current="receivers" />
       </header>
       <SilentMembers count={delivery.data?.silentMemberCount ?? 0} />
+      {delivery.data && <Rejections delivery={delivery.data} />}
       <Show of={delivery}>
         {({ clients, versions, exists }) =>
           clients.length ? (
@@ -48,7 +51,8 @@ export default function Receivers() {
                   {t("missingText")}
                 </p>
               )}
-              <Versions versions={versions} clientCount={clients.length} />
+              <Versions versions={versions} clients={clients} />
+              {clients.some((each) => each.state === "received") && <p class="muted">{t("receivedText")}</p>}
               <Clients clients={clients} versions={versions} />
             </>
           ) : (
@@ -62,10 +66,16 @@ export default function Receivers() {
   );
 }
 
-/** Colours of versions: current ones are good, and gray releases differ from the formal version. */
-function kindOf(version: Version | undefined): string {
-  if (!version?.isCurrent) return "old";
-  return version.grayName ? "gray" : "current";
+/** Return the colours of versions by their MD5. Only a formal version that all its clients have applied is good. */
+function kindsOf(versions: readonly Version[], clients: readonly Receiver[]): Map<string, string> {
+  const holding = (state: Receiver["state"]) => new Set(clients.filter((each) => each.state === state).map((each) => each.md5));
+  const [rejected, received, applied] = [holding("rejected"), holding("received"), holding("applied")];
+  const kindOf = ({ md5, isCurrent, grayName }: Version) => {
+    if (!isCurrent || rejected.has(md5)) return "old";
+    if (grayName) return "gray";
+    return applied.has(md5) && !received.has(md5) ? "current" : "received";
+  };
+  return new Map(versions.map((each) => [each.md5, kindOf(each)]));
 }
 
 /** Return the value for the address. */
@@ -77,14 +87,15 @@ function shorten(md5: string): string {
   return md5.slice(0, MD5_LENGTH) || t("nothing");
 }
 
-function Versions({ versions, clientCount }: { versions: readonly Version[]; clientCount: number }) {
+function Versions({ versions, clients }: { versions: readonly Version[]; clients: readonly Receiver[] }) {
+  const kinds = kindsOf(versions, clients);
   const chosen = queryValue("version");
   const query = { group: queryValue("group"), name: queryValue("name") };
   return (
     <section class="held-versions" aria-label={t("versions")}>
       <div class="held-bar" aria-hidden="true">
         {versions.map((each) => (
-          <span key={each.md5} class={kindOf(each)} style={{ flexGrow: each.clientCount }} />
+          <span key={each.md5} class={kinds.get(each.md5)} style={{ flexGrow: each.clientCount }} />
         ))}
       </div>
       <ul>
@@ -95,9 +106,9 @@ function Versions({ versions, clientCount }: { versions: readonly Version[]; cli
               aria-pressed={chosen === idOf(each.md5)}
               onClick={() => setQuery({ version: chosen === idOf(each.md5) ? undefined : idOf(each.md5), at: undefined })}
             >
-              <span class={`held-mark ${kindOf(each)}`} />
+              <span class={`held-mark ${kinds.get(each.md5)}`} />
               <strong>{each.clientCount === 1 ? t("oneClient") : t("clientCount", { count: each.clientCount })}</strong>
-              <span class="muted">{Math.round((100 * each.clientCount) / clientCount)} %</span>
+              <span class="muted">{Math.round((100 * each.clientCount) / clients.length)} %</span>
             </button>
             <span class="code">{shorten(each.md5)}</span>
             <span class="muted">
@@ -125,11 +136,12 @@ function Clients({ clients, versions }: { clients: readonly Receiver[]; versions
   const shown = clients.filter(
     (each) =>
       (show !== "behind" || each.isBehind) &&
+      (show !== "rejected" || each.state === "rejected") &&
       (!show.startsWith("gray:") || each.grayName === show.slice("gray:".length)) &&
       (!version || idOf(each.md5) === version) &&
       [each.clientIp, each.appName, each.clientId, each.version].some((word) => word?.toLowerCase().includes(part)),
   );
-  shown.sort((a, b) => Number(b.isBehind) - Number(a.isBehind));
+  shown.sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const rows = useLocalRows(shown, place, JSON.stringify([text, show, version]));
   const releases = versions.flatMap((each) => (each.grayName ? [each.grayName] : []));
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
@@ -144,13 +156,14 @@ function Clients({ clients, versions }: { clients: readonly Receiver[]; versions
           options={[
             { value: "", text: t("allClients") },
             { value: "behind", text: t("onlyBehindClients") },
+            { value: "rejected", text: t("onlyRejected") },
             ...releases.map((name) => ({ value: `gray:${name}`, text: t("grayRelease", { name }) })),
           ]}
         />
       </Filters>
       <Table
         label={t("clients")}
-        columns={columnsOf(versions)}
+        columns={columnsOf(kindsOf(versions, clients))}
         rows={rows}
         rowKey={(row) => row.clientId ?? `${row.clientIp} ${row.md5}`}
         empty={<Empty title={t("noMatch")} />}
@@ -160,16 +173,23 @@ function Clients({ clients, versions }: { clients: readonly Receiver[]; versions
 }
 
 function place(row: Receiver, column: string): string | number {
-  if (column === "state") return row.isBehind ? -(row.behindSince ?? 0) : -Infinity;
+  if (column === "state") return `${STATES.indexOf(row.state)} ${row.behindSince ?? ""}`;
   if (column === "version") return row.md5;
   if (column === "application") return row.appName ?? "";
   return `${row.clientIp}:${row.clientPort ?? 0}`;
 }
 
-/** Say whether a client has the version that it should have. */
-export function ReceiverState({ client }: { client: Receiver }) {
-  if (!client.isBehind && client.grayName) return <span class="tag warn">{t("grayRelease", { name: client.grayName })}</span>;
-  if (!client.isBehind) return <span class="tag good">{t("upToDate")}</span>;
+/** Say whether a client has the version that it should have, and what it has done with it. */
+function ReceiverState({ client }: { client: Receiver }) {
+  if (client.state !== "behind") {
+    const kind = { rejected: "bad", received: "", applied: "good" }[client.state];
+    return (
+      <span class={`tag ${kind}`} title={client.reason}>
+        {t(client.state)}
+        {client.grayName && ` · ${t("grayRelease", { name: client.grayName })}`}
+      </span>
+    );
+  }
   const since = client.behindSince;
   if (since !== null && Date.now() - since < LOADING_MS) return <span class="tag">{t("loading")}</span>;
   return (
@@ -195,8 +215,7 @@ function Client({ client }: { client: Receiver }) {
   return client.clientId && readsAll() ? <a href={href("client", { id: client.clientId })}>{name}</a> : name;
 }
 
-function columnsOf(versions: readonly Version[]): Column<Receiver>[] {
-  const known = new Map(versions.map((each) => [each.md5, each]));
+function columnsOf(kinds: ReadonlyMap<string, string>): Column<Receiver>[] {
   return [
     {
       name: "client",
@@ -226,7 +245,7 @@ function columnsOf(versions: readonly Version[]): Column<Receiver>[] {
       width: "104px",
       cell: (row) => (
         <span class="code" title={row.md5}>
-          <span class={`held-mark ${kindOf(known.get(row.md5))}`} /> {shorten(row.md5)}
+          <span class={`held-mark ${kinds.get(row.md5)}`} /> {shorten(row.md5)}
         </span>
       ),
       isSortable: true,

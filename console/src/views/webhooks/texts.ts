@@ -14,8 +14,8 @@ export const t = textsOf({
   done: ["Done", "完成"],
   events: ["Events", "事件"],
   eventsHelp: [
-    "Empty: all. Or some of config, value, review, rollout, service, cluster",
-    "留空表示全部，或填写 config、value、review、rollout、service、cluster",
+    "Empty: all. Or some of config, value, review, rollout, client, service, cluster",
+    "留空表示全部，或填写 config、value、review、rollout、client、service、cluster",
   ],
   failing: ["failing", "失败"],
   format: ["Format", "格式"],

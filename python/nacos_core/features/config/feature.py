@@ -22,13 +22,14 @@ from nacos_core.features.config.api import (
     listeners,
     queries,
     quotas,
+    reports,
     schemas,
     search,
 )
 from nacos_core.features.config.change_sets import Applies, ApplyChanges, ApplyWithValues
 from nacos_core.features.config.history import Retention, Setbacks, free_history
 from nacos_core.features.config.quotas import Quotas
-from nacos_core.features.config.reports import ClientReports
+from nacos_core.features.config.reports import ABILITY, ClientReports
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
 from nacos_core.features.config.tasks.masks import MaskGuard
@@ -36,15 +37,18 @@ from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.references import ReferenceGuard
+from nacos_core.features.config.tasks.reports import ReportService
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.options import Strictness
+from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
+from nacos_core.server.metrics import Family, single
 from nacos_core.server.writes import Step
 
 
 def _open(host: Host) -> None:
     host.keep(ConfigCommands(host.hub.configs.get))
-    host.keep(ClientReports())
+    host.keep(ReportService(host))
     strictness = host.settings.config_validation
     validator = ContentValidator(strictness, host.context.state, host.process_events, host.open_process)
     host.keep_running("schemas", host.keep(validator).run)
@@ -80,6 +84,14 @@ async def _start(host: Host) -> None:
     await defaults.start(host.tasks("quotas", restarts=True))
 
 
+def _measure(context: Context) -> Iterator[Family]:
+    counts = context.own(ClientReports).received_counts
+    samples = [({"outcome": str(outcome)}, float(count)) for outcome, count in counts.items()]
+    yield Family("config_reports_total", "counter", "Reports of clients on versions, without repetitions.", samples)
+    rejections_count = sum(map(len, context.own(ReportService).find_rejected().values()))
+    yield single("config_rejections", "gauge", "Rejections of versions that clients still get.", rejections_count)
+
+
 FEATURE: Final = Feature(
     state=[lambda state: Quotas(state.hub), lambda state: Applies(), lambda state: Setbacks(state.hub)],
     commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues),
@@ -102,10 +114,13 @@ FEATURE: Final = Feature(
         quotas,
         schemas,
         grpc,
+        reports,
     ],
     rare_endpoints=[f"{__package__}.api.applies", f"{__package__}.api.values"],
+    abilities={ABILITY: True},
     open=_open,
     steps=_steps,
     start=_start,
+    metrics=_measure,
     free_surplus=lambda context, missing_bytes: free_history(context.hub.configs, missing_bytes),
 )

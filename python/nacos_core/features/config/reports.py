@@ -1,4 +1,4 @@
-"""Reports of clients on whether they have applied or rejected a version.
+"""Reports of clients on whether they have applied or rejected a version (docs/delivery.md).
 
 Each member keeps the reports that it has received in memory. Clients send them again after a new connection.
 """
@@ -13,6 +13,8 @@ from nacos_core.common.names import Key
 
 ABILITY: Final = "configReports"
 """Entry in the table of abilities. Clients send no report over gRPC to a server without it."""
+BATCH_COUNT_MAX: Final = 100
+"""Reports in one gRPC request."""
 REASON_CHARACTERS_MAX: Final = 200
 KEPT_SECONDS: Final = 600
 """Lifetime of a report over HTTP, and of one over gRPC after the end of its connection."""
@@ -39,6 +41,8 @@ class ClientReport(msgspec.Struct, frozen=True, array_like=True, gc=False):
     application: str = ""
     is_connection: bool = False
     """It came over gRPC, so ``client`` is the id of a listener."""
+    process: str = ""
+    """Over gRPC: a name that the client keeps from one connection to the next."""
 
 
 class ClientReports:
@@ -56,6 +60,11 @@ class ClientReports:
 
     def __len__(self) -> int:
         return sum(map(len, self._seen_ms.values()))
+
+    @property
+    def keys(self) -> Iterable[Key]:
+        """The configurations with reports."""
+        return self._reports.keys()
 
     def add(self, key: Key, report: ClientReport) -> None:
         """Store a report in place of the earlier one of its client."""
@@ -102,5 +111,6 @@ class ClientReports:
 
 
 def keep_latest(reports: Iterable[ClientReport]) -> list[ClientReport]:
-    """Return the latest report of each client. Over HTTP, a client may report to another member each time."""
-    return list({each.client: each for each in sorted(reports, key=lambda each: each.reported_ms)}.values())
+    """Return the latest report of each client, which may have used several members or connections."""
+    ordered = sorted(reports, key=lambda each: each.reported_ms)
+    return list({each.process or each.client: each for each in ordered}.values())

@@ -99,6 +99,9 @@ class Announce(_OfWebhooks, frozen=True, tag="webhook.announce"):
 
     event: Event
 
+    def needed_version(self) -> int:
+        return 3 if self.event.type == "client.rejected" else self.min_version
+
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Webhooks].announce(self.event)
         return None

@@ -12,6 +12,7 @@ EventType: TypeAlias = Literal[
     "review.requested",
     "review.decided",
     "rollout.ended",
+    "client.rejected",
     "service.down",
     "service.recovered",
     "cluster.trouble",

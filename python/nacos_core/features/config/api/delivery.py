@@ -1,19 +1,29 @@
-"""Delivery of configurations: which clients listen, which version each has, and since when some are behind."""
+"""Delivery of configurations: which clients listen, which version each has, and what each has done with it."""
 
+from functools import partial
 from typing import Final
 
 import msgspec
-import trio
 
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
-from nacos_core.consensus.membership.observations import ClientQuery, Row
+from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.changes import GRAY_TERMS
 from nacos_core.features.config.api.parameters import KEY, check_same_namespace
+from nacos_core.features.config.receivers import (
+    REPORTS,
+    ListeningClient,
+    count_receivers,
+    find_served,
+    join_reports,
+    read_clients,
+    read_reports,
+)
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, may
 from nacos_core.server.call import Call
+from nacos_core.server.clients.members import ask_members
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Input, Parameters, composed, flag, text
 
@@ -21,26 +31,15 @@ DELIVERY_SHOWN_COUNT: Final = 1000
 """Configurations with listeners that the web console shows."""
 
 
-class ListeningClient(msgspec.Struct, rename="camel"):
-    """A client that listens to a configuration."""
+class OtherRejection(msgspec.Struct, rename="camel"):
+    """The rejection of a current version by a client that does not listen, such as one that failed at its start."""
 
     client_ip: str
+    app_name: str
     md5: str
-    """Version that the client has; empty for none."""
-    current_md5: str
-    """Version that it should have."""
-    is_selected: bool
-    """The planned gray release selects the client."""
-    client_id: str | None = None
-    """Null for clients that poll over HTTP, like the port, the application and the version."""
-    client_port: int | None = None
-    app_name: str | None = None
-    version: str | None = None
-    gray_name: str | None = None
-    """The gray release that the client gets."""
-    is_behind: bool = False
-    behind_since: int | None = None
-    """When the version of the client was replaced."""
+    gray_name: str | None
+    reason: str
+    reported: int
 
 
 class HeldVersion(msgspec.Struct, rename="camel"):
@@ -64,9 +63,7 @@ class Delivery(msgspec.Struct, rename="camel"):
     versions: list[HeldVersion]
     silent_member_count: int
     """Members that did not respond. Their clients are missing."""
-
-
-_read_clients: Final = msgspec.json.Decoder(list[ListeningClient]).decode
+    other_rejections: list[OtherRejection]
 
 
 class ShowDelivery(Parameters):
@@ -88,27 +85,25 @@ async def get_delivery(call: Call, asked: ShowDelivery) -> Delivery:
     """
     planned = asked.planned or asked.planned_tagv2
     rule = (planned.kind, planned.rule) if planned else ("", "")
-    rows, silent_count = await ask_members(call, ClientQuery("config-listeners", (*asked.key, *rule)))
-    clients = [client for row in rows for client in _read_clients(row[0])]
-    versions = _Versions(call, asked.key)
-    await call.context.background.for_each(clients, versions.add)
+    context = call.context
+    rows, silent_count = await ask_members(context, ClientQuery("config-listeners", (*asked.key, *rule)))
+    clients = [client for row in rows for client in read_clients(row[0])]
+    query = ClientQuery("clients", (REPORTS, msgspec.json.encode(asked.key).decode()))
+    rows, later_silent_count = await ask_members(context, query)
+    rest = await context.background.run_in_thread(
+        join_reports, clients, (each for row in rows for each in read_reports(row[0]))
+    )
+    versions, served = _Versions(call, asked.key), find_served(context.hub.configs, asked.key)
+    await context.background.for_each(clients, versions.add)
+    rejections = [
+        OtherRejection(
+            each.ip, each.application, versions.name(each.md5), served[each.md5] or None, each.reason, each.reported_ms
+        )
+        for each in rest
+        if each.md5 in served
+    ]
     held = sorted(versions.held.values(), key=lambda each: -(each.published or 0))
-    return Delivery(versions.exists, clients, held, silent_count)
-
-
-async def ask_members(call: Call, query: ClientQuery) -> tuple[list[Row], int]:
-    """Return the results of all members, and the number of members that did not respond."""
-    cluster, queries = call.context.cluster, call.context.cluster_query
-    own: list[Row] = []
-
-    async def ask_own() -> None:
-        own.extend(await queries.own(query))
-
-    async with trio.open_nursery() as nursery:
-        nursery.start_soon(ask_own)
-        remote = await queries.remote_by_member(query)
-    silent = {each.node_id for each in cluster.members()} - {cluster.node_id, *remote}
-    return [*own, *(row for node_id in sorted(remote) for row in remote[node_id])], len(silent)
+    return Delivery(versions.exists, clients, held, max(silent_count, later_silent_count), rejections)
 
 
 class _Versions:
@@ -143,7 +138,7 @@ class _Versions:
                 self._has_templates = True
                 self._published[version.md5] = served.last_modified_ms
 
-    def _name(self, md5: str) -> str:
+    def name(self, md5: str) -> str:
         """Return the MD5 of the stored version that a client has, or a number for an earlier finished content."""
         if md5 not in self._names and self._has_templates:
             self._earlier_count += 1
@@ -152,8 +147,7 @@ class _Versions:
 
     def add(self, client: ListeningClient) -> None:
         """Count the version of a client, and note since when it is behind."""
-        client.is_behind = client.md5 != client.current_md5
-        client.md5, client.current_md5 = self._name(client.md5), self._name(client.current_md5)
+        client.md5, client.current_md5 = self.name(client.md5), self.name(client.current_md5)
         self._find(client.md5).client_count += 1
         self._find(client.current_md5).is_current = True
         if client.is_behind:
@@ -182,10 +176,14 @@ class DeliverySummary(msgspec.Struct, rename="camel"):
     behind_count: int
     gray_count: int = 0
     """Number of gray releases. Their clients are not behind, although they lack the formal version."""
+    applied_count: int = 0
+    """Listeners that have reported that they use their version."""
+    rejected_count: int = 0
+    """Clients that have rejected a current version, including those that do not listen."""
 
 
 class FoundDeliveries(msgspec.Struct, rename="camel"):
-    """Configurations with listeners: those with clients that are behind first."""
+    """Configurations with listeners: first those with rejections, then those with clients that are behind."""
 
     total_count: int
     items: list[DeliverySummary]
@@ -197,7 +195,7 @@ class FindDeliveries(Parameters):
     namespace: str = text("namespaceId", "Namespace id (default: public), or `*` for all.")
     name: str = text("dataId", "Part of the data id.", strip=True)
     group: str = text("groupName", "Part of the group.", strip=True)
-    is_behind: bool = flag("behind", "Only configurations with clients that are behind.")
+    is_behind: bool = flag("behind", "Only configurations with clients that are behind or have rejected a version.")
 
 
 @endpoint(GET("/nacos/v3/console/cs/config/delivery/list"), access="identity", response=FoundDeliveries)
@@ -207,23 +205,29 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
     check_same_namespace(call, namespace)
     if namespace:
         check_key(namespace, "", "")
-    found: dict[Key, DeliverySummary] = {}
+    context = call.context
+    found, silent_count = await count_receivers(namespace, partial(ask_members, context), context.background.for_each)
+    matches: list[DeliverySummary] = []
 
-    def add(row: Row) -> None:
-        key = row[0], row[1], row[2]
-        if asked.group not in key[1] or asked.name not in key[2]:
-            return
-        if key not in found:
-            if not may(call.context, call.request, "r", "config", key):
-                return
-            found[key] = DeliverySummary(*key, exists=False, modify_time=0, client_count=0, behind_count=0)
-        found[key].client_count += int(row[3])
-        found[key].behind_count += int(row[4])
+    def add(key: Key) -> None:
+        counts = found[key]
+        is_wanted = asked.group in key[1] and asked.name in key[2]
+        has_trouble = counts.behind_count or counts.rejected_count
+        if is_wanted and (has_trouble or not asked.is_behind) and may(context, call.request, "r", "config", key):
+            summary = DeliverySummary(*key, False, 0, counts.count, counts.behind_count)
+            summary.applied_count, summary.rejected_count = counts.applied_count, counts.rejected_count
+            matches.append(summary)
 
-    rows, silent_count = await ask_members(call, ClientQuery("config-listeners", (namespace,)))
-    await call.context.background.for_each(rows, add)
-    matches = [each for each in found.values() if each.behind_count or not asked.is_behind]
-    matches.sort(key=lambda each: (not each.behind_count, each.namespace_id, each.group_name, each.data_id))
+    await context.background.for_each(found, add)
+    matches.sort(
+        key=lambda each: (
+            not each.rejected_count,
+            not each.behind_count,
+            each.namespace_id,
+            each.group_name,
+            each.data_id,
+        )
+    )
     shown = matches[:DELIVERY_SHOWN_COUNT]
     for each in shown:
         key = each.namespace_id, each.group_name, each.data_id

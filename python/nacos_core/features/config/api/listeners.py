@@ -10,10 +10,10 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Row
-from nacos_core.features.config.api.delivery import ask_members
 from nacos_core.features.config.api.parameters import CLIENT_TAG, KEY, NAMESPACE_INPUT, TAG, read_namespace
 from nacos_core.features.config.rules import check_key, group_key
 from nacos_core.server.call import DEFERRED, Call, Deferred
+from nacos_core.server.clients.members import ask_members
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, POST, core_endpoint, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, lenient_flag, optional_text, text
 from nacos_core.server.writers import MissingParameter
@@ -119,7 +119,7 @@ class HeldConfigs(Parameters):
 @endpoint(GET("/nacos/v3/admin/cs/metrics/cluster"), access="reader", response=dict[str, str | bool])
 async def list_held_configs(call: Call, asked: HeldConfigs) -> dict[str, str | bool]:
     """Return the configurations that the clients at an IP address hold. `complete`: all members have answered."""
-    rows, silent_count = await ask_members(call, asked.query)
+    rows, silent_count = await ask_members(call.context, asked.query)
     return {**_by_name(rows), "complete": not silent_count}
 
 

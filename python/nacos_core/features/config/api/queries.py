@@ -50,13 +50,17 @@ def _read_client_key(call: Call, data_id: str | None, group: str | None, namespa
     return key
 
 
+CLIENT_KEY: Final = composed(
+    _read_client_key,
+    DATA_ID_INPUT,
+    Input("groupName", "Group.", also=("group",)),
+    Input("namespaceId", "Namespace id (default: public).", also=("tenant",)),
+)
+"""A configuration that the client may read."""
+
+
 class ClientReadConfig(ReadConfig):
-    key: Key = composed(
-        _read_client_key,
-        DATA_ID_INPUT,
-        Input("groupName", "Group.", also=("group",)),
-        Input("namespaceId", "Namespace id (default: public).", also=("tenant",)),
-    )
+    key: Key = CLIENT_KEY
 
 
 @endpoint(GET("/nacos/v1/cs/configs", audience=CLIENT), access="permission", content="bare", statuses=(304, 404))

@@ -8,6 +8,7 @@ from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.delivery import Delivery
 from nacos_core.features.webhooks.tasks.differences import Differences
+from nacos_core.features.webhooks.tasks.rejections import watch_rejections
 from nacos_core.features.webhooks.tasks.watches import watch_cluster, watch_services
 
 if TYPE_CHECKING:
@@ -32,6 +33,7 @@ async def run_webhooks(host: "Host") -> None:
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(watch_services, host)
+        nursery.start_soon(watch_rejections, host)
         nursery.start_soon(watch_cluster, host, send_directly)
         while webhooks.targets:
             changed = trio.Event()

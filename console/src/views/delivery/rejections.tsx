@@ -1,0 +1,36 @@
+import type { Data } from "../../api/client";
+import { t } from "./texts";
+
+const REASONS_SHOWN_COUNT = 5;
+const CLIENTS_SHOWN_COUNT = 3;
+
+/** Say why clients have rejected a current version. This includes those that have failed at their start. */
+export function Rejections({ delivery }: { delivery: Data<"/nacos/v3/console/cs/config/delivery"> }) {
+  const rejections = [
+    ...delivery.clients.filter((each) => each.state === "rejected").map((each) => ({ ...each, note: "" })),
+    ...delivery.otherRejections.map((each) => ({ ...each, note: `(${t("notListening")})` })),
+  ];
+  if (!rejections.length) return null;
+  const clients = new Map<string, Set<string>>();
+  for (const { reason, grayName, appName, clientIp, note } of rejections) {
+    const text = [grayName && t("grayRelease", { name: grayName }), reason || t("noReason")].filter(Boolean).join(": ");
+    const name = [appName !== "unknown" && appName, clientIp, note].filter(Boolean).join(" ");
+    clients.set(text, (clients.get(text) ?? new Set<string>()).add(name));
+  }
+  return (
+    <div class="notice rejections" role="alert">
+      <div>
+        {t("rejectedText", { count: rejections.length })}
+        <ul>
+          {[...clients].slice(0, REASONS_SHOWN_COUNT).map(([text, names]) => (
+            <li key={text}>
+              <strong>{text}</strong> · {[...names].slice(0, CLIENTS_SHOWN_COUNT).join(", ")}
+              {names.size > CLIENTS_SHOWN_COUNT && ", …"}
+            </li>
+          ))}
+          {clients.size > REASONS_SHOWN_COUNT && <li>…</li>}
+        </ul>
+      </div>
+    </div>
+  );
+}

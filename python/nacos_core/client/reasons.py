@@ -1,0 +1,64 @@
+"""The reasons of rejections that the client sends to the server.
+
+Errors of parsers and validators may quote a value. So no text of an error is passed on: a reason consists only of
+constant words, numbers of lines, and names that the program has declared.
+"""
+
+import re
+from contextlib import suppress
+from typing import Any, Final, get_args
+
+from nacos_core.client import documents
+
+_NAMED_COUNT: Final = 5
+_PLACES: Final = re.compile(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
+"""The place in an error of msgspec, and those in the text that ``documents`` makes of an error of pydantic."""
+_MISSING: Final = re.compile(r"^Object missing required field `([^`]*)`")
+_EXPECTED: Final = re.compile(
+    r"(?:^Expected `|: Input should be a valid )(int|integer|float|number|bool|boolean|str|string|array|list|object)\b"
+)
+
+
+def explain_syntax(error: Exception, format: str) -> str:
+    """Return the reason for a content that cannot be parsed."""
+    line = re.search(r"\bline (\d{1,7}),? column \d+", str(error))
+    return f"cannot be read as {format}" + (f", line {line[1]}" if line else "")
+
+
+def explain_mismatch(error: Exception, schema: type) -> str:
+    """Return the reason for a document that the class of the settings does not accept."""
+    text, declared = str(error), _list_declared(schema)
+    paths = [each["path"] or each["location"] or "" for each in _PLACES.finditer(text)]
+    if missing := _MISSING.match(text):
+        paths = [f"{paths[-1] if paths else ''}.{missing[1]}"]
+    steps = [[step if step in declared else "*" for step in re.findall(r"\[[^]]*]|[^.[]+", path)] for path in paths]
+    names = list(dict.fromkeys(".".join(each) for each in steps if set(each) - {"*"}))[:_NAMED_COUNT]
+    if not names:
+        return f"does not fit {getattr(schema, '__name__', 'the settings')}"
+    if missing:
+        return f"{names[0]} is missing"
+    if len(names) == 1 and (expected := _EXPECTED.search(text)):
+        return f"{names[0]}: expected {expected[1]}"
+    return f"invalid or missing: {', '.join(names)}"
+
+
+def explain_failure(part: str, error: BaseException) -> str:
+    """Return the reason for an exception in a part of the program."""
+    return f"{part} raised {type(error).__name__}"
+
+
+def _list_declared(schema: type) -> set[str]:
+    """Return the names of the fields of a class, and of all classes in it."""
+    names: set[str] = set()
+    rest: list[Any] = [schema]
+    visited: set[type] = set()
+    while rest:
+        kind = rest.pop()
+        rest += get_args(kind)
+        if isinstance(kind, type) and kind not in visited:
+            visited.add(kind)
+            with suppress(Exception):  # of annotations that cannot be resolved; the reason is only less exact then
+                fields = documents.list_fields(kind)
+                names.update(fields)
+                rest += fields.values()
+    return names

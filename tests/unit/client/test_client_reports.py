@@ -1,0 +1,216 @@
+"""The client reports which versions it has applied or rejected, and never a value."""
+
+import enum
+import subprocess
+import sys
+from dataclasses import dataclass, field
+from typing import Any
+
+import httpx
+import msgspec
+import pydantic
+import pytest
+
+import nacos_core
+import nacos_core.testing
+from nacos_core import InvalidSettings, SettingsError, cli
+from nacos_core.client import reports
+from nacos_core.client.errors import ServerRefused
+from nacos_core.client.live import LiveSettings
+from nacos_core.client.model import Config
+from nacos_core.client.session import Session
+from support.cluster_process import wait_until
+from support.node_process import NodeProcess, clean_environment
+from support.patience import PATIENCE_S
+
+NAME = "app.yaml"
+
+
+@dataclass
+class Pool:
+    pool: int
+    name: str = ""
+
+
+@pytest.fixture(autouse=True)
+def patient_reports(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(reports, "_FLUSH_SECONDS", PATIENCE_S)
+
+
+@pytest.fixture
+def server():
+    with nacos_core.testing.server() as running:
+        running.config.publish(NAME, "pool: 10")
+        yield running
+
+
+@pytest.fixture
+def client(server):
+    with nacos_core.connect(server.address, application="orders") as opened:
+        yield opened
+
+
+def find_states(server, name: str = NAME) -> list[tuple[str, str]]:
+    url = f"http://{server.address}/nacos/v3/console/cs/config/delivery"
+    found = httpx.get(url, params={"dataId": name, "groupName": "DEFAULT_GROUP"}, trust_env=False).json()["data"]
+    listening = [(each["state"], each["reason"]) for each in found["clients"]]
+    return listening + [("gone", each["reason"]) for each in found["otherRejections"]]
+
+
+def wait_for(server, state: str, reason: str = "", name: str = NAME) -> None:
+    wait_until(
+        lambda: find_states(server, name) == [(state, reason)], PATIENCE_S, lambda: str(find_states(server, name))
+    )
+
+
+def test_live_settings_report_each_version(server, client, capsys) -> None:
+    client.config.live(NAME, Pool)
+    wait_for(server, "applied")
+    server.config.publish(NAME, "pool: s3cret")
+    wait_for(server, "rejected", "pool: expected int")
+    assert cli.main(["config", "delivery", NAME, "--server", server.address]) == 1
+    assert capsys.readouterr().out.endswith("rejected  pool: expected int\n1 rejected\n")
+    server.config.remove(NAME)
+    wait_for(server, "rejected", "the application needs this configuration")
+    server.config.publish(NAME, "pool: 10")
+    wait_for(server, "applied")
+    assert cli.main(["config", "delivery", NAME, "--server", server.address]) == 0
+
+
+def test_failed_callback_is_a_rejection_until_it_succeeds(server, client) -> None:
+    def resize(new: Pool) -> None:
+        if new.pool > 50:
+            raise OverflowError(new)
+
+    client.config.live(NAME, Pool, on_change=resize)
+    for content in ("pool: 99", "pool: 99  # the same value causes no call"):
+        server.config.publish(NAME, content)
+        wait_for(server, "rejected", "on_change raised OverflowError")
+    server.config.publish(NAME, "pool: 11")
+    wait_for(server, "applied")
+
+
+def test_only_the_invalid_layer_is_rejected(server, client) -> None:
+    server.config.publish("base.yaml", "name: a")
+    errors: list[InvalidSettings] = []
+    client.config.live(["base.yaml", NAME], Pool, on_error=errors.append)
+    server.config.publish(NAME, "pool: many")
+    wait_for(server, "rejected", "pool: expected int")
+    wait_for(server, "applied", name="base.yaml")
+    server.config.publish("base.yaml", "name: b")
+    wait_until(lambda: len(errors) == 2, PATIENCE_S, lambda: str(errors))
+    wait_for(server, "received", name="base.yaml")
+    server.config.publish(NAME, "pool: 11")
+    wait_for(server, "applied", name="base.yaml")
+
+
+def test_application_that_dies_at_its_start_has_reported(server) -> None:
+    server.config.publish(NAME, "pool: [")
+    program = (
+        "import nacos_core, nacos_core.client.reports as reports, os, sys\n"
+        f"reports._FLUSH_SECONDS = {PATIENCE_S}\n"
+        "try: nacos_core.connect(sys.argv[1]).config.live('app.yaml', dict)\n"
+        "except nacos_core.InvalidSettings: os._exit(7)"
+    )
+    assert subprocess.run([sys.executable, "-c", program, server.address], env=clean_environment()).returncode == 7
+    assert find_states(server) == [("gone", "cannot be read as yaml, line 1")]
+
+
+def test_watch_reports_only_an_exception_that_a_version_causes(server, client) -> None:
+    with pytest.raises(TimeoutError), client.config.watch(NAME) as versions:  # noqa: PT012
+        next(versions)
+        wait_for(server, "received")
+        versions.next(timeout_seconds=0.01)
+    assert [state for state, _ in find_states(server)] == ["received"]
+    with pytest.raises(ValueError, match="pool: 10"), client.config.watch(NAME) as versions:
+        int(next(versions).text)
+    assert find_states(server) == [("rejected", "the block of a watch raised ValueError")]
+    client.config.report(client.config.get(NAME))
+    assert find_states(server) == [("applied", "")]
+    with pytest.raises(SettingsError, match="must be a text"):
+        client.config.report(client.config.get(NAME), rejection=ValueError("s3cret"))
+
+
+def test_report_is_repeated_after_a_restart_of_the_server(tmp_path) -> None:
+    with NodeProcess(tmp_path) as node, nacos_core.connect(node.address) as client:
+        client.config.publish(NAME, "pool: 1")
+        client.config.live(NAME, Pool)
+        client.config.publish(NAME, "name: a")
+        wait_for(node, "rejected", "pool is missing")
+        node.kill()
+        node.start()
+        wait_for(node, "rejected", "pool is missing")
+
+
+def test_refused_report_is_repeated_and_disturbs_nobody(server, client, monkeypatch) -> None:
+    request, failures = Session.request, [ServerRefused("busy"), RuntimeError("unexpected")]
+
+    async def refuse(session: Session, type: str, *arguments: Any, **named: Any) -> Any:
+        if type == "ConfigReportRequest" and failures:
+            raise failures.pop()
+        return await request(session, type, *arguments, **named)
+
+    monkeypatch.setattr(Session, "request", refuse)
+    monkeypatch.setattr(reports.limits, "CLIENT_RETRY_SECONDS", 0.01)
+    assert client.config.live(NAME, Pool).value == Pool(10)
+    wait_for(server, "applied")
+    assert not failures
+
+
+class Mode(enum.Enum):
+    FAST = "fast"
+
+
+@dataclass
+class Database:
+    size: int = 1
+
+
+@dataclass
+class Checked:
+    url: str = ""
+    mode: Mode = Mode.FAST
+    shards: dict[str, Database] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        if self.url:
+            raise (KeyError if self.url.startswith("!") else ValueError)(f"{self.url}: bad - at `$.{self.url}`")
+
+
+class Strict(msgspec.Struct, forbid_unknown_fields=True):
+    url: str = ""
+
+
+class Model(pydantic.BaseModel, extra="forbid"):
+    url: str = ""
+    shards: dict[str, Database] = {}
+
+    @pydantic.field_validator("url")
+    @classmethod
+    def refuse(cls, url: str) -> str:
+        raise ValueError(f"bad; {url}: {url}")
+
+
+@pytest.mark.parametrize(
+    ("schema", "name", "content", "reason"),
+    [
+        (Checked, "a.yaml", "url: s3cret", "does not fit Checked"),
+        (Checked, "a.yaml", "url: '!s3cret'", "the class of the settings raised KeyError"),
+        (Checked, "a.yaml", "mode: s3cret", "invalid or missing: mode"),
+        (Checked, "a.yaml", "shards: {s3cret: {size: s3cret}}", "shards.*.size: expected int"),
+        (Strict, "a.yaml", "s3cret: 1", "does not fit Strict"),
+        (Model, "a.yaml", "url: s3cret", "invalid or missing: url"),
+        (Model, "a.yaml", "s3cret: 1", "does not fit Model"),
+        (Model, "a.yaml", "shards: {s3cret: {size: s3cret}}", "shards.*.size: expected integer"),
+        (Model, "a.yaml", "a: 1\nb: *s3cret", "cannot be read as yaml, line 2"),
+        (Model, "a.json", '{"a": s3cret}', "cannot be read as json, line 1"),
+        (Model, "a.toml", "[s3cret]\n[s3cret]", "cannot be read as toml, line 2"),
+        (Model, "a.properties", "s3cret=1\ns3cret.a=2", "cannot be read as properties"),
+    ],
+)
+def test_reason_quotes_nothing_of_the_content(schema: type, name: str, content: str, reason: str) -> None:
+    options = {"optional": False, "section": "", "format": None, "on_change": None, "on_error": None}
+    config = Config(
+        namespace="public", group="G", data_id=name, content=content, type="text", md5="", last_modified_ms=0
+    )
+    assert LiveSettings(name, schema, group="G", **options)._build((config,)).reason == reason
