@@ -153,7 +153,7 @@ public class ConfigReporter implements ApplicationListener<ApplicationEvent> {
                 "md5", DigestUtils.md5DigestAsHex(version.getBytes(UTF_8)),
                 "outcome", outcome,
                 "reason", reason,
-                "ip", NetUtils.localIP(),
+                "ip", NetUtils.localIp(),
                 "appName", environment.getProperty("spring.application.name", ""),
                 "clientName", Long.toString(ProcessHandle.current().pid()))
                 .entrySet().stream()
