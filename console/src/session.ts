@@ -159,6 +159,11 @@ export function isAdministrator(): boolean {
   return session.value?.globalAdmin ?? false;
 }
 
+/** Return whether the user may change any protected namespace without a review. The node checks which one. */
+export function mayOverride(): boolean {
+  return isAdministrator() || (session.value?.namespaces ?? []).some((each) => each.mayOverride);
+}
+
 /** Return whether the user may see everything that an administrator sees. */
 export function readsAll(): boolean {
   return session.value?.readsAll ?? false;

@@ -43,6 +43,9 @@ NEWER_COMMANDS = {
     "keeping [locks](locks.md#outages) whose lease ends during an outage": "lock.prolong",
     "deleting closed requests for review when the [memory](limits.md#stored-data) is short": "requests.forget",
     "[named values](values.md) and templates": "*.values",
+    "recording imports, changes of instances and undos for the [list of changes](changes.md#limits)": (
+        "config.bulk config.undo instances.*"
+    ),
     "correcting the [time of the cluster](clocks.md)": "time.shift",
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
@@ -61,6 +64,7 @@ NEWER_FIELDS: dict[str, list[Command]] = {
         PermitRole("dev", "*", "u"),
         PermitRole("dev", "dev:*:value/*", "r"),
     ],
+    "a permission to override a protection (`o`)": [PermitRole("dev", "*", "o")],
     "freeing a `REENTRANT` or `NON_REENTRANT` lock as an administrator": [ReleaseLock("a", kind="REENTRANT")],
     "the webhook event [`client.rejected`](delivery.md)": [Announce(Event("client.rejected", 0, "", ""))],
 }

@@ -53,6 +53,7 @@ __all__ = [
     "HttpRequest",
     "Hub",
     "InstanceChanged",
+    "InstanceRemoved",
     "InternalError",
     "InvalidInstance",
     "KindConflict",
@@ -189,6 +190,16 @@ class InstanceChanged:
     request: HttpRequest
 
 @final
+class InstanceRemoved:
+    """An operator removes an ephemeral instance that is registered. The core answers the request."""
+
+    service: tuple[str, str, str]
+    instance: tuple[str, int, str]
+    """Ip, port and cluster."""
+    operator: str
+    """The user; empty without authentication."""
+
+@final
 class PushShown:
     """A push that is not sent yet. Only if the hub shows its traffic. Continue with `Connections.send_shown`."""
 
@@ -214,6 +225,8 @@ class PersistentInstance:
     service: str
     instance: bytes
     """JSON for `Naming.apply_persistent`."""
+    operator: str | None
+    """The user, if the request came through a route for people; empty without authentication."""
 
 @final
 class ForwardRequired:
@@ -328,6 +341,7 @@ Event = (
     | RequestShown
     | PushShown
     | InstanceChanged
+    | InstanceRemoved
     | InternalError
 )
 
@@ -901,6 +915,10 @@ class Naming:
         """Return a JSON array of all instances with their metadata, including disabled ones, and without protection."""
     def registered_instances(self, service: tuple[str, str, str], ip: str, port: int) -> bytes:
         """Return a JSON array of the instances at one address as registered, without changes by operators."""
+    def overrides(
+        self, service: tuple[str, str, str], instance: tuple[str, int, str]
+    ) -> tuple[bool | None, float | None, dict[str, str]]:
+        """Return `enabled`, weight and metadata as operators have set them for an ip, port and cluster."""
     def search(self, search: ServiceSearch) -> bool:
         """Run the next slice of a search, for less than 1 ms. Return whether the search is complete."""
     def service_names(self, namespace: str | None, part: str) -> list[tuple[str, str]]:

@@ -8,14 +8,17 @@ from nacos_core import _core
 from nacos_core.features.accounts import commands as accounts
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, Version
+from nacos_core.features.changes.commands import UndoChange
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config import commands as config
+from nacos_core.features.config.bulk_writes import NoteBulkWrite
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, Change, revision_of
 from nacos_core.features.locks import commands as locks
 from nacos_core.features.locks.model import Claimant, Link
 from nacos_core.features.namespaces import commands as namespaces
 from nacos_core.features.naming import commands as naming
-from nacos_core.features.naming.changes import CreateService, Selector, write_change
+from nacos_core.features.naming import instance_log
+from nacos_core.features.naming.changes import CreateService, InstanceName, Selector, write_change
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review import commands as review
 from nacos_core.features.review.state import Reviews
@@ -84,6 +87,10 @@ def tell_story(state: StateMachine) -> Iterator[Command]:
     yield CREATION
     yield naming.RegisterPersistent(*SERVICE, INSTANCE)
     yield naming.DeregisterPersistent(*SERVICE, INSTANCE)
+    yield naming.RegisterPersistent(*SERVICE, INSTANCE)
+    yield instance_log.ChangeInstances("ann", "", [naming.DeregisterPersistent(*SERVICE, INSTANCE)])
+    yield instance_log.RestoreInstances("bob", "", 1, SERVICE, state[instance_log.InstanceLog].records[0].edits)
+    yield instance_log.NoteRemoval("ann", "", SERVICE, InstanceName("10.0.0.2", 80, "DEFAULT"))
     yield naming.SetSwitch("clientBeatInterval", "6000")
     yield ShiftTime(1)
     yield FinishUpgrade(3)  # only the entry around it changes something
@@ -103,6 +110,8 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     removal = Change(config.RemoveConfig("dev", "G", "b"), revision_of(configs.get("dev", "G", "b")))
     yield ApplyChanges([Change(publish("a"), ""), removal], new_namespaces=["new"])
     yield config.RemoveConfig(*key)
+    yield NoteBulkWrite("removal", "ann", "", [(configs.last_event_id, configs.last_event_id)])
+    yield UndoChange([Change(publish("undone"), "")], change_id="bulk-1")
     yield config.TrimHistory(2**40, 0, 0, 100)
     yield config.SetQuotaDefaults(True, 1000, 100, 1000)
     yield config.SetConfigQuota("dev", "G", 50, None)

@@ -9,6 +9,7 @@ from nacos_core.features.accounts import feature as accounts
 from nacos_core.features.ai import feature as ai
 from nacos_core.features.audit import feature as audit
 from nacos_core.features.backup import feature as backup
+from nacos_core.features.changes import feature as changes
 from nacos_core.features.clocks import feature as clocks
 from nacos_core.features.config import feature as config
 from nacos_core.features.console import feature as console
@@ -44,6 +45,7 @@ FEATURES: Final = (
     config.FEATURE,
     rollouts.FEATURE,
     review.FEATURE,
+    changes.FEATURE,
     locks.FEATURE,
     ai.FEATURE,
     webhooks.FEATURE,

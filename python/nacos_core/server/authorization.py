@@ -22,8 +22,8 @@ SOURCE_USER_CHARACTERS_MAX: Final = 256
 """Maximum length of the user name that a client reports while authentication is off. The rest is cut off."""
 
 
-Action: TypeAlias = Literal["r", "w", "v", "u"]
-"""Read, write, view with hidden secrets, or use a named secret. ``r`` includes ``v``."""
+Action: TypeAlias = Literal["r", "w", "v", "u", "o"]
+"""Read, write, view with hidden secrets, use a named secret, or override a protection. ``r`` includes ``v``."""
 Kind: TypeAlias = Literal["config", "naming", "value"]
 
 ANY: Final = "*"
@@ -124,6 +124,11 @@ def author_of(context: "Context", request: "Request", named: str | None) -> str 
 def is_administrator(context: "Context", request: "Request") -> bool:
     """Return whether an authenticated administrator calls."""
     return request.user is not None and _roles(context).is_administrator(request.user)
+
+
+def may_read_all(context: "Context", request: "Request") -> bool:
+    """Return whether the user may see everything that an administrator sees."""
+    return context.authenticator is None or _roles(context).may_read_all(request.user or "")
 
 
 def refuse_busy(context: "Context", request: "HttpRequest", retry_seconds: int) -> None:

@@ -5,6 +5,7 @@ from typing import Final
 TOOLS: Final = {
     "ai": "nacos_core.tools.ai",
     "backup": "nacos_core.tools.backup",
+    "changes": "nacos_core.tools.changes",
     "cluster": "nacos_core.tools.cluster",
     "completion": "nacos_core.tools.completion",
     "config": "nacos_core.tools.config",
@@ -31,6 +32,7 @@ SUMMARIES: Final = {
     "serve": "run a node; this is the default",
     "dev": "run a node for development and tests, with its data in memory",
     "config": "read, publish, list, compare, roll back, export and import configurations",
+    "changes": "list what has changed, who did it and who has it, and take a change back",
     "value": "set and list named values and secrets, which fill in configurations",
     "rollout": "change a configuration in steps that stop themselves",
     "naming": "register and list instances of services, and watch them",

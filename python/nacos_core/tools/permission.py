@@ -31,9 +31,10 @@ def build_parser() -> Parser:
         )
         actions = (
             "r: read; w: write; rw: both; v: view configurations in the console, with secrets hidden; "
-            "u: use named secrets in templates, as with 'prod:*:value/db.*'"
+            "u: use named secrets in templates, as with 'prod:*:value/db.*'; "
+            "o: override the protection of a namespace in an emergency, as with 'prod:*:*'"
         )
-        below.add_argument("action", metavar="ACTION", choices=("r", "w", "rw", "v", "u"), help=actions)
+        below.add_argument("action", metavar="ACTION", choices=("r", "w", "rw", "v", "u", "o"), help=actions)
     return parser
 
 

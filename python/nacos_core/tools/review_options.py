@@ -22,7 +22,7 @@ def add(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group("review (docs/review.md)")
     either = group.add_mutually_exclusive_group().add_argument
     either("--review", metavar="MESSAGE", help="change nothing yet: request the approval of a second person")
-    either("--override", metavar="REASON", help="as an administrator, change a protected namespace without a review")
+    either("--override", metavar="REASON", help="change a protected namespace without a review; needs the right o")
     group.add_argument("--draft", action="store_true", help="save the request without asking for its review")
     group.add_argument("--at", metavar="TIME", type=read_time, help=TIME_HELP)
     group.add_argument("--request", metavar="ID", type=int, help="put the change into this pending request of yours")

@@ -13,9 +13,9 @@ pub fn check_grant(action: &str, resource: &str) -> PyResult<()> {
 }
 
 fn action_of(letter: &str) -> PyResult<Action> {
-    let found =
-        [Action::Read, Action::Write, Action::View, Action::Use].into_iter().find(|action| action.letter() == letter);
-    found.ok_or_else(|| PyValueError::new_err(format!("action {letter:?} must be r, w, v or u")))
+    let actions = [Action::Read, Action::Write, Action::View, Action::Use, Action::Override];
+    let found = actions.into_iter().find(|action| action.letter() == letter);
+    found.ok_or_else(|| PyValueError::new_err(format!("action {letter:?} must be r, w, v, u or o")))
 }
 
 fn kind_of(name: &str) -> PyResult<Kind> {

@@ -75,6 +75,15 @@ pub struct PersistentInstance {
     group: String,
     service: String,
     instance: Py<PyBytes>,
+    operator: Option<String>,
+}
+
+/// An operator removes an ephemeral instance that is registered.
+#[pyclass(frozen, get_all, module = "nacos_core._core")]
+pub struct InstanceRemoved {
+    service: (String, String, String),
+    instance: (String, u16, String),
+    operator: String,
 }
 
 /// An HTTP request for an instance address that another node owns.
@@ -226,6 +235,10 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
             let request = to_object(py, *request)?.unbind();
             Bound::new(py, InstanceChanged { request })?.into_any()
         }
+        Event::InstanceRemoved(event) => {
+            let (service, instance, operator) = (event.service, event.instance, event.operator);
+            Bound::new(py, InstanceRemoved { service, instance, operator })?.into_any()
+        }
         Event::PushShown(push) => {
             let body = PyBytes::new(py, &push.body).unbind();
             let (connection, request_id, r#type, key) = (push.connection, push.request_id, push.kind, push.key);
@@ -242,6 +255,7 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
                 group: event.group,
                 service: event.service,
                 instance: PyBytes::new(py, &event.instance).unbind(),
+                operator: event.operator,
             },
         )?
         .into_any(),

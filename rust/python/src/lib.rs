@@ -44,8 +44,8 @@ mod _core {
     #[pymodule_export]
     use super::events::{
         ConnectionClosed, ConnectionReady, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, InstanceChanged,
-        InternalError, LongPoll, OutdatedPoll, PersistentInstance, PushAcknowledged, PushShown, RequestShown,
-        UdpSubscribed,
+        InstanceRemoved, InternalError, LongPoll, OutdatedPoll, PersistentInstance, PushAcknowledged, PushShown,
+        RequestShown, UdpSubscribed,
     };
     #[pymodule_export]
     use super::frozen::{Frozen, Pieces};

@@ -194,6 +194,14 @@ impl Naming {
         Ok(PyBytes::new(py, &out))
     }
 
+    fn overrides(
+        &self,
+        service: (String, String, String),
+        instance: (String, u16, String),
+    ) -> (Option<bool>, Option<f64>, std::collections::BTreeMap<String, String>) {
+        self.lock().registry().overrides((&service.0, &service.1, &service.2), (&instance.0, instance.1, &instance.2))
+    }
+
     fn all_instances<'py>(
         &self,
         py: Python<'py>,

@@ -42,7 +42,7 @@ FOR_ALL_USERS = {
     *(
         ("GET", f"/nacos/v3/{api}/{kind}/list")
         for api in ("admin", "console")
-        for kind in ("review/protection", "review/request", "cs/rollout")
+        for kind in ("review/protection", "review/request", "cs/rollout", "change")
     ),
     ("GET", "/nacos/v3/console/session/contents"),
     *CONSOLE_SEARCHES,
@@ -60,6 +60,7 @@ BY_IDS = {
     ),
     ("POST", "/nacos/v3/console/cs/config/import/preview"),
     *(("POST", f"/nacos/v3/{api}/cs/apply{end}") for api in ("admin", "console") for end in ("", "/undo")),
+    *(("POST", f"/nacos/v3/{api}/change/undo") for api in ("admin", "console")),
     *(("POST", f"/nacos/v3/{api}/cs/value/preview") for api in ("admin", "console")),
     ("DELETE", "/nacos/v3/admin/cs/config/batch"),
     ("DELETE", "/nacos/v3/console/cs/config/batchDelete"),

@@ -28,7 +28,9 @@ if TYPE_CHECKING:
 COMMANDS = {each for feature in FEATURES for each in feature.commands}
 PIECES = {
     "service": "persistent_instances service_metadata",
-    "apply": "applies applied_values",
+    "apply": "applies applied_values undone_changes",
+    "bulk write": "bulk_writes",
+    "instance log": "instance_records",
     "value": "values",
     "history": "history_setbacks",
     "quota": "quotas quota_defaults",

@@ -100,6 +100,9 @@ def test_response_has_the_described_schema(node: NodeProcess, event_id: str, met
     values = VALUES | dict.fromkeys(("nid", "id", "from"), event_id)
     values |= AI | {"resourceType": "prompt"} if "/ai/" in path else {}
     values |= {"name": "host"} if path.endswith("/cs/value") else {}
+    values |= {"id": f"event-{event_id}"} if path.endswith(("/admin/change", "/console/change")) else {}
+    if path.endswith("/change/list"):
+        values = {"clients": "true"}
     if path.endswith("/cs/apply"):
         changes = json.dumps({"publish": [{"dataId": path.split("/")[3], "revision": "", "content": "1"}]}).encode()
         applied = call_http(node.port, "POST", path, form=changes, headers={"Content-Type": "application/json"})

@@ -124,15 +124,19 @@ export function Grant({ username, role, isNewRole, others, onClose, onDone }: Gr
           onInput={(value) => {
             setAction(value);
             if (value === "u") setKind("value");
+            if (value === "o") {
+              setKind("*");
+              setGroup("");
+            }
           }}
-          help={action === "u" ? t("useHelp") : undefined}
+          help={action === "u" ? t("useHelp") : action === "o" ? t("overrideHelp") : undefined}
           options={Object.entries(ACTIONS).map(([value, text]) => ({ value, text: t(text) }))}
         />
         <SelectField
           label={t("what")}
           value={kind}
           onInput={(value) => setKind(value as Kind)}
-          isDisabled={action === "u"}
+          isDisabled={action === "u" || action === "o"}
           options={[
             { value: "*", text: t("all") },
             { value: "config", text: t("allConfigs") },
@@ -146,7 +150,9 @@ export function Grant({ username, role, isNewRole, others, onClose, onDone }: Gr
           onInput={setNamespace}
           options={[...namespaces, { value: ALL_NAMESPACES, text: t("allNamespaces") }]}
         />
-        {kind !== "value" && <TextField label={t("group")} help={t("groupHelp")} value={group} onInput={setGroup} isCode />}
+        {kind !== "value" && action !== "o" && (
+          <TextField label={t("group")} help={t("groupHelp")} value={group} onInput={setGroup} isCode />
+        )}
         {kind !== "*" && <TextField label={t("name")} help={t("nameHelp")} value={name} onInput={setName} isCode />}
       </div>
       {others.length > 0 && <p class="notice">{t("grantShared", { users: others.join(", ") })}</p>}

@@ -11,7 +11,7 @@ export type Role = Accounts["roles"][number];
 export type Permission = Role["permissions"][number];
 export type Kind = "*" | "config" | "naming" | "value";
 
-export const ACTIONS = { r: "read", w: "write", rw: "readWrite", v: "view", u: "use" } as const;
+export const ACTIONS = { r: "read", w: "write", rw: "readWrite", v: "view", u: "use", o: "override" } as const;
 
 /** Return a permission such as "read all configurations in dev". */
 export function describe({ resource, action }: Permission): string {
@@ -21,6 +21,7 @@ export function describe({ resource, action }: Permission): string {
   const doing = action in ACTIONS ? t(ACTIONS[action as keyof typeof ACTIONS]) : action;
   if (more.length || !(kind in WHOLE)) return `${doing} ${resource}`;
   const place = namespaceName(namespace || DEFAULT_NAMESPACE);
+  if (action === "o") return t("overrideIn", { where: place });
   return t("permission", {
     action: doing,
     what: name === "*" ? t(WHOLE[kind as keyof typeof WHOLE]) : t(NAMED[kind] ?? "services", { name }),

@@ -69,6 +69,12 @@ export const t = textsOf({
   takeRole: ["Take role back", "收回角色"],
   title: ["Users and permissions", "用户与权限"],
   use: ["use (also secrets)", "引用（含敏感值）"],
+  override: ["override the protection", "紧急变更（跳过审核）"],
+  overrideIn: ["override the protection in {where}", "在 {where} 中跳过审核"],
+  overrideHelp: [
+    "Allows changes of a protected namespace without a review, in an emergency. The role also needs write. The audit log and webhooks get the reason.",
+    "紧急情况下可不经审核修改受保护的命名空间。该角色还需要写权限。原因会记入审计日志并发送给 Webhook。",
+  ],
   useHelp: [
     "Allows references to secrets, and so reading them through a configuration. Read and write do not include it.",
     "允许引用敏感变量，因而可以通过配置读取它们。读写权限不包含此权限。",

@@ -70,6 +70,7 @@ export const t = textsOf({
   raftTransfer: ["Transfer leadership (Raft API)", "转移领导者（Raft API）"],
   reviewApprove: ["Approve request", "批准申请"],
   reviewDue: ["Request is due", "申请到期"],
+  changeUndo: ["Take a change back", "撤销变更"],
   reviewOverride: ["Override review", "跳过审核"],
   reviewReject: ["Reject request", "驳回申请"],
   reviewRevise: ["Change request", "修改申请"],

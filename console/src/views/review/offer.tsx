@@ -5,7 +5,7 @@ import { guardLeaving, open } from "../../address";
 import { ApiError } from "../../api/client";
 import { Dialog, globalDialog } from "../../components/dialog";
 import { TextField } from "../../components/fields";
-import { isAdministrator } from "../../session";
+import { mayOverride } from "../../session";
 import { t } from "./texts";
 import { TimeField } from "./time_field";
 
@@ -58,7 +58,7 @@ function Offer({ suggested, answer }: { suggested: string; answer: (terms?: Term
       onClose={() => answer()}
       actions={
         <>
-          {isAdministrator() && button("override", t("override"), "danger", atMs !== 0)}
+          {mayOverride() && button("override", t("override"), "danger", atMs !== 0)}
           {button("draft", t("saveDraft"))}
           {button("open", t("submit"), "primary")}
         </>
@@ -67,7 +67,7 @@ function Offer({ suggested, answer }: { suggested: string; answer: (terms?: Term
       <p>{t("offerText")}</p>
       <TextField label={t("why")} value={message} onInput={setMessage} isRequired />
       <TimeField onInput={setAtMs} />
-      {isAdministrator() && <p class="muted">{t("overrideHelp")}</p>}
+      {mayOverride() && <p class="muted">{t("overrideHelp")}</p>}
     </Dialog>
   );
 }

@@ -52,7 +52,7 @@ class _OfPermission(Command, frozen=True):
     resource: str
     """``namespace:group:type/name``; ``*`` matches any text."""
     action: str
-    """r, w, rw or v."""
+    """r, w, rw, v, u or o."""
 
     def parts(self, state: "StateMachine") -> Parts:
         return (ResourceKey("role", name=self.role),)
@@ -166,7 +166,7 @@ class PermitRole(_OfPermission, frozen=True, tag="permission.add"):
         return None
 
     def needed_version(self) -> int:
-        if self.action == "u" or ":value/" in self.resource:
+        if self.action in ("u", "o") or ":value/" in self.resource:
             return 3
         return 2 if self.action == "v" else 1 if self.creates_role else 0
 

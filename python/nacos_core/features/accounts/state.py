@@ -41,7 +41,7 @@ class Administrator(msgspec.Struct, frozen=True):
 
 
 class Permission(msgspec.Struct, frozen=True, array_like=True, order=True):
-    """A permission: ``action`` (r, w, rw, v) on resources that match ``resource`` (``namespace:group:type/name``)."""
+    """A permission: ``action``, such as r, on resources that match ``resource`` (``namespace:group:type/name``)."""
 
     role: str
     resource: str

@@ -26,6 +26,7 @@ from nacos_core.features.config.api import (
     schemas,
     search,
 )
+from nacos_core.features.config.bulk_writes import BulkWrites, NoteBulkWrite
 from nacos_core.features.config.change_sets import Applies, ApplyChanges, ApplyWithValues
 from nacos_core.features.config.history import Retention, Setbacks, free_history
 from nacos_core.features.config.quotas import Quotas
@@ -93,8 +94,13 @@ def _measure(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    state=[lambda state: Quotas(state.hub), lambda state: Applies(), lambda state: Setbacks(state.hub)],
-    commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues),
+    state=[
+        lambda state: Quotas(state.hub),
+        lambda state: Applies(),
+        lambda state: BulkWrites(),
+        lambda state: Setbacks(state.hub),
+    ],
+    commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues, NoteBulkWrite),
     endpoints=[
         console_search,
         console_quotas,

@@ -21,8 +21,17 @@ HISTORY_LOOK_COUNT: Final = 1000
 SETBACKS_COUNT_MAX: Final = 16
 
 
+_READ_COUNT: Final = 100
 _DAY_MS = 24 * 60 * 60 * 1000
 _END_OF_TIME_MS: Final = 2**62
+
+
+def read_events(configs: "Configs", first_id: int, last_id: int) -> "Iterator[HistoryEvent]":
+    """Yield the events of all configurations in a range of ids, the newest first. The history may change meanwhile."""
+    while first_id <= last_id:
+        events = configs.events_before(last_id + 1, min(_READ_COUNT, last_id - first_id + 1))
+        yield from (each for each in events if each.id >= first_id)
+        last_id = events[-1].id - 1 if events else -1
 
 
 def build_rollback(

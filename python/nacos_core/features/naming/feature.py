@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from nacos_core import _core
-from nacos_core.features.naming import commands
+from nacos_core.features.naming import commands, instance_log
 from nacos_core.features.naming.api import (
     batches,
     catalog,
@@ -42,6 +42,7 @@ def _open(host: Host) -> None:
     context, switches = host.context, host.context.state[ClusterSwitches]
     host.handle(_core.PersistentInstance, partial(persistent.handle, context))
     host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
+    host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
     if host.settings.health_check_networks:
         from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
 
@@ -96,8 +97,8 @@ def _measure(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    state=[lambda state: ClusterSwitches(state.hub)],
-    commands=commands.COMMANDS,
+    state=[lambda state: ClusterSwitches(state.hub), lambda state: instance_log.InstanceLog()],
+    commands=(*commands.COMMANDS, *instance_log.COMMANDS),
     endpoints=[
         console,
         registration,

@@ -154,7 +154,7 @@ class Permit(ReviewCommand, frozen=True, tag="review.permit"):
 
 
 class Override(Permit, frozen=True, tag="review.override"):
-    """Apply a command of an administrator without the review that it needs."""
+    """Apply a command without the review that it needs, for a user who may override the protection."""
 
     reason: str
 
@@ -524,7 +524,7 @@ def _carry_out(state: "StateMachine", request: Request, index: int, now_ms: int)
     commands = state[Reviews].decode(request)
     if refusal := _find_refusal(state, commands):
         return refusal
-    origin = f" (request {request.id}, approved by {request.reviewer})"
+    origin = request.origin
     message = {"message": request.message[: max(0, MESSAGE_CHARACTERS_MAX - len(origin))] + origin}
     incomplete = None
     for each in commands:

@@ -84,6 +84,11 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
         return sorted({each.key[0] for each in self.edits})
 
     @property
+    def origin(self) -> str:
+        """The end of the messages of its changes, once it is approved."""
+        return f" (request {self.id}, approved by {self.reviewer})"
+
+    @property
     def due_ms(self) -> int:
         """The time at which it is applied or deleted."""
         return self.at_ms if self.stage == "scheduled" else max(self.changed_ms, self.at_ms) + REQUEST_KEPT_MS

@@ -4,7 +4,7 @@ use super::Registry;
 use super::distro::visible;
 use super::key::{KeyParts, ResourceKey};
 use super::model::Instance;
-use super::overlay::Pairs;
+use super::overlay::{Pairs, write_id};
 use super::protect::is_reached;
 use super::render::write_one;
 use super::service_metadata::{ClusterRecord, Selector, ServiceRecord};
@@ -12,6 +12,8 @@ use crate::configs::Pattern;
 use crate::limits::SERVICE_SCAN_COUNT;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
+
+type Overrides = (Option<bool>, Option<f64>, Pairs);
 
 /// One row of the service list (protocol/http.md section 6.2, "ServiceView").
 #[derive(Debug, Serialize)]
@@ -175,6 +177,15 @@ impl Registry {
             write_one(out, key, &entry.instance);
         }
         out.push(b']');
+    }
+
+    /// Return the fields of an instance that operators have overridden: `enabled`, the weight, and pairs of metadata.
+    pub fn overrides(&self, key: KeyParts<'_>, (ip, port, cluster): (&str, u16, &str)) -> Overrides {
+        let mut id = String::new();
+        write_id(&mut id, ip, port, cluster);
+        let metadata = self.services.find(key).and_then(|service| self.services.get(service).service_metadata.as_ref());
+        let overlay = metadata.and_then(|of| of.overlays.get(&id));
+        overlay.map(|it| (it.enabled, it.weight(), it.metadata.clone())).unwrap_or_default()
     }
 
     /// Append the details of a service and its clusters, including clusters without instances. Return false if the

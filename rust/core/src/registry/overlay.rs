@@ -73,6 +73,11 @@ impl Presence {
 }
 
 impl Overlay {
+    /// Return the overridden weight.
+    pub(super) fn weight(&self) -> Option<f64> {
+        self.weight_bits.map(f64::from_bits)
+    }
+
     /// Override the weight with a finite number.
     pub(super) fn set_weight(&mut self, weight: f64) {
         self.weight_bits = Some(weight.to_bits());
@@ -100,7 +105,7 @@ impl Overlay {
     pub(super) fn overlaid(&self, instance: &Instance) -> Instance {
         let mut shown = instance.clone();
         shown.enabled = self.enabled.unwrap_or(shown.enabled);
-        shown.weight = self.weight_bits.map_or(shown.weight, f64::from_bits);
+        shown.weight = self.weight().unwrap_or(shown.weight);
         if let Cow::Owned(metadata) = self.overlaid_metadata(instance) {
             shown.metadata = metadata;
         }

@@ -14,6 +14,7 @@ pub enum Event {
     RequestShown(Box<Event>),
     /// A user has registered or removed an instance with this HTTP request, through a route for people.
     InstanceChanged(Box<Event>),
+    InstanceRemoved(InstanceRemoved),
     /// A push that is not sent yet. Only if the hub shows its traffic.
     PushShown(Push),
     Persistent(PersistentInstance),
@@ -128,6 +129,19 @@ pub struct PersistentInstance {
     pub service: String,
     /// JSON for `Hub::apply_persistent`.
     pub instance: Vec<u8>,
+    /// The user, if the request came through a route for people; empty without authentication.
+    pub operator: Option<String>,
+}
+
+/// An operator removes an ephemeral instance that is registered.
+#[derive(Debug)]
+pub struct InstanceRemoved {
+    /// Namespace, group and name.
+    pub service: (String, String, String),
+    /// Ip, port and cluster.
+    pub instance: (String, u16, String),
+    /// The user; empty without authentication.
+    pub operator: String,
 }
 
 /// A registration, beat or deregistration over HTTP of an instance address that another node owns.

@@ -27,8 +27,8 @@ pub use connections::push::{Messages, Offered};
 pub use connections::traffic::Damage;
 pub use errors::{ApplyError, Refusal};
 pub use event::{
-    Api, ConnectionReady, Event, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, ListenKey, LongPoll,
-    OutdatedPoll, PersistentInstance, Push, UdpSubscribed, Watchable,
+    Api, ConnectionReady, Event, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, InstanceRemoved, ListenKey,
+    LongPoll, OutdatedPoll, PersistentInstance, Push, UdpSubscribed, Watchable,
 };
 pub use metrics::{BOUNDS, Metrics, Route, Series, SlowRequest};
 pub use panics::describe_panic;

@@ -105,7 +105,9 @@ _RESOURCE: Final = "`namespace:group:type/name` with the type config or naming. 
 class OnePermission(Parameters):
     role: str = ROLE
     resource: str = text("resource", _RESOURCE, required=ALWAYS)
-    action: str = text("action", "r: read; w: write; rw: both.", required=ALWAYS)
+    action: str = text(
+        "action", "r: read; w: write; rw: both; v: view; u: use secrets; o: override a protection.", required=ALWAYS
+    )
 
 
 @endpoint(

@@ -271,7 +271,7 @@ async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> B
         rest = ". Nothing was imported; with policy SKIP or OVERWRITE all others are imported" if commands else ""
         raise NotCopied(responses.PARSING_FAILED, f"{name}: {first.message}{rest}")
     try:
-        copied = await write_copies(call, asked, commands, policy)
+        copied = await write_copies(call, "import", asked, commands, policy)
     except ConfigRefused as error:
         raise NotCopied(responses.PARSING_FAILED, str(error)) from None
     copied.fail_data += refused

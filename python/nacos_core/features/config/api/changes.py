@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config import gray
+from nacos_core.features.config.api.bulk_writes import apply_bulk
 from nacos_core.features.config.api.parameters import (
     AUTHOR,
     CAS_MD5,
@@ -232,7 +233,7 @@ async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult
         )
         for namespace, group, data_id, _ in each_found(search)
     )
-    for result in await call.context.writes.apply_all(commands, call.request, _WRITES_AT_ONCE_COUNT):
+    for result in await apply_bulk(call, "removal", asked.author, commands, _WRITES_AT_ONCE_COUNT):
         if isinstance(result, NacosCoreError):
             raise result
     await background.run_in_thread(search.release)

@@ -99,7 +99,7 @@ async def _clone(call: Call, asked: Clone) -> BulkResult:
 
     await background.for_each(each_found(search), add)
     await background.run_in_thread(search.release)
-    return await write_copies(call, asked, commands, policy)
+    return await write_copies(call, "clone", asked, commands, policy)
 
 
 def _decode_chosen(body: bytes) -> dict[int, ChosenConfig]:

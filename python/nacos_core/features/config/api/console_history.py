@@ -13,6 +13,7 @@ from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.config.api.hidden import VIEWED_KEY, ConfigVersion, ViewedConfig, may_read, show
 from nacos_core.features.config.api.history import require_event
 from nacos_core.features.config.api.parameters import check_same_namespace
+from nacos_core.features.config.history import read_events
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, check, may_view
@@ -24,15 +25,10 @@ from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from nacos_core._core import ConfigView, HistoryEvent
 
 HISTORY_SHOWN_COUNT: Final = 1000
 """Events of all configurations that the web console shows."""
-
-
-_SCAN_COUNT: Final = 100
 
 
 class ConfigChange(msgspec.Struct, rename="camel"):
@@ -104,7 +100,8 @@ async def find_changes(call: Call, asked: FindChanges) -> FoundChanges:
         else:
             found.has_more = True
 
-    await call.context.background.for_each(_latest_events(call), add)
+    configs = call.context.hub.configs
+    await call.context.background.for_each(read_events(configs, 1, configs.last_event_id), add)
     return found
 
 
@@ -178,13 +175,6 @@ def _find_version(call: Call, key: Key, name: str) -> "ConfigView | None":
     if found is None:
         raise RequestError(404, NOT_FOUND, f"the version {name} of {key[2]} does not exist")
     return found
-
-
-def _latest_events(call: Call) -> "Iterator[HistoryEvent]":
-    before = call.context.hub.configs.last_event_id + 1
-    while events := call.context.hub.configs.events_before(before, _SCAN_COUNT):
-        yield from events
-        before = events[-1].id
 
 
 def _old(event: "HistoryEvent") -> "ConfigView | None":

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import copies
+from nacos_core.features.config.api.bulk_writes import apply_bulk
+from nacos_core.features.config.bulk_writes import BulkKind
 from nacos_core.features.config.copies import BulkResult, Policy
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import check_key
@@ -98,7 +100,9 @@ def check_write(call: Call, command: "PublishConfig") -> None:
     check(call.context, call.request, "w", "config", (command.namespace, command.group, command.data_id))
 
 
-async def write_copies(call: Call, asked: CopyTarget, commands: "list[PublishConfig]", policy: Policy) -> BulkResult:
+async def write_copies(
+    call: Call, kind: BulkKind, asked: CopyTarget, commands: "list[PublishConfig]", policy: Policy
+) -> BulkResult:
     """Publish the copies. Those that would remove a protection are reported as failed.
 
     Raises:
@@ -110,7 +114,7 @@ async def write_copies(call: Call, asked: CopyTarget, commands: "list[PublishCon
     try:
         if wants_review(request):  # the reviewer sees what the policy would write now; this always raises
             await context.writes.apply_all(copies.planned(commands, policy, context.hub.configs.md5), request, 1)
-        return await copies.write(commands, policy, _Runner(call), explain)
+        return await copies.write(commands, policy, _Runner(call, kind, asked.author), explain)
     except ConfigRefused as error:
         raise explain(error) from None
 
@@ -118,14 +122,14 @@ async def write_copies(call: Call, asked: CopyTarget, commands: "list[PublishCon
 class _Runner:
     """Implements ``copies.Runner`` for a request."""
 
-    def __init__(self, call: Call) -> None:
-        self._call = call
+    def __init__(self, call: Call, kind: BulkKind, author: str | None) -> None:
+        self._apply = partial(apply_bulk, call, kind, author)
         self.for_each = call.context.background.for_each
 
     async def apply_all(
         self, commands: "Iterable[PublishConfig]", at_once_count: int, is_last: "Callable[[Result], bool]"
     ) -> "list[Result]":
-        return await self._call.context.writes.apply_all(commands, self._call.request, at_once_count, is_last)
+        return await self._apply(commands, at_once_count, is_last)
 
 
 def refuse(call: Call, error: NotCopied) -> Reply:

@@ -28,6 +28,8 @@ class NamespaceRights(msgspec.Struct, rename="camel"):
     config: Rights
     naming: Rights
     value: Rights
+    may_override: bool
+    """The user may change it without a review if it is protected."""
 
 
 class Session(msgspec.Struct, rename="camel"):
@@ -54,7 +56,14 @@ def get_session(call: Call, asked: OpenNamespace) -> Session:
     is_administrator = context.authenticator is None or context.state[Accounts].is_administrator(user)
     reads_all = is_administrator or context.state[Accounts].may_read_all(user)
     namespaces = [
-        NamespaceRights(id, name, _rights(call, id, "config"), _rights(call, id, "naming"), _value_rights(call, id))
+        NamespaceRights(
+            id,
+            name,
+            _rights(call, id, "config"),
+            _rights(call, id, "naming"),
+            _value_rights(call, id),
+            may_override=may(context, call.request, "o", "config", (id, ANY, ANY)),
+        )
         for id, name in _namespaces(call, asked.namespace).items()
         if may_enter(context, call.request, id)
     ]

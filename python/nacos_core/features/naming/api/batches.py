@@ -1,6 +1,6 @@
 """Endpoints that change several instances (docs/protocol/http.md sections 2 and 6.2)."""
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -17,15 +17,23 @@ from nacos_core.features.naming.api.parameters import (
     instance_metadata,
     is_null,
     may_read_services,
+    read_operator,
 )
 from nacos_core.features.naming.changes import InstanceName, MergeMetadata, Pairs, StripMetadata
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent
+from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, ChangeInstances
 from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, write_instances
+from nacos_core.replication.versions import VersionState
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.writers import RequestError
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from nacos_core.replication.commands import Command
 
 BATCH_PAIRS_COUNT_MAX: Final = 100_000
 """Instances of a batch times the keys of its metadata. Every member applies a batch in one step."""
@@ -133,7 +141,12 @@ async def change_selected(call: Call, asked: Selected) -> str:
             commands.append(ChangeMetadata(*asked.service, encode_change(change, VALIDATION)))
 
     await call.context.background.for_each(asked.instances, add)
-    for result in await call.context.writes.apply_all(commands, call.request, _WRITES_AT_ONCE_COUNT):
+    context, by = call.context, read_operator(call)
+    joined: Sequence[Command] = commands
+    if context.state[VersionState].allows(ChangeInstances.min_version, context.cluster.founding_version):
+        starts = range(0, len(commands), EDITS_COUNT_MAX)
+        joined = [ChangeInstances(*by, commands[start : start + EDITS_COUNT_MAX]) for start in starts]
+    for result in await context.writes.apply_all(joined, call.request, _WRITES_AT_ONCE_COUNT):
         if isinstance(result, NacosCoreError):
             raise result
     return "ok"

@@ -9,9 +9,10 @@ import msgspec
 from nacos_core import _core
 from nacos_core.common.names import Key
 from nacos_core.errors import DECODING_ERRORS, CommandRefused, NacosCoreError, ParameterRefused
-from nacos_core.features.naming.changes import Change, Pairs, write_change
+from nacos_core.features.naming.changes import Change, MergeMetadata, Pairs, StripMetadata, UpdateInstance, write_change
 from nacos_core.features.naming.commands import ChangeMetadata
-from nacos_core.server.authorization import ANY, action_of, check, may
+from nacos_core.features.naming.instance_log import MESSAGE_CHARACTERS_MAX, ChangeInstances
+from nacos_core.server.authorization import ANY, action_of, author_of, check, may
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.parameters import (
     ALWAYS,
@@ -229,4 +230,15 @@ def change_service(call: Call, key: Key, change: Change, *, code: Code = VALIDAT
     def explain(error: NacosCoreError) -> Exception:
         return _refusal_of_log(error, code) if isinstance(error, CommandRefused) else error
 
-    return call.propose(ChangeMetadata(*key, encoded), lambda _: data, explain)
+    command = ChangeMetadata(*key, encoded)
+    if not isinstance(change, UpdateInstance | MergeMetadata | StripMetadata):
+        return call.propose(command, lambda _: data, explain)
+    return call.propose(ChangeInstances(*read_operator(call), [command]), lambda _: data, explain)
+
+
+def read_operator(call: Call) -> tuple[str | None, str]:
+    """Return the author and the reason of a change of instances, for the list of changes."""
+    get = call.request.parameters.get
+    if len(message := get("changeMessage", "").strip()) > MESSAGE_CHARACTERS_MAX:
+        raise RequestError(400, VALIDATION, f"too long changeMessage, over {MESSAGE_CHARACTERS_MAX}")
+    return author_of(call.context, call.request, get("srcUser")), message

@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core.errors import CommandRefused, NacosCoreError, OutcomeUnknown
 from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
+from nacos_core.features.naming.instance_log import ChangeInstances
 from nacos_core.server import responses
 from nacos_core.server.context import Context
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OK
@@ -14,12 +15,16 @@ from nacos_core.server.writers import status_and_code
 
 if TYPE_CHECKING:
     from nacos_core._core import PersistentInstance
+    from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Result
 
 
 def handle(context: Context, event: "PersistentInstance") -> None:
     """Append the registration or removal to the log, and answer once it is applied."""
     build = RegisterPersistent if event.register else DeregisterPersistent
+    command: Command = build(event.namespace, event.group, event.service, event.instance)
+    if event.operator is not None and isinstance(command, DeregisterPersistent):
+        command = ChangeInstances(event.operator or None, "", [command])
 
     def finish(result: "Result") -> None:
         error = result if isinstance(result, NacosCoreError) else None
@@ -29,7 +34,7 @@ def handle(context: Context, event: "PersistentInstance") -> None:
             reply = _http_response(event.api == "v3", error)
             context.hub.connections.reply_http(event.connection, event.call, *reply)
 
-    context.writes.propose_as("client", build(event.namespace, event.group, event.service, event.instance), finish)
+    context.writes.propose_as("client", command, finish)
 
 
 def _http_response(is_v3: bool, error: NacosCoreError | None) -> Reply:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from nacos_core._core import HttpRequest
+from nacos_core._core import HttpRequest, InstanceRemoved
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.features.naming.api.parameters import (
     CLUSTER,
@@ -17,7 +17,8 @@ from nacos_core.features.naming.api.parameters import (
     number,
     whole_number,
 )
-from nacos_core.features.naming.changes import Pairs
+from nacos_core.features.naming.changes import InstanceName, Pairs
+from nacos_core.features.naming.instance_log import NoteRemoval
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, DELETE, GET, POST, PUT, core_endpoint
 from nacos_core.server.parameters import NAMESPACE_ID_INPUT, Input, Parameters, composed, flag, optional_flag, text
@@ -146,3 +147,9 @@ def note_instance(context: Context, request: HttpRequest) -> None:
     values = [f"{each}={get(each)}" for each in _OF_REGISTRATION if request.method == "POST" and get(each)]
     detail = " ".join([f"{get('ip')}:{get('port')}", *values])
     context.note(request, action, f"{namespace}:{group}:naming/{name}", detail)
+
+
+def note_removal(context: Context, event: InstanceRemoved) -> None:
+    """Add the removal of an ephemeral instance to the list of changes. The removal itself must not need a leader."""
+    command = NoteRemoval(event.operator or None, "", event.service, InstanceName(*event.instance))
+    context.writes.propose_as("node", command, lambda result: None)

@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, Overloaded
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
@@ -24,10 +26,10 @@ from nacos_core.features.review.commands import (
     SaveResourceRequest,
 )
 from nacos_core.features.review.edits import find_edits, find_plain, find_running, permission_key
-from nacos_core.features.review.state import RESOURCES_VERSION, Reach, Reviews, explain_protection
+from nacos_core.features.review.state import RESOURCES_VERSION, Protection, Reach, Reviews, explain_protection
 from nacos_core.replication.commands import Command, encode
 from nacos_core.replication.versions import VersionState
-from nacos_core.server.authorization import REFUSED, check, is_administrator
+from nacos_core.server.authorization import ANY, REFUSED, check, may
 from nacos_core.server.background import BUSY
 from nacos_core.server.review_terms import Submitted, read_terms, wants_review
 from nacos_core.server.writes import Write
@@ -97,9 +99,7 @@ class ReviewGate:
             if not blocking:
                 return Permit(user, command)
             if terms := read_terms(request):
-                if not is_administrator(context, request):
-                    raise Denied(f"{REFUSED} Only an administrator can override the protection of a namespace.")
-                return Override(user, command, _require_message(terms, "the reason of the override"))
+                return self._override(request, user, command, blocking, terms)
         namespace = blocking[0].namespace
         if isinstance(command, RemoveNamespace):
             raise ConfigRefused(explain_protection(namespace, command))
@@ -107,6 +107,18 @@ class ReviewGate:
             remedy = f"or run `nacos-core namespace unprotect {namespace}`"
             raise ConfigRefused(f"namespace {namespace} is protected; {NO_AUTHENTICATION}, {remedy}")
         raise ReviewNeeded(explain_protection(namespace, command))
+
+    def _override(
+        self, request: "Request", user: str, command: Command, blocking: list[Protection], terms: Mapping[str, str]
+    ) -> Override:
+        for each in blocking:
+            if not may(self._context, request, "o", "config", (each.namespace, ANY, ANY)):
+                who = f"an administrator, or a role with the right 'o' on {each.namespace}:*:*,"
+                raise Denied(f"{REFUSED} Only {who} can override the protection of that namespace.")
+        reason = _require_message(terms, "the reason of the override")
+        if getattr(command, "message", None) == "":  # the history shows it
+            command = msgspec.structs.replace(command, message=reason)
+        return Override(user, command, reason)
 
     async def _submit_one(self, request: "Request", write: Write) -> None:
         result: NacosCoreError

@@ -1,5 +1,6 @@
 """Endpoints that show and decide requests (docs/review.md). The routes that write configurations open them."""
 
+from functools import partial
 from typing import TYPE_CHECKING, Final, get_args
 
 import msgspec
@@ -12,11 +13,11 @@ from nacos_core.features.config.rules import read_message
 from nacos_core.features.review.api import differences
 from nacos_core.features.review.api.gate import check_not_early, check_time, require_user
 from nacos_core.features.review.commands import ApproveRequest, RejectRequest, ReviseRequest, WithdrawRequest
-from nacos_core.features.review.edits import Edit, find_running
-from nacos_core.features.review.resources import is_visible
+from nacos_core.features.review.edits import find_running
 from nacos_core.features.review.state import PENDING, Request, Reviews, Stage
+from nacos_core.features.review.visibility import Viewer, find_own_edits
 from nacos_core.features.values.state import Values
-from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_view
+from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_read_all
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
@@ -95,7 +96,7 @@ async def list_requests(call: Call, asked: FindRequests) -> FoundRequests:
     found, first = FoundRequests(0, []), (asked.page_no - 1) * asked.page_size
 
     def add(each: Request) -> None:
-        if each.stage in stages and asked.namespace in ("", *each.namespaces) and _may_see(call, each):
+        if each.stage in stages and asked.namespace in ("", *each.namespaces) and _viewer(call).may_see(each):
             if 0 <= found.total_count - first < asked.page_size:
                 found.page_items.append(_summarize(call, each))
             found.total_count += 1
@@ -124,7 +125,7 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
         if each.action != "value.fill":
             known = call.context.state[Values].secret_texts(each.key[0])
             changes.append(await call.compute(differences.measure(each), differences.show, each, asked.reveal, known))
-        elif _may_view(call, each):
+        elif _viewer(call).may_view(each):
             changes.append(differences.show(each, reveals=True))
         else:
             continue
@@ -232,7 +233,7 @@ def _propose(
 def _find(call: Call, id: int, action: "Right") -> Request:
     """Return a request that the user may see. Others cannot tell it from one that does not exist."""
     request = call.context.state[Reviews].get(id)
-    if request is not None and _may_see(call, request):
+    if request is not None and _viewer(call).may_see(request):
         return request
     if may(call.context, call.request, action, "config", (ANY, ANY, ANY)):
         raise RequestError(404, NOT_FOUND, f"there is no request {id}")
@@ -249,37 +250,17 @@ def _is_administrator(call: Call) -> bool:
     return is_administrator(call.context, call.request)
 
 
-def _may_see(call: Call, request: Request) -> bool:
-    if request.stage == "draft" and call.request.user != request.author and not _is_administrator(call):
-        return False
-    return all(_may_view(call, each) for each in _find_own_edits(call, request))
-
-
-def _may_view(call: Call, edit: Edit) -> bool:
-    """Return whether the user may see an edit. The AI registry has no viewers, but private resources."""
-    context, user = call.context, call.request.user or ""
-    if edit.is_of_value:
-        return any(may(context, call.request, action, "value", edit.permission_key) for action in ("v", "w"))
-    if not edit.resource_kind:
-        return may_view(context, call.request, edit.key)
-    if not may(context, call.request, "r", "config", edit.permission_key):
-        return False
-    guard = context.authenticator
-    return guard is None or _is_administrator(call) or guard.accounts.may_read_all(user) or is_visible(edit, user)
+def _viewer(call: Call) -> Viewer:
+    context, request = call.context, call.request
+    return Viewer(request.user, partial(may, context, request), _is_administrator(call), may_read_all(context, request))
 
 
 def _may_all(call: Call, request: Request, *actions: "Right") -> bool:
     return all(
         may(call.context, call.request, action, each.permission_kind, each.permission_key)
-        for each in _find_own_edits(call, request)
+        for each in find_own_edits(request, call.request.user)
         for action in actions
     )
-
-
-def _find_own_edits(call: Call, request: Request) -> list[Edit]:
-    """Return the edits that the user needs rights for. The author of a value needs none for its users."""
-    is_author = call.request.user == request.author
-    return [each for each in request.edits if not (is_author and each.action == "value.fill")]
 
 
 def _find_why_not_reviewer(call: Call, request: Request) -> str:

@@ -22,6 +22,8 @@ pub enum Action {
     View,
     /// Refer to a named secret. No other action includes it.
     Use,
+    /// Change a protected namespace without a review. No other action includes it, and it includes none.
+    Override,
 }
 
 impl Action {
@@ -32,6 +34,7 @@ impl Action {
             Action::Write => "w",
             Action::View => "v",
             Action::Use => "u",
+            Action::Override => "o",
         }
     }
 }
@@ -75,12 +78,14 @@ impl fmt::Display for Resource<'_> {
 /// Reason for rejecting a grant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum GrantError {
-    #[error("action '{0}' is none of r, w and rw, nor v for viewing with hidden secrets, nor u for using secrets")]
+    #[error("action '{0}' is none of r, w and rw, nor v (view with hidden secrets), u (use secrets) or o (override)")]
     Action(String),
     #[error(
         "resource '{0}' is not namespace:group:type/name, with config, naming or value as type and * for any text, as in dev:*:* or *:*"
     )]
     Resource(String),
+    #[error("the action o covers whole namespaces, and resource '{0}' is only a part: write it as prod:*:*")]
+    Partial(String),
 }
 
 /// Permission for an action on all resources that match a pattern.
@@ -97,12 +102,12 @@ pub struct Grant {
 }
 
 impl Grant {
-    /// Parse a grant. `action` is r, w, rw, v or u. `resource` is `namespace:group:type/name`, with `*` for any text.
+    /// Parse a grant. `action` is r, w, rw, v, u or o. `resource` is `namespace:group:type/name`; `*` is any text.
     ///
     /// # Errors
     /// The error names the invalid argument.
     pub fn read(action: &str, resource: &str) -> Result<Self, GrantError> {
-        if !matches!(action, "r" | "w" | "rw" | "v" | "u") {
+        if !matches!(action, "r" | "w" | "rw" | "v" | "u" | "o") {
             return Err(GrantError::Action(action.to_owned()));
         }
         let refused = || GrantError::Resource(resource.to_owned());
@@ -118,9 +123,12 @@ impl Grant {
         if group.is_empty() || name.is_empty() {
             return Err(refused());
         }
+        if action == "o" && (group, kind, name) != (ANY, None, ANY) {
+            return Err(GrantError::Partial(resource.to_owned()));
+        }
         let namespace = if namespace.is_empty() { DEFAULT_NAMESPACE } else { namespace };
         let parts = [namespace, group, name].map(Pattern::wildcard);
-        let special = [Action::View, Action::Use].into_iter().find(|special| special.letter() == action);
+        let special = [Action::View, Action::Use, Action::Override].into_iter().find(|each| each.letter() == action);
         Ok(Self { reads: action.contains('r'), writes: action.contains('w'), special, kind, parts })
     }
 
@@ -129,7 +137,7 @@ impl Grant {
             Action::Read => self.reads,
             Action::Write => self.writes,
             Action::View => self.reads || (self.special == Some(action) && kind != Kind::Naming),
-            Action::Use => self.special == Some(action),
+            Action::Use | Action::Override => self.special == Some(action),
         };
         is_allowed && self.kind.is_none_or(|own| own == kind)
     }

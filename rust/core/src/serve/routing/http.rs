@@ -64,6 +64,16 @@ impl<'a> Call<'a> {
         self.parameters.get(name).filter(|value| !value.is_empty())
     }
 
+    /// Return whether applications do not use the route.
+    fn is_for_people(&self) -> bool {
+        self.request.path.starts_with("/nacos/v3/admin/") || self.request.path.starts_with("/nacos/v3/console/")
+    }
+
+    /// Return the user if this node is the first to get the request, on a route for people. Without a user it is empty.
+    pub fn operator(&self) -> Option<String> {
+        (self.is_for_people() && !self.is_local).then(|| self.sender.name().unwrap_or_default().to_owned())
+    }
+
     /// Return the namespace of a naming request. The names of the configuration API count, too: ignoring them would send
     /// a registration to the default namespace.
     pub fn naming_namespace(&self) -> &str {
@@ -221,11 +231,7 @@ fn is_change_by_a_person(call: &Call<'_>, outcome: &Outcome) -> bool {
         Outcome::Delegated => true,
         _ => false,
     };
-    let path = call.request.path;
-    is_accepted
-        && changes_something(call.request)
-        && (path.starts_with("/nacos/v3/admin/") || path.starts_with("/nacos/v3/console/"))
-        && call.sender.name().is_some()
+    is_accepted && changes_something(call.request) && call.is_for_people() && call.sender.name().is_some()
 }
 
 fn refuse_parameters(state: &mut State, why: &str) -> Outcome {

@@ -163,6 +163,7 @@ pub(crate) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
             group: service.group.to_owned(),
             service: service.name.to_owned(),
             instance,
+            operator: None,
         })
     })();
     match checked {

@@ -13,7 +13,7 @@ use super::snowflake::assign_id;
 use super::text::Text;
 use crate::limits;
 use crate::registry::{Beat, Publisher, View};
-use crate::serve::event::{Api, Event, PersistentInstance, UdpSubscribed};
+use crate::serve::event::{Api, Event, InstanceRemoved, PersistentInstance, UdpSubscribed};
 use crate::serve::rights::{ANY, Action, Kind, Resource};
 use crate::serve::{Refusal, State};
 
@@ -246,16 +246,31 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
             let input = InstanceInput { ip: Some(ip.into()), port: i64::from(port), ..InstanceInput::default() };
             return delegate_persistent(state, call, api, &service, input, false);
         }
+        let publisher = Publisher::address(ip, port, true);
+        if let Some(operator) = call.operator() {
+            report_removal(state, &service, &publisher, operator);
+        }
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
-        let publisher = Publisher::address(ip, port, true);
         if !state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms) {
             check_no_other_instance(state, call, api, &service, (ip, port))?;
         }
         Ok(Some(()))
     })();
     acknowledge(state, call, api, result)
+}
+
+/// Notify Python that an operator removes the instance of a publisher, if it has one.
+fn report_removal(state: &mut State, service: &ServiceName<'_>, publisher: &Publisher, operator: String) {
+    let found = state.stores.registry.instances(service.key()).find(|(own, _)| *own == publisher);
+    if let Some((_, instance)) = found {
+        state.events.push(Event::InstanceRemoved(InstanceRemoved {
+            service: (service.namespace.to_owned(), service.group.to_owned(), service.name.to_owned()),
+            instance: (instance.ip.to_string(), instance.port, instance.cluster.as_str().to_owned()),
+            operator,
+        }));
+    }
 }
 
 /// Validate a persistent instance and delegate it to Python, because it must go through the log.
@@ -284,6 +299,7 @@ fn delegate_persistent(
         group: service.group.to_owned(),
         service: service.name.to_owned(),
         instance,
+        operator: call.operator(),
     }));
     Ok(None)
 }

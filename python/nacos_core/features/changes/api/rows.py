@@ -1,0 +1,182 @@
+"""A change as the API shows it to one user. It has no contents, no digests and no values of metadata."""
+
+from collections.abc import Callable
+from functools import partial
+
+import msgspec
+
+from nacos_core.features.changes.model import Change, Item, ItemType, Kind, State
+from nacos_core.features.naming.instance_log import InstanceEdit
+from nacos_core.features.review.visibility import Viewer
+from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
+from nacos_core.server.call import Call
+
+
+class ChangedInstance(msgspec.Struct, rename="camel"):
+    """The change of an instance. A field has its old and new value; null in there is the registered one."""
+
+    ip: str
+    port: int
+    cluster_name: str
+    enabled: list[bool | None] | None
+    weight: list[float | None] | None
+    metadata_keys: list[str]
+    """The keys whose values have changed."""
+
+
+class ChangedItem(msgspec.Struct, rename="camel"):
+    """A configuration, a value, an instance or a resource of the AI registry in a change."""
+
+    type: ItemType
+    namespace_id: str
+    group_name: str
+    name: str
+    """Data id, or name of the value, the service or the resource."""
+    operation: str
+    """I (created), U (changed) or D (removed)."""
+    gray_name: str
+    """Empty for the formal version."""
+    event_id: int
+    """Its event in the history; 0 if there is none."""
+    instance: ChangedInstance | None
+
+
+class ChangeClients(msgspec.Struct, rename="camel"):
+    """The listeners of the configurations whose current version comes from a change."""
+
+    count: int = 0
+    behind_count: int = 0
+    applied_count: int = 0
+    rejected_count: int = 0
+    gray_count: int = 0
+    """Gray releases of these configurations. Their clients are counted too, although they lack the change."""
+    silent_member_count: int = 0
+    """Members that did not respond. Their clients are missing."""
+
+
+class ChangeRow(msgspec.Struct, rename="camel"):
+    """A change, as far as the user may view its items."""
+
+    id: str
+    kind: Kind
+    number: int
+    """Id of its request, rollout, apply or first event."""
+    state: State
+    is_open: bool
+    """It is a pending request or an active rollout."""
+    time: int
+    user: str | None
+    message: str
+    reviewer: str
+    reason: str
+    """The comment of the reviewer, or why the rollout has its state."""
+    percent: int | None
+    """The step of an active rollout."""
+    undoes: str | None
+    undone_by: str | None
+    namespaces: list[str]
+    items: list[ChangedItem]
+    """The first ones."""
+    items_count: int
+    created_count: int
+    changed_count: int
+    removed_count: int
+    clients: ChangeClients | None
+    """Null if it is the current version of no configuration that the user may read."""
+
+
+class Rights:
+    """The rights of the user of a request to the items of changes."""
+
+    def __init__(self, call: Call) -> None:
+        context, request = call.context, call.request
+        self.may = partial(may, context, request)
+        self.viewer = Viewer(request.user, self.may, is_administrator(context, request), may_read_all(context, request))
+
+    def may_view(self, item: Item) -> bool:
+        """Return whether the user may know of an item."""
+        if item.edit is not None:
+            return self.viewer.may_view(item.edit)
+        if item.type == "value":
+            return self.may("v", "value", (item.key[0], ANY, item.key[2])) or self.may_undo(item)
+        return self.may("r", "naming", item.key) if item.type == "instance" else self.may("v", "config", item.key)
+
+    def may_undo(self, item: Item) -> bool:
+        """Return whether the user may take an item back. A refusal tells whether it has changed, like a read."""
+        if item.type == "value":
+            return self.may("w", "value", (item.key[0], ANY, item.key[2]))
+        if item.type == "instance":
+            return self.may("r", "naming", item.key) and self.may("w", "naming", item.key)
+        return self.may("r", "config", item.key) and self.may("w", "config", item.key)
+
+
+class RowBuilder:
+    """Collects the items of a change that a user may view.
+
+    Args:
+        is_wanted: selects the items that the row lists, up to ``listed_count``. It counts all.
+    """
+
+    def __init__(
+        self, rights: Rights, change: Change, listed_count: int, is_wanted: Callable[[Item], bool] = lambda item: True
+    ) -> None:
+        self._rights, self._listed_count, self._is_wanted = rights, listed_count, is_wanted
+        self.change = change
+        self.items: list[Item] = []
+        self._listed: list[Item] = []
+        self._namespaces: set[str] = set()
+        self._counts = dict.fromkeys("IUD", 0)
+
+    def add(self, item: Item) -> None:
+        """Add an item, unless it is hidden from the user."""
+        if self._rights.may_view(item):
+            self.items.append(item)
+            self._namespaces.add(item.key[0])
+            self._counts[item.operation] += 1
+            if len(self._listed) < self._listed_count and self._is_wanted(item):
+                self._listed.append(item)
+
+    def finish(self) -> ChangeRow | None:
+        """Return the row; None if it lists nothing. A request that is not applied is shown as a whole, or not."""
+        change = self.change
+        if not self._listed:
+            return None
+        sees_request = change.request is None or self._rights.viewer.may_see(change.request)
+        if not sees_request and change.state != "done":
+            return None
+        return ChangeRow(
+            id=change.id,
+            kind=change.kind,
+            number=change.number,
+            state=change.state,
+            is_open=change.is_open,
+            time=change.time_ms,
+            user=change.user,
+            message=change.message,
+            reviewer=change.reviewer,
+            reason=change.reason if sees_request else "",
+            percent=change.percent,
+            undoes=change.undoes,
+            undone_by=change.undone_by,
+            namespaces=sorted(self._namespaces),
+            items=list(map(_describe_item, self._listed)),
+            items_count=len(self.items),
+            created_count=self._counts["I"],
+            changed_count=self._counts["U"],
+            removed_count=self._counts["D"],
+            clients=None,
+        )
+
+
+def _describe_item(item: Item) -> ChangedItem:
+    instance = None if item.instance is None else _describe_instance(item.instance)
+    return ChangedItem(item.type, *item.key, item.operation, item.release, item.event_id, instance)
+
+
+def _describe_instance(edit: InstanceEdit) -> ChangedInstance:
+    shown = ChangedInstance(edit.name.ip, edit.name.port, edit.name.cluster_name, None, None, [])
+    if (old := edit.before) and (new := edit.after):
+        shown.enabled = None if old.enabled == new.enabled else [old.enabled, new.enabled]
+        shown.weight = None if old.weight == new.weight else [old.weight, new.weight]
+        shown.metadata_keys = sorted({key for key, _ in old.metadata.items() ^ new.metadata.items()})
+    return shown

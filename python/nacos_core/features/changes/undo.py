@@ -1,0 +1,145 @@
+"""Builds the one command that takes a change back, or finds what prevents that."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+
+from nacos_core.errors import ConfigRefused
+from nacos_core.features.changes.commands import UndoChange
+from nacos_core.features.changes.model import Change, Item
+from nacos_core.features.config import change_sets
+from nacos_core.features.config.change_sets import Applied, AppliedChange, Applies, ApplyChanges, revision_of
+from nacos_core.features.config.commands import RemoveGray
+from nacos_core.features.config.releases import find_release
+from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, InstanceRecord, RestoreInstances
+from nacos_core.features.rollouts.commands import AbortRollout
+from nacos_core.features.values.state import Values
+from nacos_core.replication.commands import Command
+
+if TYPE_CHECKING:
+    from nacos_core._core import HistoryEvent
+    from nacos_core.common.names import Key
+    from nacos_core.replication.state_machine import StateMachine
+
+Code: TypeAlias = Literal["changed", "expired", "undone", "no-effect", "too-large", "unsupported", "denied"]
+
+NAMED_COUNT_MAX: Final = 10
+_WITHOUT_EFFECT: Final = {
+    **dict.fromkeys(("draft", "open", "scheduled"), "it is not applied yet, so withdraw or reject it"),
+    **dict.fromkeys(("rejected", "withdrawn"), "it was never applied"),
+    **dict.fromkeys(("taken-back", "aborted"), "its clients have returned to the formal version already"),
+}
+
+
+class Obstacle(Exception):
+    """A change cannot be taken back now."""
+
+    def __init__(self, code: Code, change: Change, why: str, names: Sequence[str] = ()) -> None:
+        more = f" and {len(names) - NAMED_COUNT_MAX} more" if len(names) > NAMED_COUNT_MAX else ""
+        self.code, self.names = code, list(names[:NAMED_COUNT_MAX])
+        listed = f": {', '.join(self.names)}{more}" if names else ""
+        super().__init__(f"{change.id} cannot be taken back: {why}{listed}")
+
+
+class Undo:
+    """The undoing of one change by a user. The caller adds all items of the change, and then builds the command."""
+
+    def __init__(self, state: "StateMachine", change: Change, user: str | None, ip: str | None, message: str) -> None:
+        self._state, self._configs, self._change = state, state.hub.configs, change
+        self._user, self._ip, self._message = user, ip, message or f"take back {change.id}"
+        self._items: list[Item] = []
+        self._events: dict[Key, list[HistoryEvent]] = {}
+        self._expired: list[str] = []
+        self._count = 0
+
+    def add(self, item: Item) -> None:
+        """Add an item of the change."""
+        self._count += 1
+        if self._count > change_sets.CHANGES_COUNT_MAX:
+            return
+        self._items.append(item)
+        if (event := self._configs.history_event(item.event_id)) is not None:
+            self._events.setdefault(item.key, []).append(event)
+        else:
+            self._expired.append("/".join(item.key))
+
+    def build(self) -> Command:
+        """Return the command. That of configurations and values is an apply, which ``check_outdated`` concerns.
+
+        Raises:
+            Obstacle: the change cannot be taken back.
+        """
+        change = self._change
+        if why := _WITHOUT_EFFECT.get(change.state):
+            raise Obstacle("no-effect", change, why)
+        if change.instances is not None:
+            return self._restore_instances(change.instances)
+        if change.kind == "rollout" and change.is_open:
+            return AbortRollout(self._items[0].key, change.number, self._user)
+        if any(each.type == "resource" for each in self._items):
+            raise Obstacle("unsupported", change, "it is a change of the AI registry, so use `nacos-core ai`")
+        if self._count > change_sets.CHANGES_COUNT_MAX:
+            why = f"it has {self._count} configurations, and one step changes at most {change_sets.CHANGES_COUNT_MAX}"
+            raise Obstacle("too-large", change, why)
+        if change.kind != "rollout" and any(each.release for each in self._items):
+            return self._stop_release()
+        command = self._undo_events() if change.applied is None else self._undo_apply(change.applied)
+        try:
+            command.check_limits()
+        except ConfigRefused:
+            why = f"its old versions exceed the {change_sets.CHANGES_BYTES_MAX >> 20} MiB of one step"
+            raise Obstacle("too-large", change, why) from None
+        return command
+
+    def check_outdated(self, names: Sequence[str]) -> None:
+        """Raise ``Obstacle`` if anything is named as changed since."""
+        if names and (by := self._change.undone_by):
+            raise Obstacle("undone", self._change, f"{by} has done that already")
+        if names:
+            raise Obstacle("changed", self._change, "this has changed since", names)
+
+    def _undo_apply(self, record: Applied) -> ApplyChanges:
+        state = self._state
+        try:
+            values = [each.build_undo(state[Values], record.id) for each in state[Applies].values.get(record.id, ())]
+            command = change_sets.build_undo(state.hub, record, self._message, self._user, self._ip)
+        except ConfigRefused:
+            raise Obstacle("expired", self._change, "an old version is no longer kept") from None
+        return change_sets.add_values(command, values)
+
+    def _undo_events(self) -> ApplyChanges:
+        change = self._change
+        if change.kind == "rollout" and self._items[0].release:
+            why = "its own publication is not in the history: it has expired, or somebody else has made it"
+            raise Obstacle("expired", change, why)
+        written_count = sum(last - first + 1 for first, last in change.bulk_write.ranges) if change.bulk_write else 0
+        if self._expired or self._count < written_count:
+            raise Obstacle("expired", change, "its history has expired, at least in part", self._expired)
+        applied = []
+        for key, events in self._events.items():
+            first, last = min(events, key=lambda each: each.id), max(events, key=lambda each: each.id)
+            applied.append(AppliedChange(key, first.operation, first.id, revision_of(last.updated)))
+        changes = self._undo_apply(Applied(0, change.time_ms, change.user, "", applied)).changes
+        return UndoChange(changes, self._message, self._user, change_id=change.id)
+
+    def _stop_release(self) -> RemoveGray:
+        item = self._items[0]
+        if self._count > 1 or item.operation != "I":
+            why = "it has changed or stopped a gray release, so publish that again with `nacos-core config gray`"
+            raise Obstacle("unsupported", self._change, why)
+        if self._expired:
+            raise Obstacle("expired", self._change, "its history has expired")
+        (event,), release = self._events[item.key], find_release(self._configs, item.key, item.release)
+        now = release and (revision_of(release.config), (release.name, release.priority, release.kind, release.rule))
+        is_same = now == (revision_of(event.updated), event.gray)
+        self.check_outdated([] if is_same else [f"the gray release {item.release} of {'/'.join(item.key)}"])
+        return RemoveGray(*item.key, item.release, self._user, self._ip, self._message)
+
+    def _restore_instances(self, record: InstanceRecord) -> RestoreInstances:
+        change, naming, first = self._change, self._state.hub.naming, record.edits[0]
+        if not record.is_complete:
+            raise Obstacle("too-large", change, f"it has changed more than {EDITS_COUNT_MAX} instances")
+        if first.after is None and first.registration is None:
+            raise Obstacle("unsupported", change, "only its application can register an ephemeral instance again")
+        command = RestoreInstances(self._user, self._message, record.id, record.service, record.edits)
+        self.check_outdated(list(command.find_outdated(naming)))
+        return command

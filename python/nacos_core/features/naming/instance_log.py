@@ -1,0 +1,256 @@
+"""The latest changes of instances by operators, and the commands that record them or take them back."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final, Literal
+
+import msgspec
+from msgspec.structs import replace
+
+from nacos_core.common.names import Key
+from nacos_core.errors import CommandRefused
+from nacos_core.features.naming.changes import (
+    InstanceName,
+    MergeMetadata,
+    Pairs,
+    StripMetadata,
+    UpdateInstance,
+    write_change,
+)
+from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent
+from nacos_core.features.naming.model import Instance, write_instances
+from nacos_core.replication.commands import (
+    Command,
+    Incomplete,
+    Parts,
+    Problem,
+    RawOutcome,
+    ResourceKey,
+    encode,
+    refuse_invalid,
+)
+
+if TYPE_CHECKING:
+    from nacos_core._core import Naming
+    from nacos_core.replication.state_machine import StateMachine
+
+RECORDS_KEPT_COUNT: Final = 1000
+RECORDS_KEPT_BYTES: Final = 2 * 1024 * 1024
+"""All members must use the same limits."""
+EDITS_COUNT_MAX: Final = 500
+"""Instances in one record. A member does nothing else while it restores them."""
+MESSAGE_CHARACTERS_MAX: Final = 1024
+
+_LOG: Final = ResourceKey("instance log")
+_read_change: Final = msgspec.json.Decoder(UpdateInstance | MergeMetadata | StripMetadata).decode
+_read_instances: Final = msgspec.json.Decoder(list[Instance]).decode
+
+
+class _Address(msgspec.Struct):
+    ip: str
+    port: int
+
+
+class Overrides(msgspec.Struct, frozen=True, array_like=True):
+    """The fields of an instance that operators have set. None: the registered value applies."""
+
+    enabled: bool | None
+    weight: float | None
+    metadata: Pairs
+
+
+class InstanceEdit(msgspec.Struct, frozen=True, array_like=True):
+    """An instance before and after a change. None: it is not registered."""
+
+    name: InstanceName
+    before: Overrides | None
+    after: Overrides | None
+    registration: Instance | None = None
+    """The persistent instance that was removed, or registered again."""
+
+    def is_outdated(self, naming: "Naming", service: Key) -> bool:
+        """Return whether the instance has changed since."""
+        if self.registration is not None:
+            now = _find_persistent(naming, service, self.registration)
+            # Its health is no change by anybody.
+            if (now and replace(now, healthy=self.registration.healthy)) != (self.after and self.registration):
+                return True
+        return self.after is not None and self.after != _read_overrides(naming, service, self.name)
+
+
+class InstanceRecord(msgspec.Struct, frozen=True, array_like=True):
+    """One change by an operator."""
+
+    id: int
+    changed_ms: int
+    service: Key
+    user: str | None
+    message: str
+    edits: list[InstanceEdit]
+    is_complete: bool
+    """False: it has named more than ``EDITS_COUNT_MAX`` instances, and the others are not recorded."""
+    undoes: int
+    bytes_count: int
+
+
+class SavedInstanceLog(msgspec.Struct):
+    """The pieces of a snapshot."""
+
+    instance_records: list[InstanceRecord] = []
+
+
+class InstanceLog:
+    """The records, the oldest first."""
+
+    saved_type = SavedInstanceLog
+
+    def __init__(self) -> None:
+        self.records: list[InstanceRecord] = []
+
+    def add(
+        self,
+        now_ms: int,
+        service: Key,
+        by: "_ByOperator",
+        edits: list[InstanceEdit],
+        *,
+        is_complete: bool = True,
+        undoes: int = 0,
+    ) -> int:
+        """Add a record, forget the oldest ones beyond the limits, and return the new id."""
+        id = self.records[-1].id + 1 if self.records else 1
+        size = len(encode((service, by.user, by.message, edits)))
+        self.records.append(InstanceRecord(id, now_ms, service, by.user, by.message, edits, is_complete, undoes, size))
+        size = sum(each.bytes_count for each in self.records)
+        while len(self.records) > RECORDS_KEPT_COUNT or (size > RECORDS_KEPT_BYTES and len(self.records) > 1):
+            size -= self.records.pop(0).bytes_count
+        return id
+
+    def save(self) -> SavedInstanceLog:
+        """See ``snapshot.Stored``."""
+        return SavedInstanceLog(list(self.records))
+
+    def restore(self, saved: SavedInstanceLog) -> None:
+        """See ``snapshot.Stored``."""
+        self.records = list(saved.instance_records)
+
+
+class _ByOperator(Command, frozen=True):
+    min_version = 3
+
+    user: str | None
+    message: str
+
+
+class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
+    """Change instances of one service or remove persistent ones, and record that as one change."""
+
+    changes: list[ChangeMetadata | DeregisterPersistent]
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return *self.changes, _LOG
+
+    def unwrap(self) -> Command:
+        return self.for_older_members() or self
+
+    def for_older_members(self) -> Command | None:
+        return self.changes[0] if len(self.changes) == 1 else None
+
+    def describe(self) -> tuple[str, str] | None:
+        if len(self.changes) == 1:
+            return None  # the audit log names that one
+        described = [each.describe() for each in self.changes]
+        return described[0][0], "; ".join(detail for _, detail in described)
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        naming, first = state.hub.naming, self.changes[0]
+        service = first.namespace, first.group, first.service
+        with refuse_invalid():
+            targets = dict(target for each in self.changes for target in _find_targets(naming, service, each))
+        before = {name: _read_overrides(naming, service, name) for name in list(targets)[:EDITS_COUNT_MAX]}
+        outcomes = [state.apply_command(each, index, now_ms) for each in self.changes]
+        problems = [each for each in outcomes if isinstance(each, Problem)]
+        if len(problems) == len(outcomes):
+            return problems[0]
+        edits = [
+            InstanceEdit(name, old, None if targets[name] else _read_overrides(naming, service, name), targets[name])
+            for name, old in before.items()
+        ]
+        is_complete = len(targets) <= EDITS_COUNT_MAX
+        if edits := [each for each in edits if each.before != each.after or not is_complete]:
+            state[InstanceLog].add(now_ms, service, self, edits, is_complete=is_complete)
+        return Incomplete(text=f"only some instances were changed: {problems[0].text}") if problems else None
+
+
+class NoteRemoval(_ByOperator, frozen=True, tag="instances.note"):
+    """Record that an operator has removed an ephemeral instance, which needs no command."""
+
+    need = "nothing"
+
+    service: Key
+    name: InstanceName
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (_LOG,)
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        edit = InstanceEdit(self.name, _read_overrides(state.hub.naming, self.service, self.name), None)
+        return state[InstanceLog].add(now_ms, self.service, self, [edit])
+
+
+class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
+    """Take a recorded change back, unless one of its instances has changed since. The outcome is the new record."""
+
+    need = "reserve"
+
+    undoes: int
+    service: Key
+    edits: list[InstanceEdit]
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return ResourceKey("service", *self.service), _LOG
+
+    def find_outdated(self, naming: "Naming") -> Iterator[str]:
+        """Yield the addresses of the instances that have changed since."""
+        return (f"{it.name.ip}:{it.name.port}" for it in self.edits if it.is_outdated(naming, self.service))
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        naming = state.hub.naming
+        if address := next(self.find_outdated(naming), None):
+            raise CommandRefused(f"the instance {address} has changed since")
+        for each in self.edits:
+            if (old := each.before) is not None:  # first, so that no client gets an instance that was disabled
+                fields: tuple[Literal["enabled", "weight"], ...] = ("enabled", "weight")
+                unset = [name for name in fields if getattr(old, name) is None]
+                change = UpdateInstance(each.name, old.enabled, old.weight, old.metadata, unset)
+                naming.change_metadata(*self.service, write_change(change), now_ms)
+            if each.registration is not None:
+                naming.apply_persistent(old is not None, *self.service, write_instances(each.registration), now_ms)
+        edits = [replace(each, before=each.after, after=each.before) for each in self.edits]
+        return state[InstanceLog].add(now_ms, self.service, self, edits, undoes=self.undoes)
+
+    def describe(self) -> tuple[str, str]:
+        return "{}:{}:naming/{}".format(*self.service), f"takes back instance-{self.undoes}: {self.message}"
+
+
+def _find_targets(
+    naming: "Naming", service: Key, change: ChangeMetadata | DeregisterPersistent
+) -> list[tuple[InstanceName, Instance | None]]:
+    """Return the instances that a command names, each with the registration that it removes."""
+    if isinstance(change, ChangeMetadata):
+        asked = _read_change(change.change)
+        names = [asked.instance] if isinstance(asked, UpdateInstance) else asked.instances
+        return [(each, None) for each in names]
+    found = _find_persistent(naming, service, msgspec.json.decode(change.instance, type=_Address))
+    return [] if found is None else [(InstanceName(found.ip, found.port, found.cluster), found)]
+
+
+def _read_overrides(naming: "Naming", service: Key, name: InstanceName) -> Overrides:
+    return Overrides(*naming.overrides(service, (name.ip, name.port, name.cluster_name)))
+
+
+def _find_persistent(naming: "Naming", service: Key, address: Instance | _Address) -> Instance | None:
+    registered = _read_instances(naming.registered_instances(service, address.ip.strip(), address.port))
+    return next((each for each in registered if not each.ephemeral), None)
+
+
+COMMANDS: Final = (ChangeInstances, NoteRemoval, RestoreInstances)

@@ -1,0 +1,78 @@
+"""``nacos-core changes`` as the person on call uses it."""
+
+import re
+
+import pytest
+
+import nacos_core.testing
+from support.accounts import ADMINISTRATOR_PASSWORD
+from support.changes import ADDRESS, INSTANCE, import_configs
+from support.commands import Commands
+from support.reviews import Team, id_of
+from support.values import done
+from wire.review.test_review import OLD, OPEN, port_of
+
+
+@pytest.fixture
+def team():
+    """Ann's request has changed two configurations, and bob has taken an instance offline."""
+    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+        team = Team(port_of(server))
+        server.advance(seconds=1)
+        done(team.bob.approve(id_of(import_configs(team.ann, {"a.yaml": "threads: 0\n", "b": "1"}, **OPEN))))
+        server.advance(seconds=1)
+        done(team.bob.ask("POST", INSTANCE, **ADDRESS, ephemeral="false"))
+        done(team.bob.ask("PUT", INSTANCE, **ADDRESS, enabled="false", changeMessage="disk\x1b[2J\nfull"))
+        yield team
+
+
+def log_in(team, user):
+    password = ADMINISTRATOR_PASSWORD if user == "nacos" else f"password of {user}"
+    return Commands(f"http://127.0.0.1:{team.admin.port}", "--username", user, "--password", password)
+
+
+def test_list_names_each_change_with_its_author_and_reason(team):
+    bob = log_in(team, "bob")
+    lines = [re.split(" {2,}", each) for each in bob.ok("changes", "--since", "1h").splitlines()]
+    assert [each[:1] + each[2:] for each in lines] == [
+        ["ID", "WHO", "NAMESPACES", "WHAT", "CLIENTS", "WHY"],
+        [
+            "instance-1",
+            "bob",
+            "prod",
+            "changed 10.0.0.1:80 of orders: enabled as registered -> false",
+            r"disk\x1b[2J full",
+        ],
+        [
+            "request-1",
+            "ann, approved by bob",
+            "prod",
+            "a.yaml and 1 more: 1 created, 1 changed",
+            "0 of 0 received",
+            "why",
+        ],
+        ["event-1", "nacos", "prod", "created a.yaml"],
+    ]
+    assert [each["id"] for each in bob.run("changes", "--user", "ann", "--name", "b", "--json").json()] == ["request-1"]
+    assert bob.run("changes", "--until", "2020-01-01", "--json").json() == []
+    limited = bob.run("changes", "list", "--limit", 2, "--json")
+    assert (len(limited.json()), "more than these 2" in limited.err) == (2, True)
+    assert "an age such as 30m" in bob.refused("changes", "--since", "1", code=2)
+    assert "use config, gray" in bob.refused("changes", "--kind", "all")
+    assert "there is no change apply-9" in bob.refused("changes", "show", "apply-9")
+
+
+def test_person_on_call_overrides_the_protection_to_undo(team):
+    bob = log_in(team, "bob")
+    shown = bob.ok("changes", "show", "event-2")
+    assert "undo: nacos-core changes undo request-1" in shown
+    assert re.search(r"created b +prod +G +3", shown)
+    assert "is protected" in bob.refused("changes", "undo", "request-1")
+    assert "request 2 waits" in bob.ok("changes", "undo", "request-1", "--review", "no threads")
+    assert "open: a.yaml and 1 more" in bob.ok("changes", "--open")
+    assert "the right 'o'" in bob.refused("changes", "undo", "request-1", "--override", "incident")
+    log_in(team, "nacos").ok("permission", "add", "role-bob", "prod:*:*", "o")
+    assert bob.ok("changes", "undo", "request-1", "--override", "incident") == "Took back request-1 as apply-1.\n"
+    assert (team.bob.content(), team.bob.content(dataId="b")) == (OLD, None)
+    assert bob.run("changes", "show", "apply-1", "--json").json()["change"]["message"] == "incident"
+    assert "apply-1 has done that already" in bob.refused("changes", "undo", "request-1", "--override", "again")
