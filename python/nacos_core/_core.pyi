@@ -175,6 +175,28 @@ class GrpcRequest:
     denied: str | None
 
 @final
+class Publications:
+    """Plain publications that have arrived one after the other; see `Connections.prepare_publications`.
+
+    Each names only a content and perhaps a type, and replaces no template and no encrypted version. Its names are
+    valid, and its sender has the permission.
+    """
+
+    def __len__(self) -> int: ...
+    def commands(self) -> list[bytes]:
+        """Return an encoded `PublishConfig` for each."""
+
+    def namespaces(self) -> set[str]: ...
+    def contains(self, part: bytes) -> bool:
+        """Return whether these bytes occur in any command."""
+
+    def has_header(self, name: str) -> bool:
+        """Return whether any request has this header, in upper or lower case."""
+
+    def request(self, number: int) -> GrpcRequest:
+        """Return one of them as an ordinary request."""
+
+@final
 class RequestShown:
     """A new request of a client that the core has not routed yet. Only if the hub shows its traffic.
 
@@ -329,6 +351,7 @@ class PushAcknowledged:
 Event = (
     HttpRequest
     | GrpcRequest
+    | Publications
     | PersistentInstance
     | ForwardRequired
     | LongPoll
@@ -624,6 +647,9 @@ class DistroPublisher:
     hidden: int
     """Number of instances that are hidden because a newer publication of another owner contains them too."""
 
+def find_named_attributes(sent: dict[str, str | None]) -> dict[str, str | None]:
+    """Return the attributes of a publication that the program has named, without the defaults that its SDK adds."""
+
 def find_key_error(namespace: str, group: str, data_id: str) -> tuple[str, str] | None:
     """Check the names of a configuration; an empty group or data id is accepted.
 
@@ -703,6 +729,12 @@ class Connections:
         Return the number of unwritten output bytes, or None if the request is no longer waiting.
         """
     def reply_grpc(self, connection: int, call: int, type: str, body: bytes) -> None: ...
+    def prepare_publications(self, types: dict[str, str]) -> None:
+        """Deliver plain publications over gRPC as `Publications`. `types` has the types by name and file extension."""
+
+    def confirm_publication(self, publications: Publications, number: int) -> None:
+        """Answer that one of them has succeeded."""
+
     def reply_config(
         self,
         connection: int,
@@ -1523,12 +1555,15 @@ class Reactor:
     def flush(self, now_ms: int) -> None:
         """Write the output that responses and pushes have queued since the last turn."""
 
+    def wake(self) -> None:
+        """Make the descriptor readable."""
+
     @property
     def has_changed(self) -> bool:
         """Return whether requests may have changed the stores during the last turn, or in another thread."""
     @property
     def more(self) -> bool:
-        """Whether work is left, so that `turn` must be called again without waiting."""
+        """Whether work is left, which does not make the descriptor readable."""
 
     @property
     def connection_count(self) -> int: ...

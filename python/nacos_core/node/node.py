@@ -683,6 +683,7 @@ class Node:
                     snapshot_log_bytes=self.settings.snapshot_log_bytes,
                     trailing_entries_count=self.settings.trailing_entries_count,
                     watch_loading=lambda: LoadWatch().check,
+                    deliver=lambda writes, results: self._raft.take_results(writes, results),
                 )
         except ValueError as error:
             raise StartError(f"the snapshot in {self.data} cannot be read: {error}") from None

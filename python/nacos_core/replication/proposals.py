@@ -1,6 +1,6 @@
 """Proposals of commands to the log, and their outcomes."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final, Protocol, TypeAlias
 
 import trio
@@ -21,6 +21,9 @@ class Consensus(Protocol):
 
     def propose(self, entry: bytes, complete: Complete) -> None:
         """Queue an encoded command. ``complete`` receives its outcome or an error."""
+
+    def propose_all(self, entries: Sequence[bytes], completes: Sequence[Complete]) -> None:
+        """Queue several small commands."""
 
     def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Queue a linearizable read."""

@@ -136,10 +136,14 @@ class GrpcEndpoint:
         self._refused_code = refused_code
         self._decode = msgspec.json.Decoder(handler.__annotations__["asked"]).decode
 
+    def begin(self, context: "Context", request: "GrpcRequest") -> tuple[GrpcCall, Any]:
+        """Return the arguments of the handler."""
+        asked = self._decode(request.body)
+        return GrpcCall(context, request, self.response_type, asked.request_id, self._refused_code), asked
+
     def handle(self, context: "Context", request: "GrpcRequest") -> None:
         """Answer a request, now or once its work is done."""
-        asked = self._decode(request.body)
-        call = GrpcCall(context, request, self.response_type, asked.request_id, self._refused_code)
+        call, asked = self.begin(context, request)
         try:
             self._handler(call, asked)
         except Denied:

@@ -7,7 +7,7 @@ from urllib.parse import parse_qsl
 from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.errors import Coded, NacosCoreError
 
-_HEADER: Final = "nacos-review"
+REVIEW_HEADER: Final = "nacos-review"
 """Carries the parameters as a query, for gRPC and for clients that cannot add parameters."""
 _NAMES: Final = frozenset({"review", "reviewAt", "reviewId"})
 
@@ -25,7 +25,7 @@ class Submitted(NacosCoreError, Coded):
 
 def wants_review(request: HttpRequest | GrpcRequest) -> bool:
     """Return whether the sender wants a review. A mistake in that wish must not turn into a direct write."""
-    if type(request) is GrpcRequest and _HEADER not in map(str.lower, request.headers):  # the frequent case
+    if type(request) is GrpcRequest and REVIEW_HEADER not in map(str.lower, request.headers):  # the frequent case
         return False
     terms = read_terms(request)
     return bool(terms) and (terms.get("review") != "override" or "reviewAt" in terms or "reviewId" in terms)
@@ -34,9 +34,10 @@ def wants_review(request: HttpRequest | GrpcRequest) -> bool:
 def read_terms(request: HttpRequest | GrpcRequest) -> Mapping[str, str]:
     """Return the parameters of a request if it mentions a review."""
     if isinstance(request, HttpRequest):
-        parameters, query = request.parameters, request.headers.get(_HEADER)
+        parameters, query = request.parameters, request.headers.get(REVIEW_HEADER)
     else:  # the payload of gRPC keeps the case of names
-        parameters, query = {}, next((it for name, it in request.headers.items() if name.lower() == _HEADER), None)
+        parameters = {}
+        query = next((it for name, it in request.headers.items() if name.lower() == REVIEW_HEADER), None)
     if query is not None:
         return {"review": "", **parameters, **dict(parse_qsl(query))}
     return {} if parameters.keys().isdisjoint(_NAMES) else parameters

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.raft.driver import RaftDriver
     from nacos_core.replication.proposals import Complete, Result
     from nacos_core.server.push.driver import Pushes
-    from nacos_core.server.writes import Write
+    from nacos_core.server.writes import PlainWrites, Write
     from nacos_core.system.clock import WallClock
 
 SAMPLE_SECONDS: Final = 10
@@ -120,6 +120,13 @@ class Samples:
         if not self._is_timing:
             self._is_timing = True
             write.complete = partial(self._end_timing, monotonic_seconds(), write.complete)
+        return True
+
+    def time_batch(self, batch: "PlainWrites") -> bool:
+        """Measure the first write of a batch, like ``time_write``. No step follows that could give the batch back."""
+        if not self._is_timing:
+            self._is_timing = True
+            batch.completes[0] = partial(self._end_timing, monotonic_seconds(), batch.completes[0])
         return True
 
     def _end_timing(self, started: float, complete: "Complete", result: "Result") -> None:

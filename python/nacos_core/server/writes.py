@@ -4,6 +4,9 @@ A publication, for example: its handler builds a ``PublishConfig`` and calls ``W
 it to each step, and the last one to the log. The result comes back through ``Write.complete``, to the handler.
 
 Features declare the steps (``Feature.steps``). One that is switched off declares none, and so costs nothing.
+
+Plain publications over gRPC pass the same steps in batches (``PlainWrites``). If one step has a doubt about a batch,
+its requests go to their handler one by one. So only ``Step.handle`` refuses, holds or changes a write.
 """
 
 import logging
@@ -14,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, get_args
 import msgspec
 import trio
 
-from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core._core import GrpcRequest, HttpRequest, Publications
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError
 from nacos_core.replication.commands import Command, Outcome, encode
 from nacos_core.replication.proposals import Complete, Consensus, Proposer, Result
@@ -80,6 +83,23 @@ class Step(msgspec.Struct, frozen=True):
     raises an error to refuse them all, or sets the ``refusal`` of some."""
     stop: Callable[[], None] | None = None
     """Resumes the writes that the step holds, because the node stops."""
+    passes_batch: Callable[["PlainWrites"], bool] | None = None
+    """Returns True if ``handle`` would pass all writes of a batch on. None: this node takes no batches."""
+
+
+class PlainWrites(msgspec.Struct, eq=False):
+    """A batch of plain publications on its way to the log."""
+
+    publications: Publications
+    entries: list[bytes]
+    """Their encoded commands."""
+    completes: list[Complete]
+    """See ``Write.complete``."""
+
+
+def passes_every_batch(batch: PlainWrites) -> bool:
+    """Stand for ``Step.passes_batch`` of a step that never concerns a plain publication."""
+    return True
 
 
 class Write(msgspec.Struct, eq=False):
@@ -144,6 +164,9 @@ class Writes:
         self._single: dict[Origin, list[Handle]] = {}
         self._bulk_checks: dict[Origin, list[CheckAll]] = {}
         self._after_bulk_checks: dict[Origin, list[Handle]] = {}
+        self._batch_checks: list[Callable[[PlainWrites], bool]] = []
+        self.takes_batches = False
+        """Whether every step of a request can check a batch."""
 
     def open(self, steps: Iterable[Step]) -> None:
         """Sort the steps into the way of each origin. Raise ``ValueError`` for a stage that ``STAGES`` lacks."""
@@ -155,6 +178,9 @@ class Writes:
             self._bulk_checks[origin] = [step.check_all for step in passed if step.check_all]
             unchecked = [step.handle for step in passed if step.handle and not step.check_all]
             self._after_bulk_checks[origin] = unchecked + log
+        of_requests = [step for step in self._steps if step.handle and "request" in STAGES[step.stage]]
+        self._batch_checks = [step.passes_batch for step in of_requests if step.passes_batch]
+        self.takes_batches = len(self._batch_checks) == len(of_requests)
 
     def stop(self) -> None:
         """End the writes that wait in a step. Call this after Raft has stopped."""
@@ -191,6 +217,16 @@ class Writes:
     def _append(self, write: Write) -> bool:
         self._raft.propose(write.entry or encode(write.command), write.complete)
         return False
+
+    # --- batches
+
+    def propose_batch(self, batch: PlainWrites) -> bool:
+        """Start all writes of a batch. Return False and start none if a step must see them one by one."""
+        for passes in self._batch_checks:
+            if not passes(batch):
+                return False
+        self._raft.propose_all(batch.entries, batch.completes)
+        return True
 
     # --- bulk writes
 

@@ -3,6 +3,7 @@
 import errno
 import logging
 import os
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Final, Protocol
@@ -12,6 +13,7 @@ import trio
 from nacos_core._core import Log, LogError
 from nacos_core.errors import StartError
 from nacos_core.system.data_keys import Keyring, check_keys, make_durable
+from nacos_core.system.descriptors import serve_readable
 
 RESERVE_BYTES: Final = 1024 * 1024
 """Disk space that a data folder reserves, so that the node can start when the disk is full."""
@@ -43,6 +45,15 @@ class DescriptorSync:
     async def wait(self) -> None:
         """See ``LogSync.wait``."""
         await trio.lowlevel.wait_readable(self._log.fileno())
+
+
+async def follow_syncs(log: Log, sync: LogSync, handle: Callable[[], None]) -> None:
+    """Call ``handle`` whenever ``Log.poll`` should be called, until it raises an error."""
+    if isinstance(sync, DescriptorSync):
+        await serve_readable(log.fileno(), handle, then_lingers=True)
+    while True:
+        await sync.wait()
+        handle()
 
 
 class Storage(Protocol):

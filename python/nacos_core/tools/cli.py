@@ -193,9 +193,11 @@ async def _serve(chosen: "Settings", companion: Companion | None) -> None:
     import trio
 
     from nacos_core.node import run_node
+    from nacos_core.system.descriptors import allow_lingering
     from nacos_core.system.memory import freeze_gc
     from nacos_core.system.service_manager import notify
 
+    allow_lingering()
     serving: trio.CancelScope | None = None
 
     async def stop_at_a_signal() -> None:

@@ -1,9 +1,11 @@
 //! Events of the hub as Python objects. The classes are frozen, and handlers can `match` on them.
 
 use nacos_core::registry::ResourceKey;
-use nacos_core::serve::{Event, ListenKey};
+use nacos_core::serve::{self, Event, ListenKey};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyList};
+
+use crate::publications::Publications;
 
 /// An HTTP request that the core does not answer itself.
 #[pyclass(frozen, get_all, module = "nacos_core._core")]
@@ -171,13 +173,40 @@ pub struct PushAcknowledged {
     body: Py<PyBytes>,
 }
 
-/// Convert events to a Python list.
+/// Convert events to a Python list. Consecutive plain publications become one event.
 pub fn to_list(py: Python<'_>, events: Vec<Event>) -> PyResult<Bound<'_, PyList>> {
     let list = PyList::empty(py);
+    let mut batch = Vec::new();
+    let end_batch = |batch: &mut Vec<_>| {
+        if batch.is_empty() { Ok(()) } else { list.append(Publications(std::mem::take(batch))) }
+    };
     for event in events {
-        list.append(to_object(py, event)?)?;
+        if let Event::Publication(request, prepared) = event {
+            batch.push((request, prepared));
+        } else {
+            end_batch(&mut batch)?;
+            list.append(to_object(py, event)?)?;
+        }
     }
+    end_batch(&mut batch)?;
     Ok(list)
+}
+
+pub fn grpc_request(py: Python<'_>, request: serve::GrpcRequest) -> PyResult<Bound<'_, PyAny>> {
+    let converted = GrpcRequest {
+        connection: request.connection,
+        call: request.call,
+        connection_id: request.connection_id,
+        r#type: request.kind,
+        headers: first_wins(py, &request.headers)?,
+        body: PyBytes::new(py, &request.body).unbind(),
+        client_ip: request.client_ip,
+        remote_ip: request.remote_ip,
+        authorized: request.authorized,
+        user: request.user,
+        denied: request.denied,
+    };
+    Ok(Bound::new(py, converted)?.into_any())
 }
 
 /// Return the parameters of a GET request whose name has occurred before.
@@ -210,23 +239,7 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
             },
         )?
         .into_any(),
-        Event::Grpc(request) => Bound::new(
-            py,
-            GrpcRequest {
-                connection: request.connection,
-                call: request.call,
-                connection_id: request.connection_id,
-                r#type: request.kind,
-                headers: first_wins(py, &request.headers)?,
-                body: PyBytes::new(py, &request.body).unbind(),
-                client_ip: request.client_ip,
-                remote_ip: request.remote_ip,
-                authorized: request.authorized,
-                user: request.user,
-                denied: request.denied,
-            },
-        )?
-        .into_any(),
+        Event::Grpc(request) | Event::Publication(request, _) => grpc_request(py, request)?,
         Event::RequestShown(request) => {
             let request = to_object(py, *request)?.unbind();
             Bound::new(py, RequestShown { request })?.into_any()

@@ -17,6 +17,7 @@ mod hub;
 mod log;
 mod metrics;
 mod naming;
+mod publications;
 mod pushes;
 mod quotas;
 mod reactor;
@@ -68,6 +69,8 @@ mod _core {
     use super::access::check_grant;
     #[pymodule_export]
     use super::metrics::duration_bounds;
+    #[pymodule_export]
+    use super::publications::{Publications, find_named_attributes};
     #[pymodule_export]
     use super::reactor::Reactor;
     #[pymodule_export]

@@ -81,6 +81,10 @@ impl Reactor {
         flushed.map_err(|error| errors::io(&error))
     }
 
+    fn wake(&self) -> PyResult<()> {
+        self.lock().wake().map_err(|error| errors::io(&error))
+    }
+
     #[getter]
     fn more(&self) -> bool {
         self.more.load(Ordering::Relaxed)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core._core import MemberTls, TlsSession
-from nacos_core.consensus.peers.tcp_stream import SendNowait, find_send_nowait
+from nacos_core.consensus.peers.tcp_stream import SendNowait, find_send_nowait, receive_all
 from nacos_core.errors import HandshakeRefused
 from nacos_core.limits import PEER_RECEIVE_BYTES
 
@@ -158,6 +158,26 @@ class TlsStream(trio.abc.Stream):
         size = len(self._received) if max_bytes is None else max_bytes
         taken, self._received = self._received[:size], self._received[size:]
         return taken
+
+    async def receive_all(self, take: Callable[[bytes], None]) -> None:
+        """See ``tcp_stream.receive_all``. Call it after the handshake. TLS's own answers leave with the next data."""
+        session = self._session
+        if self._received:
+            received, self._received = self._received, b""
+            take(received)
+        if session is None:
+            await receive_all(self._stream, take)
+            return
+
+        def decrypt(data: bytes) -> None:
+            try:
+                plain = session.receive(data)
+            except ValueError as error:
+                raise trio.BrokenResourceError(str(error)) from None
+            if plain:
+                take(plain)
+
+        await receive_all(self._stream, decrypt)
 
     async def aclose(self) -> None:
         """See ``trio.abc.AsyncResource``."""

@@ -12,6 +12,7 @@ from typing import TypeAlias
 import trio
 
 from nacos_core.limits import PEER_RECEIVE_BYTES
+from nacos_core.system.descriptors import serve_readable
 
 SendNowait: TypeAlias = Callable[[bytes], bool]
 
@@ -19,6 +20,19 @@ SendNowait: TypeAlias = Callable[[bytes], bool]
 def find_send_nowait(stream: trio.abc.Stream) -> SendNowait | None:
     """Return the ``send_nowait`` of a stream, which works like that of ``TcpStream``; None if it has none."""
     return getattr(stream, "send_nowait", None)
+
+
+async def receive_all(stream: trio.abc.Stream, take: Callable[[bytes], None]) -> None:
+    """Pass all input of a stream to ``take``, until it ends. A stream may have its own method for that."""
+    if (own := getattr(stream, "receive_all", None)) is not None:
+        await own(take)
+    else:
+        while data := await stream.receive_some(PEER_RECEIVE_BYTES):
+            take(bytes(data))
+
+
+class _InputEnded(Exception):
+    """The other side has closed the connection."""
 
 
 class TcpStream(trio.abc.Stream):
@@ -71,6 +85,25 @@ class TcpStream(trio.abc.Stream):
                 continue
             except OSError as error:
                 raise _broken(error) from error
+
+    async def receive_all(self, take: Callable[[bytes], None]) -> None:
+        """See the function ``receive_all``."""
+
+        def read() -> None:
+            self._check_open()
+            try:
+                data = os.read(self._descriptor, PEER_RECEIVE_BYTES)
+            except BlockingIOError:
+                return
+            except OSError as error:
+                raise _broken(error) from error
+            if not data:
+                raise _InputEnded
+            take(data)
+
+        self._check_open()
+        with suppress(_InputEnded):
+            await serve_readable(self._descriptor, read)
 
     async def aclose(self) -> None:
         """See ``trio.abc.AsyncResource``."""

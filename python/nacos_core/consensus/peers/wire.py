@@ -3,17 +3,18 @@
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
+from functools import partial
 from inspect import isawaitable
 from typing import Any, Final, TypeAlias
 
 import msgspec
 import trio
 
-from nacos_core import limits
 from nacos_core.consensus.peers.frames import FrameReader, encode
 from nacos_core.consensus.peers.handshake import Identity
 from nacos_core.consensus.peers.outbox import Outbox
 from nacos_core.consensus.peers.protocol import AnyFrame, Error, Notify, Request, Response
+from nacos_core.consensus.peers.tcp_stream import receive_all
 from nacos_core.errors import CallRefused, FrameError, NacosCoreError, OutcomeUnknown, Overloaded, PeerUnreachable
 
 PEER_CALLS_COUNT_MAX: Final = 1024
@@ -168,25 +169,27 @@ class Wire:
         return reason
 
     async def _read(self, nursery: trio.Nursery) -> None:
-        callbacks, sender = self._callbacks, self.peer.node_id
-        while data := await self._stream.receive_some(limits.PEER_RECEIVE_BYTES):
-            process = callbacks.process_messages or callbacks.process_events
-            frame = None
-            try:
-                for frame in self._reader.feed(data):
-                    if type(frame) is Notify:
-                        callbacks.on_message(sender, frame.message)
-                    else:
-                        process = callbacks.process_events
-                        self._handle_frame(frame, nursery)
-                if self._reader.pending_bytes:
-                    process = callbacks.process_events
-                    self._report_receiving(is_only_sign=frame is None and len(data) >= _LONG_PIECE_BYTES)
-                else:
-                    self._report_at = None
-            finally:
-                process()
+        await receive_all(self._stream, partial(self._take, nursery))
         nursery.cancel_scope.cancel()
+
+    def _take(self, nursery: trio.Nursery, data: bytes) -> None:
+        callbacks, sender = self._callbacks, self.peer.node_id
+        process = callbacks.process_messages or callbacks.process_events
+        frame = None
+        try:
+            for frame in self._reader.feed(data):
+                if type(frame) is Notify:
+                    callbacks.on_message(sender, frame.message)
+                else:
+                    process = callbacks.process_events
+                    self._handle_frame(frame, nursery)
+            if self._reader.pending_bytes:
+                process = callbacks.process_events
+                self._report_receiving(is_only_sign=frame is None and len(data) >= _LONG_PIECE_BYTES)
+            else:
+                self._report_at = None
+        finally:
+            process()
 
     def _report_receiving(self, *, is_only_sign: bool) -> None:
         """Report a frame that has been arriving for a while, or whose first piece alone may have taken that long."""

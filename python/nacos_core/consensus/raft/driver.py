@@ -3,7 +3,7 @@
 import logging
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
@@ -18,6 +18,7 @@ from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
 from nacos_core.consensus.raft.job_driver import JobDriver
 from nacos_core.consensus.raft.jobs import Job
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
+from nacos_core.consensus.raft.pending_writes import WRITE_WAIT_SECONDS, PendingWrite
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import (
@@ -32,6 +33,7 @@ from nacos_core.replication.commands import Outcome, StoredOutcome, read_outcome
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
 from nacos_core.system.stalls import NO_LEADER
+from nacos_core.system.storage import follow_syncs
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
@@ -69,6 +71,7 @@ OLD_FOLDER: Final = Trouble(
 )
 
 
+_Results: TypeAlias = "Iterator[tuple[PendingWrite, StoredOutcome | NacosCoreError]]"
 Admit: TypeAlias = "Callable[[msgspec.Raw, Callable[[NacosCoreError | None], None]], None]"
 
 
@@ -131,9 +134,8 @@ class RaftDriver:
         self._is_applying = True
         """Also true before ``run``: entries that are already committed wait until then."""
         self._visibility = Visibility(VISIBILITY_WAIT_SECONDS, is_connected)
-        self._invisible_outcomes: deque[tuple[int, Complete, Outcome, float]] = deque()
-        """Outcomes of applied writes that are not visible at all members yet: log index, callback, outcome, and when
-        they were applied."""
+        self._invisible_outcomes: deque[tuple[int, _Results, float]] = deque()
+        """Applied writes that are not visible at all members yet: log index, outcomes, and when they were applied."""
         self._processed_visible_index = 0
         """The visible index at the last ``process_events``."""
         self._applying_since = 0.0
@@ -159,19 +161,27 @@ class RaftDriver:
         if len(encoded) > COMMAND_BYTES_MAX:
             _call(complete, CommandRefused(f"this change has {len(encoded)} bytes; the limit is {COMMAND_BYTES_MAX}"))
             return
-        proposed = self._now()
-        self.replica.propose(encoded, partial(self._note_result, complete, proposed), proposed)
+        self.replica.propose(encoded, complete, self._now())
 
-    def _note_result(self, complete: "Complete", proposed: float, result: StoredOutcome | NacosCoreError) -> None:
-        """Complete a write that has failed. One that was applied waits until it is visible."""
-        since = self._applying_since
+    def propose_all(self, entries: "Sequence[bytes]", completes: "Sequence[Complete]") -> None:
+        """Queue several small entries, like ``propose``."""
+        if self._is_stopped:
+            for encoded, complete in zip(entries, completes, strict=True):
+                self.propose(encoded, complete)
+        else:
+            self.replica.propose_all(entries, completes, self._now())
+
+    def take_results(self, writes: "Sequence[PendingWrite]", results: "Sequence[Outcome | NacosCoreError]") -> None:
+        """Complete writes that have failed. Those that were applied wait until they are visible. See ``Deliver``."""
+        since, proposed = self._applying_since, writes[0].expires_at - WRITE_WAIT_SECONDS
         if since - proposed >= limits.DELAY_SECONDS and since != self._delay_recorded_at:
             self._delay_recorded_at = since  # the first command of a batch has waited longest
             self._record_delay("a majority of the members had not confirmed the change", proposed, vague=True)
-        if isinstance(result, NacosCoreError):
-            _call(complete, result)
+        pairs = zip(writes, results, strict=True)
+        if isinstance(results[0], NacosCoreError):
+            _complete_all(pairs)
         else:
-            self._invisible_outcomes.append((self.replica.last_applied, complete, read_outcome(result), since))
+            self._invisible_outcomes.append((self.replica.last_applied, pairs, since))
 
     def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Queue a linearizable read until ``flush``. Read the stores when ``confirmed`` is called with None."""
@@ -437,17 +447,18 @@ class RaftDriver:
         self.replica.stop("the node stopped before the write was confirmed")
 
     async def _follow_log(self) -> None:
-        while True:
-            await self._sync.wait()
-            now = self._now()
-            was_full = self.replica.disk_full
-            self.replica.poll_log(now)
-            if bool(was_full) != bool(self.replica.disk_full):
-                self._report_disk()
-            self._synced()
-            if self._stalls is not None:
-                self._stalls.record_sync(self.replica.synced_ticket, self._log.ticket, now)
-            self._after_step()
+        await follow_syncs(self._log, self._sync, self._note_sync)
+
+    def _note_sync(self) -> None:
+        now = self._now()
+        was_full = self.replica.disk_full
+        self.replica.poll_log(now)
+        if bool(was_full) != bool(self.replica.disk_full):
+            self._report_disk()
+        self._synced()
+        if self._stalls is not None:
+            self._stalls.record_sync(self.replica.synced_ticket, self._log.ticket, now)
+        self._after_step()
 
     async def _keep_time(self) -> None:
         while True:
@@ -605,15 +616,25 @@ class RaftDriver:
     def _complete_writes(self, visible_index: int) -> None:
         waiting = self._invisible_outcomes
         has_waited = bool(self.replica.machine.peers) and bool(waiting) and waiting[0][0] <= visible_index
-        if has_waited and self._now() - waiting[0][3] >= limits.DELAY_SECONDS:
-            self._record_delay("not all members had applied the change", waiting[0][3])
+        if has_waited and self._now() - waiting[0][2] >= limits.DELAY_SECONDS:
+            self._record_delay("not all members had applied the change", waiting[0][2])
         while waiting and waiting[0][0] <= visible_index:
-            _, complete, outcome, self.completed_write_applied_at = waiting.popleft()
-            _call(complete, outcome)
+            _, pairs, self.completed_write_applied_at = first = waiting[0]
+            _complete_all(pairs)
+            if waiting and waiting[0] is first:  # a callback that proposes a write has continued with these pairs
+                waiting.popleft()
 
     def _record_delay(self, cause: str, started: float, *, vague: bool = False) -> None:
         if self._stalls is not None:
             self._stalls.record_delay(cause, started, self._now(), is_specific=not vague)
+
+
+def _complete_all(results: _Results) -> None:
+    for write, result in results:
+        try:
+            write.complete(result if type(result) is not list else read_outcome(result))
+        except Exception:
+            _logger.exception("the callback of a write failed")
 
 
 def _call(complete: "Complete", result: Outcome | NacosCoreError) -> None:

@@ -3,8 +3,10 @@
 A write is reported as failed only if it certainly was not and will not be applied.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from itertools import compress, repeat
 from math import inf
+from operator import attrgetter
 from typing import Final, TypeAlias
 
 import msgspec
@@ -27,7 +29,9 @@ Complete: TypeAlias = Callable[[Outcome | NacosCoreError], None]
 """Called with the outcome of a write, or with an error."""
 
 
-class _Write(msgspec.Struct):
+class PendingWrite(msgspec.Struct):
+    """A write of this node that is not applied yet."""
+
     command: msgspec.Raw
     complete: Complete
     expires_at: float
@@ -35,11 +39,27 @@ class _Write(msgspec.Struct):
     retry_at: float = 0.0
 
 
-class PendingWrites:
-    """The pending writes of this node, in order of their sequence numbers."""
+Deliver: TypeAlias = Callable[[Sequence[PendingWrite], Sequence[Outcome | NacosCoreError]], None]
+"""Completes writes, now or later. Their results are either all outcomes or all errors."""
 
-    def __init__(self) -> None:
-        self.open: dict[int, _Write] = {}
+_command_of: Final = attrgetter("command")
+
+
+def deliver_at_once(writes: Sequence[PendingWrite], results: Sequence[Outcome | NacosCoreError]) -> None:
+    """Pass each result to its write."""
+    for write, result in zip(writes, results, strict=True):
+        write.complete(result)
+
+
+class PendingWrites:
+    """The pending writes of this node, in order of their sequence numbers.
+
+    The methods for several writes loop with ``map``, which takes a fifth of the time of a loop in Python.
+    """
+
+    def __init__(self, deliver: Deliver = deliver_at_once) -> None:
+        self._deliver = deliver
+        self.open: dict[int, PendingWrite] = {}
         """The pending writes; read-only for others."""
         self.unsent: dict[int, None] = {}
         """Those that ``take_unsent`` returns next; read-only for others."""
@@ -50,14 +70,21 @@ class PendingWrites:
 
     def add(self, command: bytes, complete: Complete, now: float) -> None:
         """Queue a write until it is sent."""
-        if self._waiting_bytes + len(command) > PROPOSALS_BYTES_MAX:
-            complete(Overloaded("too much is waiting to be written, try again later"))
+        self.add_all((command,), (complete,), now)
+
+    def add_all(self, commands: Sequence[bytes], completes: Sequence[Complete], now: float) -> None:
+        """Queue all these writes, or refuse them all."""
+        writes = map(PendingWrite, map(msgspec.Raw, commands), completes, repeat(now + WRITE_WAIT_SECONDS))
+        waiting_bytes = self._waiting_bytes + sum(map(len, commands))
+        if waiting_bytes > PROPOSALS_BYTES_MAX:
+            error = Overloaded("too much is waiting to be written, try again later")
+            self._deliver(list(writes), [error] * len(commands))
             return
-        self._waiting_bytes += len(command)
-        sequence = self._next_sequence
-        self._next_sequence += 1
-        self.open[sequence] = _Write(msgspec.Raw(command), complete, now + WRITE_WAIT_SECONDS)
-        self.unsent[sequence] = None
+        self._waiting_bytes = waiting_bytes
+        sequences = range(self._next_sequence, self._next_sequence + len(commands))
+        self._next_sequence = sequences.stop
+        self.open.update(zip(sequences, writes, strict=True))
+        self.unsent |= dict.fromkeys(sequences)
 
     @property
     def oldest_open(self) -> int:
@@ -118,7 +145,14 @@ class PendingWrites:
         write = self.open.pop(sequence, None)
         if write is not None:
             self._waiting_bytes -= len(write.command)
-            write.complete(outcome)
+            self._deliver((write,), (outcome,))
+
+    def applied_all(self, sequences: Sequence[int], outcomes: Sequence[Outcome]) -> None:
+        """Complete those of these writes that are still pending."""
+        found = list(map(self.open.pop, sequences, repeat(None)))
+        if writes := list(filter(None, found)):
+            self._waiting_bytes -= sum(map(len, map(_command_of, writes)))
+            self._deliver(writes, list(compress(outcomes, found)))
 
     def open_sequences(self) -> list[int]:
         """Return the sequence numbers of all pending writes."""
@@ -159,7 +193,7 @@ class PendingWrites:
         return max(due_at, min(due_at + self._extension_seconds, self._extended_until))
 
 
-def _gave_up(write: _Write, reason: str) -> NacosCoreError:
+def _gave_up(write: PendingWrite, reason: str) -> NacosCoreError:
     if write.sent_count == 0:
         return NotReady("no leader accepts writes at the moment, try again later")
     return OutcomeUnknown(f"outcome unknown: {reason}")

@@ -4,7 +4,7 @@ Like the machine it does no input or output. Its driver passes in time and messa
 messages in its outbox. The trio driver and the simulation run the same rules this way.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -51,7 +51,7 @@ from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, S
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, NotMember, ReplicaMessage
 from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
-from nacos_core.consensus.raft.pending_writes import Complete, PendingWrites
+from nacos_core.consensus.raft.pending_writes import Complete, Deliver, PendingWrites, deliver_at_once
 from nacos_core.consensus.raft.progress import ProgressState
 from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import RandomFloat, Timing
@@ -101,6 +101,7 @@ class Replica:
         snapshot_log_bytes: int | None = None,
         trailing_entries_count: int | None = None,
         watch_loading: Callable[[], Callable[[int, int], None]] = lambda: lambda done, length: None,
+        deliver: Deliver = deliver_at_once,
     ) -> None:
         self.node_id = node_id
         self.sessions = Sessions()
@@ -131,7 +132,7 @@ class Replica:
         self._restore()
         self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
         self._committed_before = log.committed_index
-        self._writes = PendingWrites()
+        self._writes = PendingWrites(deliver)
         self._reads = PendingReads(incarnation)
         self._changes: dict[int, ChangeComplete] = {}
         self._next_change_id = 0
@@ -241,6 +242,10 @@ class Replica:
     def propose(self, command: bytes, complete: Complete, now: float) -> None:
         """Queue a command until ``flush``. ``complete`` receives its outcome once it is applied here, or an error."""
         self._writes.add(command, complete, now)
+
+    def propose_all(self, commands: Sequence[bytes], completes: Sequence[Complete], now: float) -> None:
+        """Queue several commands, like ``propose``."""
+        self._writes.add_all(commands, completes, now)
 
     def read(self, confirmed: ReadCallback, now: float) -> None:
         """Call ``confirmed`` once this node has applied everything that was committed at the time of this call."""
@@ -592,8 +597,7 @@ class Replica:
         outcomes = self._state_machine.apply(run)
         self.sessions.remember_all(node_id, incarnation, sequences, outcomes)
         if node_id == self.node_id and incarnation == self._incarnation:
-            for sequence, outcome in zip(sequences, outcomes, strict=True):
-                self._writes.applied(sequence, outcome)
+            self._writes.applied_all(sequences, outcomes)
         return True
 
     def _apply_entry(self, index: int, payload: bytes, now: float) -> None:

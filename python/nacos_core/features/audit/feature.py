@@ -7,9 +7,11 @@ from typing import Final
 from nacos_core.features.audit import api
 from nacos_core.features.audit.recorder import Recorder
 from nacos_core.features.audit.tasks import AuditLog
-from nacos_core.replication.proposals import Result
+from nacos_core.replication.commands import Command
+from nacos_core.replication.proposals import Complete, Result
+from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.feature import Basis, Feature, Host
-from nacos_core.server.writes import Step, Write
+from nacos_core.server.writes import PlainWrites, Request, Step, Write
 
 
 def _make_recorder(basis: Basis) -> Recorder:
@@ -27,20 +29,32 @@ def _open(host: Host) -> None:
 
 def _steps(host: Host) -> Iterator[Step]:
     if host.settings.auth:
-        yield Step("audit", partial(_watch, host.context.own(Recorder)))
+        recorder = host.context.own(Recorder)
+        yield Step("audit", partial(_watch, recorder), passes_batch=partial(_watch_batch, recorder, host.context.state))
 
 
 def _watch(recorder: Recorder, write: Write) -> bool:
-    """Record the write of an authenticated user once it is applied."""
-    request, complete = write.request, write.complete
-    if request is not None and request.user is not None and (record := recorder.watch(request, write.command)):
-
-        def finish(result: Result) -> None:
-            record(result)
-            complete(result)
-
-        write.complete = finish
+    write.complete = _add_record(recorder, write.request, write.command, write.complete)
     return True
+
+
+def _watch_batch(recorder: Recorder, state: StateMachine, batch: PlainWrites) -> bool:
+    for number, entry in enumerate(batch.entries):
+        request, command = batch.publications.request(number), state.decode_command(entry)
+        batch.completes[number] = _add_record(recorder, request, command, batch.completes[number])
+    return True
+
+
+def _add_record(recorder: Recorder, request: Request | None, command: Command, complete: Complete) -> Complete:
+    """Return a callback that also records the write of an authenticated user."""
+    if request is None or request.user is None or (record := recorder.watch(request, command)) is None:
+        return complete
+
+    def finish(result: Result) -> None:
+        record(result)
+        complete(result)
+
+    return finish
 
 
 FEATURE: Final = Feature(

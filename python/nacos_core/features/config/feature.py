@@ -26,6 +26,7 @@ from nacos_core.features.config.api import (
     schemas,
     search,
 )
+from nacos_core.features.config.api.plain import take_plain_publications
 from nacos_core.features.config.bulk_writes import BulkWrites, NoteBulkWrite
 from nacos_core.features.config.change_sets import Applies, ApplyChanges, ApplyWithValues
 from nacos_core.features.config.history import Retention, Setbacks, free_history
@@ -33,7 +34,7 @@ from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.reports import ABILITY, ClientReports
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
-from nacos_core.features.config.tasks.masks import MaskGuard
+from nacos_core.features.config.tasks.masks import MaskGuard, lacks_masks
 from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
@@ -44,7 +45,7 @@ from nacos_core.options import Strictness
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.server.writes import Step
+from nacos_core.server.writes import Step, passes_every_batch
 
 
 def _open(host: Host) -> None:
@@ -59,17 +60,19 @@ def _steps(host: Host) -> Iterator[Step]:
     context = host.context
     if context.authenticator is not None:
         references = ReferenceGuard(context)
-        yield Step("secrets", references.check, references.check_all)
+        yield Step("secrets", references.check, references.check_all, passes_batch=passes_every_batch)
     masks = MaskGuard(context)
-    yield Step("secrets", masks.check, masks.check_all)
+    yield Step("secrets", masks.check, masks.check_all, passes_batch=lacks_masks)
     protections = Protections(context.state, context.background)
-    yield Step("protections", protections.check, protections.check_all)
+    yield Step("protections", protections.check, protections.check_all, passes_batch=passes_every_batch)
     validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF
     yield Step("validation", None if is_off else validator.check, validator.check_all)
-    yield Step("orphans", OrphanRemover(context).watch)
+    orphans = OrphanRemover(context)
+    yield Step("orphans", orphans.watch, passes_batch=orphans.passes_batch)
 
 
 async def _start(host: Host) -> None:
+    take_plain_publications(host)
     settings, replica = host.settings, host.raft.replica
     trim = partial(
         run_retention,

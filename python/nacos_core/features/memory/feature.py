@@ -21,7 +21,7 @@ def _open(host: Host) -> None:
 
 def _steps(host: Host) -> Iterator[Step]:
     admission = host.context.own(MemoryAdmission)
-    yield Step("memory", admission.admit, stop=admission.stop)
+    yield Step("memory", admission.admit, stop=admission.stop, passes_batch=admission.passes_batch)
 
 
 def _metrics(context: Context) -> Iterator[Family]:

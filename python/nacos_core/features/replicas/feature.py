@@ -31,7 +31,8 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    yield Step("version", host.context.own(Versions).admit)
+    versions = host.context.own(Versions)
+    yield Step("version", versions.admit, passes_batch=versions.passes_batch)
 
 
 def _metrics(context: Context) -> Iterator[Family]:

@@ -15,7 +15,7 @@ from nacos_core.server.writes import Step
 
 def _steps(host: Host) -> Iterator[Step]:
     gate = ReviewGate(host.context)
-    yield Step("review", gate.check, gate.check_all)
+    yield Step("review", gate.check, gate.check_all, passes_batch=gate.passes_batch)
 
 
 async def _start(host: Host) -> None:

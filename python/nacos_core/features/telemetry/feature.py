@@ -35,7 +35,7 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
-    yield Step("timing", host.samples.time_write)
+    yield Step("timing", host.samples.time_write, passes_batch=host.samples.time_batch)
     if host.settings.otlp_endpoint:
         from nacos_core.features.telemetry.tasks.traces import Traces
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
-import trio
+from nacos_core.system.descriptors import serve_readable
 
 if TYPE_CHECKING:
     from nacos_core._core import Event, Reactor
@@ -30,11 +30,9 @@ async def run_pump(
             dispatch(events)
             process_events()
 
-    descriptor = reactor.fileno()
-    while True:
-        await trio.lowlevel.wait_readable(descriptor)
-        while True:
-            supervisor.attempt("clients", turn)
-            if not reactor.more:
-                break
-            await trio.lowlevel.checkpoint()
+    def handle() -> None:
+        supervisor.attempt("clients", turn)
+        if reactor.more:
+            reactor.wake()
+
+    await serve_readable(reactor.fileno(), handle)

@@ -26,7 +26,7 @@ pub use history::{Change, Event, Removal};
 pub use listeners::{Delivery, ListenerCount};
 pub use model::{ATTRIBUTES, Attribute, Config, Md5, StoredConfig};
 pub use pattern::Pattern;
-pub use publish::{Publication, Published};
+pub use publish::{DEFAULT_KIND, OMITTED_KIND, Publication, Published};
 pub use quota::{OverQuota, Quota, QuotaDefaults};
 pub use readers::Reader;
 pub use rollback::{RollbackRefused, RolledBack};

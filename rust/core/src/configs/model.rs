@@ -44,7 +44,7 @@ pub struct Attribute {
     /// Name in Python and in the commands of the log.
     pub name: &'static str,
     /// Bit in [`Publication::omitted`](super::Publication). 0: a publication omits the attribute if it has no value.
-    pub(super) omitted_bit: u32,
+    pub(crate) omitted_bit: u32,
     pub get: fn(&Config) -> Option<&str>,
     pub set: fn(&mut Config, Option<Box<str>>),
 }

@@ -10,10 +10,10 @@ use super::{ATTRIBUTES, Config, ConfigKey, Configs, KeyParts, OverQuota, StoredC
 use std::sync::Arc;
 
 /// The type that clients send if they specify none.
-const DEFAULT_KIND: &str = "text";
+pub const DEFAULT_KIND: &str = "text";
 
 /// Bit of the type in [`Publication::omitted`].
-const OMITTED_KIND: u32 = 1;
+pub const OMITTED_KIND: u32 = 1;
 
 /// One publication.
 #[derive(Debug)]

@@ -139,6 +139,11 @@ impl Reactor {
         self.registry.as_raw_fd()
     }
 
+    /// Make the descriptor readable, so that the caller takes another turn.
+    pub fn wake(&self) -> io::Result<()> {
+        self.waker.wake()
+    }
+
     /// Accept connections from a bound, listening socket.
     pub fn listen(&mut self, socket: StdListener, grpc_only: bool) -> io::Result<()> {
         socket.set_nonblocking(true)?;
@@ -172,7 +177,8 @@ impl Reactor {
             self.handle_events(hub, now_ms);
             let has_connections = self.accept(hub, now_ms);
             let left = self.finish(hub, now_ms) || has_connections || polled == EVENTS_PER_POLL;
-            if polled == 0 && !left {
+            // With threads, new events make the descriptor readable again, and are rarely there so soon.
+            if (polled == 0 || self.threads.is_some()) && !left {
                 return Ok(false);
             }
             if started.elapsed() >= budget {

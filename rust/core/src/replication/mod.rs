@@ -11,5 +11,6 @@ mod values;
 
 pub(crate) use digest::DigestWriter;
 pub use publication::read_publication;
+pub(crate) use publication::{PlainPublication, write_publication};
 pub use run::{Run, split};
 pub use values::find_whole_values;

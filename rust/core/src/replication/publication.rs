@@ -1,10 +1,57 @@
 //! Publications of configs, in the order of the fields of `PublishConfig`.
 
 use super::fields::Fields;
-use crate::configs::{Config, Publication};
+use crate::configs::{ATTRIBUTES, Config, KeyParts, OMITTED_KIND, Publication};
 use bytes::Bytes;
+use rmp::encode::{ByteBuf, write_array_len, write_bin, write_bool, write_nil, write_str, write_uint};
 
 const TAG: &str = "config.publish";
+/// The tag and the fields.
+const ITEMS_COUNT: u32 = 19;
+/// Room for all fields but the content, unless their texts are long.
+const FIELDS_BYTES: usize = 160;
+
+/// A publication without a condition that omits all attributes, except perhaps the type.
+pub(crate) struct PlainPublication<'a> {
+    pub key: KeyParts<'a>,
+    pub content: &'a [u8],
+    pub kind: &'a str,
+    pub names_kind: bool,
+    /// The stored version. The format repeats some of its attributes.
+    pub current: Option<&'a Config>,
+    pub user: Option<&'a str>,
+    pub ip: &'a str,
+}
+
+/// Return the command of a publication.
+pub(crate) fn write_publication(publication: &PlainPublication<'_>) -> Vec<u8> {
+    let &PlainPublication { key, content, kind, names_kind, current, user, ip } = publication;
+    let kept = |get: fn(&Config) -> &Option<Box<str>>| current.and_then(|current| get(current).as_deref());
+    let omitted = ATTRIBUTES.iter().map(|attribute| attribute.omitted_bit).sum::<u32>();
+    // Writing to memory cannot fail.
+    let mut out = ByteBuf::with_capacity(content.len() + FIELDS_BYTES);
+    _ = write_array_len(&mut out, ITEMS_COUNT);
+    write_texts(&mut out, [TAG, key.0, key.1, key.2].map(Some));
+    _ = write_bin(&mut out, content);
+    write_texts(&mut out, [Some(kind), Some("")]); // no md5 to compare
+    _ = write_bool(&mut out, false); // not only for a new config
+    write_texts(&mut out, [Some("")]); // no encrypted data key
+    write_texts(&mut out, [kept(|config| &config.description), None, None]); // no application, no tags
+    write_texts(&mut out, [kept(|config| &config.usage), kept(|config| &config.effect), None]); // no schema
+    write_texts(&mut out, [user, Some(ip)]);
+    _ = write_uint(&mut out, (if names_kind { omitted } else { omitted | OMITTED_KIND }).into());
+    write_texts(&mut out, [Some("")]); // no message
+    out.into_vec()
+}
+
+fn write_texts<const COUNT: usize>(out: &mut ByteBuf, texts: [Option<&str>; COUNT]) {
+    for text in texts {
+        match text {
+            Some(text) => _ = write_str(out, text),
+            None => _ = write_nil(out),
+        }
+    }
+}
 
 /// Read a publication from a command. Return `None` for any other command, for a message, and for fields that this
 /// version does not know: Python removes them.

@@ -10,6 +10,8 @@ use crate::registry::ResourceKey;
 pub enum Event {
     Http(HttpRequest),
     Grpc(GrpcRequest),
+    /// A plain publication. Python proposes its command, or handles the request like any other.
+    Publication(GrpcRequest, Prepared),
     /// A new HTTP or gRPC request, not routed yet. Only if the hub shows its traffic.
     RequestShown(Box<Event>),
     /// A user has registered or removed an instance with this HTTP request, through a route for people.
@@ -70,7 +72,7 @@ pub struct HttpRequest {
 }
 
 /// A unary gRPC request that the core does not answer itself.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct GrpcRequest {
     pub connection: ConnectionId,
     pub call: CallId,
@@ -86,6 +88,16 @@ pub struct GrpcRequest {
     pub authorized: bool,
     pub user: Option<String>,
     pub denied: Option<String>,
+}
+
+/// What the core has built for a plain publication.
+#[derive(Debug)]
+pub struct Prepared {
+    pub namespace: Box<str>,
+    /// The command for the log.
+    pub command: Vec<u8>,
+    /// The body of the response if the command succeeds.
+    pub response: Bytes,
 }
 
 /// A request of the server to a gRPC client.

@@ -11,6 +11,7 @@ use super::HubSettings;
 use super::clients::Clients;
 use super::connections::encryption::ServerTls;
 use super::rights::access::Access;
+use super::routing::publications::ContentTypes;
 use super::routing::route_set::RouteSet;
 use super::routing::snowflake::Snowflakes;
 use crate::configs::Configs;
@@ -34,6 +35,8 @@ pub struct Stores {
     pub(super) light_beat: bool,
     /// Whether instances registered over HTTP are ephemeral if the request does not specify it.
     pub(super) ephemeral_default: bool,
+    /// `None`: Python handles each publication by itself.
+    pub(super) content_types: Option<ContentTypes>,
 }
 
 impl Stores {
@@ -50,6 +53,7 @@ impl Stores {
             admits_clients: true,
             light_beat: true,
             ephemeral_default: true,
+            content_types: None,
         }
     }
 }

@@ -3,7 +3,7 @@
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.common.content_types import DEFAULT_TYPE
+from nacos_core._core import GrpcRequest, find_named_attributes
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.api.requests import admit_publication, build_remove_command
@@ -19,6 +19,7 @@ from nacos_core.server.parameters import read_flag
 
 if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result
+    from nacos_core.server.context import Context
 
 _FIELDS: Final = {each.v1_name or each.name: field for field, each in ATTRIBUTES.items()}
 """Names of attributes in commands, by their names in requests."""
@@ -56,7 +57,7 @@ def get_config(call: GrpcCall, asked: NamedConfig) -> None:
 def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
     """Publish a configuration."""
     context, request = call.context, call.request
-    named = _named_attributes(asked.addition_map) if asked.addition_map else {}
+    named = find_named_attributes(asked.addition_map) if asked.addition_map else {}
     get = named.get
     create_only, message, tag = get("createOnly"), get("changeMessage"), get("tag") or asked.tag
     terms = None
@@ -90,18 +91,10 @@ def _answer_publication(call: GrpcCall, namespace: str, result: "Result") -> Non
         succeed(call.context, call.request, call.response_type, call.request_id, None)
 
 
-def _named_attributes(sent: dict[str, str | None]) -> dict[str, str | None]:
-    """Return the attributes that the program named, without the defaults that its SDK adds.
-
-    The SDKs of Java, Go and Python always send ``encryptedDataKey``, and an empty text for each attribute that the
-    program did not name; Java sends the type ``text``. That must not remove attributes that an operator has set.
-    """
-    if "encryptedDataKey" not in sent:
-        return sent
-    named: dict[str, str | None] = {name: value for name, value in sent.items() if value}
-    if named.get("type") == DEFAULT_TYPE:
-        del named["type"]
-    return named
+def refuse_publication(context: "Context", request: GrpcRequest, error: NacosCoreError) -> None:
+    """Answer a plain publication that has failed in the log."""
+    call, asked = publish_config.begin(context, request)
+    _answer_publication(call, namespace_of(asked.tenant), error)
 
 
 # Nacos leaves the code of a failed removal 0.

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigView
     from nacos_core.replication.commands import Command
     from nacos_core.server.context import Context
-    from nacos_core.server.writes import Request, Write
+    from nacos_core.server.writes import PlainWrites, Request, Write
 
 _MASK: Final = b"******"
 _PROMPTS_GROUP: Final = "nacos-ai-prompt"
@@ -85,6 +85,11 @@ class MaskGuard:
                     "reference to it there"
                 )
         return None
+
+
+def lacks_masks(batch: "PlainWrites") -> bool:
+    """See ``Step.passes_batch``."""
+    return not batch.publications.contains(_MASK)
 
 
 def _loses_secret(suspect: _Suspect, known: Collection[str]) -> bool:

@@ -19,7 +19,7 @@ from nacos_core.system.memory import MIB
 if TYPE_CHECKING:
     from nacos_core.features.memory.tasks.limits import MemberLimits
     from nacos_core.server.feature import Host
-    from nacos_core.server.writes import Write
+    from nacos_core.server.writes import PlainWrites, Write
     from nacos_core.system.troubles import Trouble
 
 _STEP_SECONDS: Final = 1.0
@@ -87,6 +87,18 @@ class MemoryAdmission:
         self._waiting.append(_Waiting(growth, write))
         self._wake.set()
         return False
+
+    def passes_batch(self, batch: "PlainWrites") -> bool:
+        """See ``Step.passes_batch``."""
+        if self._waiting:
+            return False
+        if self.limits.does_leader_check():
+            return True
+        growth = Growth(sum(map(len, batch.entries)) + 2 * ITEM_BYTES * len(batch.entries))  # version and history
+        if not self._certainly_fits(growth):
+            return False
+        self._reserved_bytes += growth.bytes_count
+        return True
 
     def stop(self) -> None:
         """Pass on all writes from now on: the stopped log refuses them."""

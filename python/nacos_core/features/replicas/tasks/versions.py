@@ -11,7 +11,7 @@ from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions
 from nacos_core.replication.versions import FIRST_TRACKED_VERSION, VersionState
-from nacos_core.server.writes import Encoded, Write
+from nacos_core.server.writes import Encoded, PlainWrites, Write
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
@@ -69,6 +69,10 @@ class Versions:
         command = write.command
         write.entry = bytes(command.entry) if isinstance(command, Encoded) else self.encode(command)
         return True
+
+    def passes_batch(self, batch: PlainWrites) -> bool:
+        """See ``Step.passes_batch``. All versions know plain publications, but the oldest get another encoding."""
+        return not self._has_older_member
 
     def encode(self, command: commands.Command) -> bytes:
         """Return the log entry for a command.

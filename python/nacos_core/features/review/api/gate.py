@@ -31,8 +31,8 @@ from nacos_core.replication.commands import Command, encode
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.authorization import ANY, REFUSED, check, may
 from nacos_core.server.background import BUSY
-from nacos_core.server.review_terms import Submitted, read_terms, wants_review
-from nacos_core.server.writes import Write
+from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_terms, wants_review
+from nacos_core.server.writes import PlainWrites, Write
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context, Request
@@ -71,6 +71,13 @@ class ReviewGate:
         elif self._reviews.protections:
             write.command = self.admit(write.request, write.command)
         return True
+
+    def passes_batch(self, batch: PlainWrites) -> bool:
+        """See ``Step.passes_batch``."""
+        publications, protections = batch.publications, self._reviews.protections
+        if publications.has_header(REVIEW_HEADER):
+            return False
+        return not protections or publications.namespaces().isdisjoint(protections)
 
     async def check_all(self, request: "Request | None", writes: Sequence[Write]) -> None:
         """Pass all parts of a bulk write on, or none. Raise ``Submitted`` if they were stored for review."""

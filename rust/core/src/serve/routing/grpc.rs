@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::responses::json_string;
 use super::text::Text;
 use super::values::has_more_values;
-use super::{config_grpc, fuzzy_grpc, naming_grpc};
+use super::{config_grpc, fuzzy_grpc, naming_grpc, publications};
 use crate::configs::ClientContext;
 use crate::grpc::payload::Payload;
 use crate::limits;
@@ -160,7 +160,11 @@ pub(crate) fn route(
         }
         state.body.clear();
     }
-    state.events.push(Event::Grpc(describe(&call, message, denied)));
+    let request = describe(&call, message, denied);
+    state.events.push(match publications::prepare(state, &call) {
+        Some(prepared) => Event::Publication(request, prepared),
+        None => Event::Grpc(request),
+    });
     if matches!(call.sender, Sender::Unknown) { Outcome::SenderRequired } else { Outcome::Delegated }
 }
 
@@ -234,7 +238,7 @@ fn describe(call: &Call<'_>, message: &Bytes, denied: Option<Denied>) -> GrpcReq
         kind: payload.kind.to_owned(),
         headers: payload.headers.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
         body: message.slice_ref(payload.body),
-        client_ip: if payload.client_ip.is_empty() { client.client_ip() } else { payload.client_ip }.to_owned(),
+        client_ip: call.client_ip().to_owned(),
         remote_ip: client.remote_ip.to_string(),
         authorized: !matches!(call.sender, Sender::Unknown),
         user: call.sender.name().map(str::to_owned),
@@ -250,6 +254,11 @@ impl Call<'_> {
     /// The sender lacks the permission.
     pub fn check(&self, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
         self.sender.check(action, resource)
+    }
+
+    /// Return the ip that the client reports with this request, else with its setup.
+    pub fn client_ip(&self) -> &str {
+        if self.payload.client_ip.is_empty() { self.client.client_ip() } else { self.payload.client_ip }
     }
 
     /// Return the client attributes that the rules of gray releases use.

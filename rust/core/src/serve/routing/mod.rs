@@ -11,6 +11,7 @@ pub(super) mod input;
 mod naming_grpc;
 mod naming_http;
 pub(super) mod outdated_polls;
+pub(super) mod publications;
 pub(super) mod responses;
 pub(super) mod route_set;
 pub(super) mod scalar;
