@@ -46,6 +46,9 @@ NEWER_COMMANDS = {
     "recording imports, changes of instances and undos for the [list of changes](changes.md#limits)": (
         "config.bulk config.undo instances.*"
     ),
+    "recording the versions of a folder, to find [drift](git.md#changes-on-the-server)": (
+        "config.apply.folder config.confirm"
+    ),
     "correcting the [time of the cluster](clocks.md)": "time.shift",
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""

@@ -45,6 +45,7 @@ def test_nacos_is_changed_one_by_one(nacos: Nacos, tmp_path: Path, monkeypatch: 
     assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 5
     applied = nacos.run("config", "apply", folder, "--prune", "--yes")
     assert (applied.code, "not all or nothing" in applied.err) == (0, True), applied
+    assert "cannot tell whether this plan undoes changes" in applied.err
     assert (read_all(nacos, nacos.namespace), read_all(nacos, new)) == ({"a.yml": "v: 2"}, {"n.txt": "n"})
     assert new in nacos.run("namespace", "list").out
     assert nacos.run("config", "plan", folder, "--prune", "--exit-code").code == 0

@@ -13,6 +13,7 @@ from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.bulk_writes import NoteBulkWrite
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, Change, revision_of
+from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder
 from nacos_core.features.locks import commands as locks
 from nacos_core.features.locks.model import Claimant, Link
 from nacos_core.features.namespaces import commands as namespaces
@@ -124,6 +125,8 @@ def _values(state: StateMachine) -> Iterator[Command]:
     yield config.PublishGrayTemplate(*key, "beta", 0, "percent", "0", template, "text")
     revision = state[Values].get("dev/host").current.revision
     yield ApplyWithValues([], values=[ValueChange("dev", "host", "db2", False, (), revision)])
+    yield ApplyFolder([Change(config.PublishConfig("dev", "G", "from-folder", b"a", "text"), "")])
+    yield ConfirmFolder([(key, revision_of(state.hub.configs.get(*key)))])
 
 
 def _registry(state: StateMachine) -> Iterator[Command]:

@@ -90,6 +90,9 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     """Its need of the memory for stored data (docs/limits.md). Commands that keep applications and accounts
     working may use the reserve. Removals and upkeep of a bounded size need nothing."""
 
+    audit_action: ClassVar[str] = ""
+    """Its action in the audit log, if that is not its tag."""
+
     is_follow_up: ClassVar[bool] = False
     """Whether it only continues the work of an earlier command, which has already passed the checks."""
 

@@ -144,6 +144,11 @@ def _add_folder_commands(commands: "argparse._SubParsersAction[Parser]") -> tupl
         add("--prune", action="store_true", help="remove configurations that the folder lacks, within its namespaces")
         add("--reveal", action="store_true", help="show secrets; the server records this")
         add("--no-check", action="store_true", help="do not check types and schemas; the server may still do so")
+        stops = "fail if this would undo a change that was made on the server since the last apply, or may do so"
+        add("--stop-on-drift", action="store_true", help=stops)
+        add(
+            "--accept-drift", metavar="CODE", default="", help="undo the changes for which a stop has printed this code"
+        )
     plan.add_argument("--exit-code", action="store_true", help="exit with code 5 if there are differences")
     apply.add_argument("-y", "--yes", action="store_true", help="remove without asking")
     one_by_one = "give up all or nothing: for very many changes, or while members are being upgraded"
@@ -176,6 +181,8 @@ def main(arguments: list[str]) -> int:
         return config_gray.main(arguments[1:])
     args = build_parser().parse_args(arguments)
     name = f"config {args.command}"
+    if hasattr(args, "message") and args.override:
+        args.message = review_options.add_reason(args.message, args.override)
     if args.command in ("plan", "apply", "applies", "undo"):
         from nacos_core.tools import config_apply  # it takes long to import
 

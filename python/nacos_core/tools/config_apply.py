@@ -11,7 +11,7 @@ import anyio
 import msgspec
 
 from nacos_core.client.errors import NotFound, ServerRefused
-from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
+from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.printable import to_line
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.features.config.attributes import ATTRIBUTES
@@ -19,8 +19,9 @@ from nacos_core.features.config.rules import read_message
 from nacos_core.migration import configs
 from nacos_core.migration.model import Namespace
 from nacos_core.migration.server import Server, open_server
-from nacos_core.testing.seed_folder import BLANK_REMEDY
-from nacos_core.tools import config_checkout, config_gray, config_plan, remote, review_options
+from nacos_core.testing.seed_folder import BLANK_REMEDY, SeedFolder
+from nacos_core.tools import config_checkout, config_drift, config_gray, config_plan, remote, review_options
+from nacos_core.tools.config_drift import Drift
 from nacos_core.tools.config_gray import format_time
 from nacos_core.tools.config_plan import APPLY_PATH, Plan, Step, query_of
 from nacos_core.tools.config_values import ValueStep
@@ -40,25 +41,29 @@ _NOT_ATOMIC: Final = (
 async def plan(args: argparse.Namespace) -> int:
     """Print the differences between a folder and the server."""
     async with administer(args, DEFAULT_NAMESPACE) as admin:
-        found, is_valid = await _prepare(args, await open_server(admin))
+        found, drift, is_valid = await _prepare(args, await open_server(admin))
     if args.json:
-        print_json(_describe(found, args))
+        print_json(_describe(found, drift, args))
     return REFUSED if not is_valid else DIFFERENT if found.has_changes and args.exit_code else DONE
 
 
 async def apply(args: argparse.Namespace) -> int:
     """Print the differences between a folder and the server, and make them."""
-    args.message, id = read_message(args.message or args.review or args.override or ""), None
+    args.message, id = read_message(args.message or args.review or ""), None
     if args.one_by_one and review_options.read_terms(args):
         raise SettingsError("a review decides on the whole apply: omit --one-by-one")
     async with administer(args, DEFAULT_NAMESPACE) as admin:
         server = await open_server(admin)
-        found, is_valid = await _prepare(args, server)
+        found, drift, is_valid = await _prepare(args, server)
         if not is_valid or not await _confirm(args, found):
             remote.print_message("config apply", "nothing was applied")
             return REFUSED
+        is_recorded = not drift.obstacle and args.override is None  # an override is a change in an emergency
+        if is_recorded:
+            await _record(server, drift.unconfirmed)
         if found.has_changes and found.is_atomic and not args.one_by_one:
             query = {"changeMessage": args.message} if args.message else {}
+            query |= {"folder": "true"} if is_recorded else {}
             try:
                 id = (await admin.send_json(APPLY_PATH, query, msgspec.json.encode(_build_set(found))))["id"]
             except OutcomeUnknown as error:
@@ -67,19 +72,29 @@ async def apply(args: argparse.Namespace) -> int:
             done = f"Applied as apply {id}. `nacos-core config undo {id}` takes it back."
         elif found.has_changes:
             await _apply_one_by_one(args, server, found)
+            if is_recorded:
+                _, after = await _make_plan(args, server)
+                await _record(server, config_drift.list_removed(found) | config_drift.list_agreed(after))
             done = "Applied one by one."
         else:
             done = ""
     if args.json:
-        print_json(_describe(found, args) | {"id": id})
+        print_json(_describe(found, drift, args) | {"id": id})
     elif done:
         print_line(done)
     return DONE
 
 
-async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, bool]:
-    """Make the plan and print it with its mistakes. Return it, and whether it has none."""
-    name = f"config {args.command}"
+async def _record(server: Server, revisions: dict[Key, str]) -> None:
+    """Record versions that the folder has. A failure only causes later warnings, so it stops no apply."""
+    try:
+        await config_drift.confirm(server, revisions)
+    except (ServerRefused, OutcomeUnknown) as error:
+        effect = "a later plan may take them for changes on the server"
+        remote.print_message("config apply", f"cannot record the versions of this folder, so {effect}: {error}")
+
+
+async def _make_plan(args: argparse.Namespace, server: Server) -> tuple[SeedFolder, Plan]:
     config_checkout.check_root(args.folder)
     folder = config_plan.read_folder(args.folder)
     namespaces = config_plan.list_namespaces(folder)
@@ -89,7 +104,13 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, bool
         namespaces = [namespace_of(args.namespace)]
     elif not namespaces:
         raise SettingsError(f"{args.folder} has no configurations: create configs/ or namespaces/ID/configs/ in it")
-    found = await config_plan.make_plan(server, folder, namespaces, args.group, prunes=args.prune)
+    return folder, await config_plan.make_plan(server, folder, namespaces, args.group, prunes=args.prune)
+
+
+async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, Drift, bool]:
+    """Make the plan and print it with its mistakes. Return it, its drift, and whether it has no mistakes."""
+    name = f"config {args.command}"
+    folder, found = await _make_plan(args, server)
     if args.group and not (found.steps or found.unchanged or found.unmanaged or found.kept or found.blank):
         raise SettingsError(f"neither {args.folder} nor its namespaces on the server have the group {args.group}")
     if args.reveal and found.is_atomic:  # for the audit log
@@ -116,9 +137,23 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, bool
         warnings += await _find_releases(server, found)
     if not found.is_atomic:
         warnings.append(f"{_NOT_ATOMIC} ({server.kind}{' 0.1.0' if server.is_own else ''})")
+    drift = await config_drift.find_drift(server, found, is_author=args.command == "apply")
+    warnings += drift.list_warnings()
+    accepted = args.accept_drift.strip()
+    if drift.is_doubtful and (args.stop_on_drift or accepted) and accepted != drift.code:
+        errors.append(_explain_stop(drift, args))
     for text in (*warnings, *errors):
         remote.print_message(name, text)
-    return found, not errors
+    return found, drift, not errors
+
+
+def _explain_stop(drift: Drift, args: argparse.Namespace) -> str:
+    why = "the code of --accept-drift is for other changes" if args.accept_drift.strip() else "--stop-on-drift"
+    keep = f"run `nacos-core config export --folder {args.folder} --prune` and commit the files concerned"
+    undo = f"apply with --accept-drift {drift.code}"
+    if drift.obstacle:
+        return f"stopped ({why}): check the differences, then {undo}"
+    return f"stopped ({why}). To keep the changes of the server, {keep}. To undo them, {undo}"
 
 
 def _find_accidents(found: Plan) -> Iterator[str]:
@@ -179,7 +214,7 @@ def _print_fields(fields: Mapping[str, tuple[str | None, str | None]]) -> None:
         print_line(f"  {name}: {' -> '.join(map(repr, shown))}")
 
 
-def _describe(found: Plan, args: argparse.Namespace) -> dict[str, Any]:
+def _describe(found: Plan, drift: Drift, args: argparse.Namespace) -> dict[str, Any]:
     def describe(step: Step) -> dict[str, Any]:
         attributes = {name: {"old": old, "new": new} for name, (old, new) in step.compare_attributes().items()}
         difference = step.compare_contents(is_revealed=args.reveal)
@@ -198,6 +233,7 @@ def _describe(found: Plan, args: argparse.Namespace) -> dict[str, Any]:
         "unchangedCount": len(found.unchanged),
         "onlyOnServer": [query_of(key) for key in sorted((*found.unmanaged, *found.kept))],
         "valuesOnlyOnServer": [_name_value(key) for key in found.values.unmanaged],
+        "drift": drift.to_json(),
         "isAtomic": found.is_atomic and not getattr(args, "one_by_one", False),
     }
 

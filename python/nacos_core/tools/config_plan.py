@@ -252,7 +252,7 @@ async def _add_values(
     plan.values = values = await config_values.compare_values(server.admin, folder, namespaces, prunes=prunes)
     if group:  # a value can fill in configurations of all groups
         values.warnings += [f"the value {each.name} differs, but --group changes no values" for each in values.steps]
-        values.steps, values.missing_secrets = [], []
+        values.steps, values.missing_secrets, values.unchanged = [], [], {}
     unchanged = {key: each.config for key, each in plan.unchanged.items()}
     await config_values.fill_in(server.admin, values, folder, changed, unchanged)
 

@@ -75,6 +75,8 @@ class ValuePlan:
     """The templates that refer to the values of the steps after the apply."""
     unmanaged: list[ValueKey] = field(default_factory=list)
     """Plain values that only the server has, and that stay."""
+    unchanged: dict[ValueKey, int] = field(default_factory=dict)
+    """The revisions of the values without a difference."""
     missing_secrets: list[ValueKey] = field(default_factory=list)
     with_secrets: set[str] = field(default_factory=set)
     """Namespaces that may have or get a secret."""
@@ -125,6 +127,8 @@ def _compare_value(plan: ValuePlan, folder: SeedFolder, step: ValueStep) -> None
         plan.steps.append(step)
         if new.text and hiding.hide_value(key[1], new.text) != new.text:
             plan.warnings.append(f"{step.name} looks like a secret: write {{secret: true}} to keep its text out of Git")
+    else:
+        plan.unchanged[key] = old.revision
 
 
 async def fill_in(

@@ -7,6 +7,7 @@ from urllib.parse import urlencode
 
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.errors import SettingsError
+from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
 
 if TYPE_CHECKING:
     from nacos_core.client.login import Login
@@ -56,6 +57,15 @@ def read_terms(args: argparse.Namespace) -> dict[str, str]:
     if args.username is None:
         raise SettingsError("a review needs a server with --auth on, and a login: give --username")
     return terms
+
+
+def add_reason(message: str, reason: str) -> str:
+    """Return the message of a change with the reason of its override, for the history."""
+    if reason in message:
+        return message
+    note = f" (override: {reason})"
+    room_count = MESSAGE_CHARACTERS_MAX - len(note)
+    return message[:room_count] + note if message and room_count > 0 else reason
 
 
 def add_terms(login: "Login", terms: dict[str, str], tls: "Tls | None", timeout_seconds: float) -> "Login":

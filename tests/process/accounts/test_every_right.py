@@ -62,6 +62,7 @@ BY_IDS = {
     *(("POST", f"/nacos/v3/{api}/cs/apply{end}") for api in ("admin", "console") for end in ("", "/undo")),
     *(("POST", f"/nacos/v3/{api}/change/undo") for api in ("admin", "console")),
     *(("POST", f"/nacos/v3/{api}/cs/value/preview") for api in ("admin", "console")),
+    *(("POST", f"/nacos/v3/admin/cs/apply/{end}") for end in ("drift", "confirm")),
     ("DELETE", "/nacos/v3/admin/cs/config/batch"),
     ("DELETE", "/nacos/v3/console/cs/config/batchDelete"),
 }

@@ -31,6 +31,7 @@ PIECES = {
     "apply": "applies applied_values undone_changes",
     "bulk write": "bulk_writes",
     "instance log": "instance_records",
+    "folder": "folder_marks",
     "value": "values",
     "history": "history_setbacks",
     "quota": "quotas quota_defaults",

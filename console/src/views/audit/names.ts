@@ -18,6 +18,7 @@ export const ACTIONS: Record<string, Name> = {
   "config.undo": "changeUndo",
   "instances.change": "metadataChange",
   "instances.undo": "changeUndo",
+  "config.confirm": "configConfirm",
   "config.reveal": "configReveal",
   "value.set": "valueSet",
   "value.remove": "valueRemove",

@@ -12,6 +12,7 @@ export const t = textsOf({
   clusterUpdate: ["Change cluster", "修改服务集群"],
   changedCount: ["{count} changed", "{count} 项变更"],
   configApply: ["Apply set of changes", "应用变更集"],
+  configConfirm: ["Confirm versions of a folder", "确认目录中的版本"],
   configDescribe: ["Change attributes", "修改配置属性"],
   configPublish: ["Publish configuration", "发布配置"],
   configRemove: ["Delete configuration", "删除配置"],

@@ -53,7 +53,14 @@ class Recorder:
             is_unconfirmed = isinstance(result, OutcomeUnknown)
             if is_unconfirmed or not isinstance(result, NacosCoreError):
                 after = None if is_unconfirmed or not self._has_digests else command.digest_after(self._state, now_ms)
-                self.note(request, str(command.__struct_config__.tag), *described, before, after, is_unconfirmed)
+                self.note(
+                    request,
+                    command.audit_action or str(command.__struct_config__.tag),
+                    *described,
+                    before,
+                    after,
+                    is_unconfirmed,
+                )
                 if outer is not command and (also := outer.describe()) is not None:
                     self.note(request, str(outer.__struct_config__.tag), *also, is_unconfirmed=is_unconfirmed)
 

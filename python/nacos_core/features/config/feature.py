@@ -29,6 +29,7 @@ from nacos_core.features.config.api import (
 from nacos_core.features.config.api.plain import take_plain_publications
 from nacos_core.features.config.bulk_writes import BulkWrites, NoteBulkWrite
 from nacos_core.features.config.change_sets import Applies, ApplyChanges, ApplyWithValues
+from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, FolderMarks
 from nacos_core.features.config.history import Retention, Setbacks, free_history
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.reports import ABILITY, ClientReports
@@ -101,9 +102,10 @@ FEATURE: Final = Feature(
         lambda state: Quotas(state.hub),
         lambda state: Applies(),
         lambda state: BulkWrites(),
+        lambda state: FolderMarks(),
         lambda state: Setbacks(state.hub),
     ],
-    commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues, NoteBulkWrite),
+    commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues, NoteBulkWrite, ApplyFolder, ConfirmFolder),
     endpoints=[
         console_search,
         console_quotas,
@@ -125,7 +127,7 @@ FEATURE: Final = Feature(
         grpc,
         reports,
     ],
-    rare_endpoints=[f"{__package__}.api.applies", f"{__package__}.api.values"],
+    rare_endpoints=[f"{__package__}.api.applies", f"{__package__}.api.drift", f"{__package__}.api.values"],
     abilities={ABILITY: True},
     open=_open,
     steps=_steps,

@@ -21,6 +21,7 @@ from nacos_core.features.config.change_sets import (
     build_undo,
 )
 from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.folders import ApplyFolder, records_folders
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.namespaces.rules import check_id
 from nacos_core.features.values.state import Values
@@ -28,7 +29,7 @@ from nacos_core.server.authorization import ANY, REFUSED, check, check_administr
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer
-from nacos_core.server.parameters import ALWAYS, Body, Parameters, composed, text
+from nacos_core.server.parameters import ALWAYS, Body, Parameters, composed, flag, text
 from nacos_core.server.responses import CONFLICT, NOT_FOUND, VALIDATION
 from nacos_core.server.review_terms import wants_review
 from nacos_core.server.writers import RequestError
@@ -129,6 +130,9 @@ class ApplyDetails(msgspec.Struct, rename="camel"):
 
 class Apply(Parameters):
     body: bytes = composed(lambda call: call.request.body, body=Body(ChangeSet))
+    is_of_folder: bool = flag(
+        "folder", "The changes come from a folder, so its next plan does not report them as drift."
+    )
     message: str = MESSAGE
     author: str | None = AUTHOR
 
@@ -196,7 +200,11 @@ async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
     if wanted.values:
         await context.writes.confirm()  # a change keeps what it omits
         await context.background.for_each(wanted.values, lambda each: values.append(build_change(call, each)))
-    return await apply_checked(call, await prepare_apply(call, add_values(command, values)))
+    if asked.is_of_folder and records_folders(context.state, context.cluster.founding_version):
+        command = ApplyFolder(**msgspec.structs.asdict(command), values=values)
+    else:
+        command = add_values(command, values)
+    return await apply_checked(call, await prepare_apply(call, command))
 
 
 class OneApply(Parameters):

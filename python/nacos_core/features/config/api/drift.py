@@ -1,0 +1,153 @@
+"""Endpoints that compare versions with those of the last apply of a folder, and confirm versions (docs/git.md)."""
+
+from functools import partial
+from typing import Final, Literal, TypeAlias
+
+import msgspec
+
+from nacos_core import limits
+from nacos_core.common.names import Key, namespace_of
+from nacos_core.errors import DECODING_ERRORS
+from nacos_core.features.config.api.parameters import AUTHOR
+from nacos_core.features.config.api.value_changes import check_right
+from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
+from nacos_core.features.config.folders import VALUE_GROUP, ConfirmFolder, FolderMarks, Mark, records_folders
+from nacos_core.features.config.rules import check_key
+from nacos_core.features.values.changes import check_name
+from nacos_core.features.values.state import Values, reference_of
+from nacos_core.server.authorization import Action, check
+from nacos_core.server.call import Call
+from nacos_core.server.endpoint import POST, endpoint
+from nacos_core.server.parameters import Body, Parameters, composed
+from nacos_core.server.responses import VALIDATION
+from nacos_core.server.writers import RequestError
+
+_NAMED_CHANGES_COUNT: Final = 3
+_REVISION_CHARACTERS_MAX: Final = 32
+
+Standing: TypeAlias = Literal["confirmed", "other-user", "changed", "unconfirmed"]
+
+
+class ReadVersion(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
+    """A configuration or a named value as the caller has read it."""
+
+    namespace_id: str
+    group_name: str
+    """Empty for a value."""
+    name: str
+    revision: str
+    """Empty if it did not exist."""
+
+    @property
+    def key(self) -> Key:
+        """Namespace, group and name."""
+        return namespace_of(self.namespace_id), self.group_name, self.name
+
+
+class ServerChange(msgspec.Struct, rename="camel"):
+    """A change in the history of a configuration or value."""
+
+    time: int
+    user: str | None
+    message: str
+
+
+class VersionStanding(msgspec.Struct, rename="camel"):
+    """How a version relates to the last apply of a folder."""
+
+    standing: Standing
+    """`confirmed`: that apply has made or found it. `other-user`: the same, but only for the folder of another user.
+    `changed`: that apply had another version. `unconfirmed`: no such apply is known."""
+    folder_user: str | None
+    """The author of that apply, if it is known."""
+    changes: list[ServerChange]
+    """The latest changes since then that the history still has, the newest first; none if it is confirmed."""
+
+
+class Standings(msgspec.Struct, rename="camel"):
+    """The standings of versions, in the order of the request."""
+
+    is_recorded: bool
+    """False, and no versions: the cluster records no applies of folders until its upgrade is finished."""
+    versions: list[VersionStanding]
+
+
+class ReadVersions(Parameters):
+    body: bytes = composed(lambda call: call.request.body, body=Body(list[ReadVersion]))
+    author: str | None = AUTHOR
+
+
+@endpoint(POST("/nacos/v3/admin/cs/apply/drift"), access="permission", response=Standings)
+async def find_drift(call: Call, asked: ReadVersions) -> Standings:
+    """Return for each version whether it was changed since the last apply of a folder. This only reads."""
+    context, versions = call.context, await _read(call, asked, "r")
+    found = Standings(records_folders(context.state, context.cluster.founding_version), [])
+    if found.is_recorded:
+        await context.background.for_each(
+            versions, lambda each: found.versions.append(_judge(call, each, asked.author))
+        )
+    return found
+
+
+@endpoint(POST("/nacos/v3/admin/cs/apply/confirm"), access="permission", response=bool)
+async def confirm_versions(call: Call, asked: ReadVersions) -> bool:
+    """Record that a folder has these versions as well. No content changes, so this needs no review."""
+    if versions := await _read(call, asked, "r", "w"):
+        command = ConfirmFolder([(each.key, each.revision) for each in versions], asked.author)
+        await call.context.writes.proposer("client").apply(command)
+        namespaces = sorted({each.key[0] for each in versions})
+        call.note("config.confirm", f"namespace {', '.join(namespaces[:10])}", f"{len(versions)} confirmed")
+    return True
+
+
+async def _read(call: Call, asked: ReadVersions, *actions: Action) -> list[ReadVersion]:
+    """Return the versions in the body, after a check of their names and of the rights."""
+    background = call.context.background
+    try:
+        versions = await background.run_in_thread(partial(msgspec.json.decode, asked.body, type=list[ReadVersion]))
+    except DECODING_ERRORS as error:
+        raise RequestError(400, VALIDATION, f"the body is not a list of versions in JSON: {error}") from None
+    if len(versions) > CHANGES_COUNT_MAX:
+        limit = f"the limit is {CHANGES_COUNT_MAX}: send them in parts"
+        raise RequestError(400, VALIDATION, f"the body has {len(versions)} versions, and {limit}")
+
+    def check_version(each: ReadVersion) -> None:
+        key = each.key
+        if len(each.revision) > _REVISION_CHARACTERS_MAX:
+            raise RequestError(400, VALIDATION, f"a revision has at most {_REVISION_CHARACTERS_MAX} characters")
+        if key[1] == VALUE_GROUP:
+            check_key(key[0], "", "")
+            check_name(key[2])
+        else:
+            check_key(*key)
+        for action in actions:
+            if key[1] == VALUE_GROUP:
+                check_right(call, "v" if action == "r" else action, key[0], key[2])  # its revision is no digest
+            else:
+                check(call.context, call.request, action, "config", key)
+
+    await background.for_each(versions, check_version)
+    return versions
+
+
+def _judge(call: Call, version: ReadVersion, user: str | None) -> VersionStanding:
+    mark = call.context.state[FolderMarks].marks.get(version.key)
+    if mark is None:
+        return VersionStanding("unconfirmed", None, _list_changes(call, version.key, None)[:1])
+    if mark.revision != version.revision:
+        return VersionStanding("changed", mark.user, _list_changes(call, version.key, mark)[:_NAMED_CHANGES_COUNT])
+    if mark.is_of_other(user):
+        return VersionStanding("other-user", mark.user, _list_changes(call, version.key, None)[:1])
+    return VersionStanding("confirmed", mark.user, [])
+
+
+def _list_changes(call: Call, key: Key, mark: Mark | None) -> list[ServerChange]:
+    """Return the changes after a mark, or all, the newest first. Gray releases do not count."""
+    after_id = 0 if mark is None else mark.last_id
+    if key[1] == VALUE_GROUP:
+        value = call.context.state[Values].remembered(reference_of(key[0], key[2]))
+        versions = () if value is None else value.versions
+        return [ServerChange(each.changed_ms, each.user, each.message) for each in versions if each.revision > after_id]
+    events = call.context.hub.configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
+    formal = (each for each in events if each.gray is None and each.id > after_id)
+    return [ServerChange(each.stamped_ms, each.source_user, each.message) for each in formal]
