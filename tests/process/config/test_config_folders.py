@@ -316,9 +316,11 @@ def test_plan_points_out_line_ends_and_backups(server: nacos_core.testing.Server
 def test_apply_is_repeated_after_an_unknown_outcome(
     server: nacos_core.testing.Server, folder: Folder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def lose_answer(*arguments: Any, send: Any = Admin.send_json) -> None:
-        await send(*arguments)
-        raise OutcomeUnknown("the outcome is unknown")
+    async def lose_answer(*arguments: Any, send: Any = Admin.send_json) -> Any:
+        answer = await send(*arguments)
+        if arguments[1] == APPLY:
+            raise OutcomeUnknown("the outcome is unknown")
+        return answer
 
     monkeypatch.setattr(Admin, "send_json", lose_answer)
     folder.write({"configs/new.txt": "new"})
