@@ -90,7 +90,7 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     """Its need of the memory for stored data (docs/limits.md). Commands that keep applications and accounts
     working may use the reserve. Removals and upkeep of a bounded size need nothing."""
 
-    audit_action: ClassVar[str] = ""
+    shown_tag: ClassVar[str] = ""
     """Its action in the audit log, if that is not its tag."""
 
     is_follow_up: ClassVar[bool] = False

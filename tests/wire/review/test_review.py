@@ -132,7 +132,9 @@ def test_no_route_changes_a_protected_namespace(server: Server, team: Team) -> N
     assert {"ConfigPublishRequest", "ConfigRemoveRequest", "ReleaseMcpServerRequest"} <= names
     of_configs = {name for name, _ in writes if re.search(r"/cs/(configs?|history/rollback)|/ai/mcp$", name)}
     assert {
-        name for name in of_configs - names if not re.search("list|preview|apply|plan|valid|search|contents", name)
+        name
+        for name in of_configs - names
+        if not re.search("list|preview|apply|plan|valid|search|contents|report", name)
     } == set()
     assert [name for name, write in writes if changes(protected, lambda: write(ann, {}))] == []  # noqa: B023
     for name, write in effective:

@@ -55,7 +55,7 @@ class Recorder:
                 after = None if is_unconfirmed or not self._has_digests else command.digest_after(self._state, now_ms)
                 self.note(
                     request,
-                    command.audit_action or str(command.__struct_config__.tag),
+                    command.shown_tag or str(command.__struct_config__.tag),
                     *described,
                     before,
                     after,

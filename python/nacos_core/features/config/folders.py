@@ -92,7 +92,7 @@ class ApplyFolder(ApplyWithValues, frozen=True, tag="config.apply.folder"):
     """An apply whose changes come from a folder. It marks them when it takes effect, so also after a review."""
 
     min_version = FOLDERS_VERSION
-    audit_action = "config.apply"
+    shown_tag = "config.apply"
 
     def parts(self, state: "StateMachine") -> Parts:
         return *super().parts(state), ResourceKey("folder")
