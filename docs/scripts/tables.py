@@ -27,7 +27,13 @@ COMMANDS = {str(each.__struct_config__.tag): each for feature in FEATURES for ea
 NEWER_COMMANDS = {
     "a new access token": "token.add",
     "`config apply` as one change, and its undoing": "config.apply",
-    "any step of a [rollout](rollouts.md)": "rollout.*",
+    "any step of a [rollout](rollouts.md)": (
+        "rollout.start rollout.pause rollout.continue rollout.abort rollout.note rollout.round rollout.end"
+    ),
+    "outside checks of a rollout. Until then its evidence is not stored, and no webhook reports that it waits": (
+        "rollout.start.checked rollout.evidence"
+    ),
+    "the webhook event `review.unprotected`; until then a protection ends without it": "namespace.unprotect.announced",
     "protecting a namespace, and requests for [review](review.md)": (
         "namespace.*protect review.permit review.override review.save review.revise review.approve review.reject "
         "review.withdraw review.due"

@@ -186,7 +186,8 @@ class Settings:
         "LIST",
         "networks that webhooks may be sent to, or any; list loopback, too",
         is_list=True,
-        more="Give every member the same list ([webhooks.md](webhooks.md))",
+        more="Give every member the same list ([webhooks.md](webhooks.md)). The URLs and queries that "
+        "[rollouts](rollouts.md#outside-checks) check must be in them too",
     )
 
     cluster: str | None = _CLUSTER.option(
@@ -370,7 +371,8 @@ class Settings:
         "networks in which persistent instances are checked, or any; list loopback, too",
         is_list=True,
         more="CIDR, separated by commas. Link-local addresses must be listed as well. MySQL checks need "
-        "`nacos-core[mysql]`. MCP servers in these networks may be asked for their tools",
+        "`nacos-core[mysql]`. MCP servers in these networks may be asked for their tools, and "
+        "[rollouts](rollouts.md#outside-checks) read health paths in them",
     )
 
     console_url: str = _SIGN_IN.option(

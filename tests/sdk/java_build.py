@@ -39,6 +39,13 @@ def build_spring(line: str, program: str = "Application") -> list[str]:
     return ["java", *SMALL_JVM, "-classpath", class_path, f"application.{program}"]
 
 
+def build_spring_pool() -> list[str]:
+    """Build the program with Spring Boot Actuator; return its command line."""
+    choice, sources = ["--activate-profiles", "boot3,actuator"], [SPRING / "pool" / "Pool.java"]
+    class_path = compile_sources(choice, [SPRING / "pom.xml"], sources, SPRING / "target" / "actuator", release=17)
+    return ["java", *SMALL_JVM, "-classpath", class_path, "pool.Pool"]
+
+
 def build_framework(module: str, program: str) -> list[str]:
     """Build the program with Dubbo, Seata or Sentinel; return its command line."""
     folder = FRAMEWORKS / module

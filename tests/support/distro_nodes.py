@@ -24,7 +24,8 @@ NAMES = ("n1", "n2", "n3")
 class Nodes:
     """Three nodes. This object is also the owner of their machines."""
 
-    def __init__(self, nursery: trio.Nursery, timeline: TrioTimeline) -> None:
+    def __init__(self, nursery: trio.Nursery, timeline: TrioTimeline, settings: dict[str, str] | None = None) -> None:
+        self._profile = NodeProfile(settings=settings or {})
         self.wiring = Wiring(timeline, LinkProfile(), lambda *sent: None)
         self._nursery = nursery
         self.machines = {name: self._make_machine(name, name) for name in NAMES}
@@ -35,7 +36,7 @@ class Nodes:
             host_name=name,
             wiring=self.wiring,
             nursery=self._nursery,
-            profile=NodeProfile(),
+            profile=self._profile,
             owner=self,
             cluster=",".join(f"{each}:8848" for each in NAMES),
         )
@@ -111,14 +112,14 @@ class _Disks(trio.abc.Instrument):
                     machine.process.wake_sync()
 
 
-def play(story: Callable[[Nodes], Awaitable[None]]) -> None:
+def play(story: Callable[[Nodes], Awaitable[None]], settings: dict[str, str] | None = None) -> None:
     """Start three nodes and run ``story`` with them. It must not be called from a trio task."""
     timeline, disks = TrioTimeline(1), _Disks()
 
     async def main() -> None:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(timeline.run)
-            nodes = disks.nodes = Nodes(nursery, timeline)
+            nodes = disks.nodes = Nodes(nursery, timeline, settings)
             await nodes.start(*NAMES)
             await story(nodes)
             for machine in nodes.machines.values():

@@ -7,6 +7,8 @@ import itertools
 import json
 import re
 from contextlib import suppress
+from functools import wraps
+from inspect import signature
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
@@ -15,6 +17,7 @@ import trio.testing
 
 from nacos_core import _core
 from support.distro_nodes import NAMES, Nodes, play
+from support.rollout_reasons import check_translated
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -38,7 +41,7 @@ async def call_http(stream, method: str, path: str, form: dict, headers: str = "
     while True:
         data += await _receive(stream)
         head, end, body = data.decode().partition("\r\n\r\n")
-        if end and len(body) >= int(re.search(r"(?i)content-length: (\d+)", head)[1]):
+        if end and len(body.encode()) >= int(re.search(r"(?i)content-length: (\d+)", head)[1]):
             return int(head.split()[1]), body
 
 
@@ -183,7 +186,9 @@ class Fleet:
         return await self.do("POST", "cs/rollout", content=content, **{"pauseSeconds": 3} | form)
 
     async def status(self) -> dict:
-        return (await self.do("GET", "cs/rollout/list"))[0]
+        found = (await self.do("GET", "cs/rollout/list"))[0]
+        check_translated(f"{found['reason']}; {found['evidence']['summary']}")
+        return found
 
     async def until(self, step: int = 99) -> dict:
         """Wait until the rollout has reached a step, or no longer runs."""
@@ -199,7 +204,7 @@ class Fleet:
         return formal["content"], [each["grayName"] for each in releases]
 
 
-def with_fleet(story: Callable[[Fleet], Awaitable[None]]) -> None:
+def with_fleet(story: Callable[[Fleet], Awaitable[None]], settings: dict[str, str]) -> None:
     """Run a story in a cluster whose configuration has the content `OLD`."""
 
     async def run(nodes: Nodes) -> None:
@@ -210,4 +215,16 @@ def with_fleet(story: Callable[[Fleet], Awaitable[None]]) -> None:
             await story(fleet)
             nursery.cancel_scope.cancel()
 
-    play(run)
+    play(run, settings)
+
+
+def story(tell: Callable[..., Awaitable[None]], **settings: str):
+    """Run an async function with a `Fleet` as its first argument as a test."""
+
+    @wraps(tell)
+    def test(**arguments) -> None:
+        with_fleet(lambda fleet: tell(fleet, **arguments), settings)
+
+    test.__signature__ = signature(tell).replace(parameters=list(signature(tell).parameters.values())[1:])
+    del test.__wrapped__
+    return test

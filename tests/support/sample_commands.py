@@ -24,6 +24,8 @@ from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review import commands as review
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts import commands as rollouts
+from nacos_core.features.rollouts.checks import Checks
+from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.state import Baseline, Rollouts, Tally
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.changes import ValueChange
@@ -181,6 +183,10 @@ def _rollouts(state: StateMachine) -> Iterator[Command]:
     yield rollouts.BeginRound(*survey(), step=1, threshold=10_000, baseline=Baseline())
     yield rollouts.NoteRollout(*survey(), reason="a client is missing")
     yield rollouts.EndRollout(*survey(), ending="finished", reason="all are healthy")
+    checks = Checks(url="http://monitor.invalid/a")
+    yield rollouts.StartCheckedRollout(release("c", b"checked"), [100], 1, 0, checks)
+    yield rollouts.DecideWithEvidence(rollouts.NoteRollout(*survey()), Evidence(checks, clients_count=1))
+    yield rollouts.AbortRollout(key, 0, "ann")
 
 
 def _reviews(state: StateMachine) -> Iterator[Command]:
@@ -208,6 +214,8 @@ def _reviews(state: StateMachine) -> Iterator[Command]:
     yield review.SaveResourceRequest(0, "ann", "why", None, False, [encode(change)])
     yield review.ApproveRequest(reviews.last_id, "bob", 1, "")
     yield review.Unprotect("dev")
+    yield review.Protect("dev")
+    yield review.UnprotectAndAnnounce(review.Unprotect("dev"), "nacos")
 
 
 def _webhooks(state: StateMachine) -> Iterator[Command]:

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import anyio
 
-from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
+from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused, Unreachable
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config.rules import known_type
-from nacos_core.features.rollouts import plan, survey
+from nacos_core.features.rollouts import checks, plan, survey
 from nacos_core.tools import config_content, remote, review_options
 from nacos_core.tools.config_gray import format_time, key_of
 from nacos_core.tools.parser import Parser
@@ -25,7 +25,9 @@ OUTAGE_SECONDS: Final = 120
 
 _PATH: Final = "/nacos/v3/admin/cs/rollout"
 _CODES: Final = {"finished": DONE, "taken-back": ENDED_EARLY, "aborted": ENDED_EARLY, "waiting": NEEDS_PERSON}
-_EPILOG: Final = f"{remote.EPILOG} After waiting: 5 taken back or aborted, 6 the rollout waits for a person."
+_EPILOG: Final = (
+    f"{remote.EPILOG} After waiting: 5 taken back or aborted, 6 the rollout or its review waits for a person."
+)
 _REFRESH_SECONDS: Final = 0.5
 _UNITS: Final = {"s": 1, "m": 60, "h": 3600}
 
@@ -55,6 +57,7 @@ def build_parser() -> Parser:
     tolerance = "share of a step's addresses that may fail without consequence (%(default)s)"
     add("--tolerance", type=int, default=plan.TOLERANCE_PERCENT_DEFAULT, metavar="PERCENT", help=tolerance)
     add("-m", "--message", default="", help="reason for the change, for the history and the audit log")
+    _add_check_options(start)
     review_options.add(start)
     command("list", "list the active and the latest rollouts; --namespace '*' lists all", of_one=False)
     command("status", "show the latest rollout of a configuration")
@@ -65,6 +68,21 @@ def build_parser() -> Parser:
     for each in (start, resume):
         each.add_argument("--wait", action="store_true", help="then follow the rollout like `rollout wait`")
     return parser
+
+
+def _add_check_options(start: argparse.ArgumentParser) -> None:
+    add = partial(start.add_argument_group("outside checks (docs/rollouts.md)").add_argument, type=_refuse_empty)
+    add("--health-path", metavar="PATH", help="must stay good on the instances of a step: /PATH or :PORT/PATH")
+    add("--health-service", metavar="NAME", help="only the instances of this service have the health path")
+    add("--prometheus", metavar="URL", help="the Prometheus server for --query")
+    add("--query", metavar="PROMQL", help="must stay 1, as in 'sum(rate(errors_total[1m])) < bool 0.1'")
+    add("--check-url", metavar="URL", help="its status must stay 2xx")
+
+
+def _refuse_empty(text: str) -> str:
+    if not text.strip():  # such as an unset variable, which must not mean "no check"
+        raise argparse.ArgumentTypeError("it is empty: give a value, or leave the option out")
+    return text
 
 
 def main(arguments: list[str]) -> int:
@@ -83,9 +101,21 @@ def _parse_duration(text: str) -> int:
     return int(number) * _UNITS[unit]
 
 
+def _read_checks(args: argparse.Namespace) -> dict[str, str]:
+    """Return the parameters of the checks, in the order of the fields of ``Checks``."""
+    return {
+        "healthPath": args.health_path or "",
+        "healthService": args.health_service or "",
+        "prometheusUrl": args.prometheus or "",
+        "prometheusQuery": args.query or "",
+        "checkUrl": args.check_url or "",
+    }
+
+
 def _build_form(args: argparse.Namespace) -> dict[str, str]:
     try:
         plan.parse_plan(args.steps, args.pause, args.tolerance)
+        checks.validate(checks.Checks(*_read_checks(args).values()))
     except InvalidParameter as error:
         raise SettingsError(str(error)) from None
     return {
@@ -107,7 +137,14 @@ async def _run(args: argparse.Namespace) -> int:
             _print_list(args, found)
             return DONE
         if args.command == "start":
-            rollout = await admin.request("POST", _PATH, form | await config_content.read_template_flag(admin, args))
+            form |= await config_content.read_template_flag(admin, args)
+            try:
+                rollout = await _start(admin, args, form)
+            except ServerRefused as error:
+                if error.code != remote.SUBMITTED or not args.wait:
+                    raise
+                print_json({"request": error.data}, is_line=True) if args.json else print_line(str(error))
+                return NEEDS_PERSON
             await config_content.warn_if_unfilled(admin, args, form["content"], "rollout start", survey.RELEASE)
         elif args.command not in ("status", "wait"):
             rollout = await admin.request("POST", f"{_PATH}/{args.command}", form)
@@ -119,6 +156,15 @@ async def _run(args: argparse.Namespace) -> int:
             return await _follow(admin, args, rollout)
     print_json(rollout) if args.json else print_line(_describe(rollout))
     return DONE
+
+
+async def _start(admin: "Admin", args: argparse.Namespace, form: dict[str, str]) -> Any:
+    if not any((given := _read_checks(args)).values()):
+        return await admin.request("POST", _PATH, form)
+    try:
+        return await admin.request("POST", f"{_PATH}/checked", form | given)
+    except NoSuchRoute:
+        raise ServerRefused("this server has no outside checks for rollouts: they need version 0.3.0") from None
 
 
 async def _load(admin: "Admin", args: argparse.Namespace) -> list[dict[str, Any]]:
@@ -165,7 +211,18 @@ def _describe(rollout: dict[str, Any]) -> str:
         counts = [f"{name}: {_describe_health(group)}" for name, group in groups.items() if group["count"]]
         if counts:
             text += ", " + "; ".join(counts)
-    return f"{text}: {rollout['reason']}" if rollout["reason"] else text
+    text += f": {rollout['reason']}" if rollout["reason"] else ""
+    if rollout["state"] not in _CODES:
+        return text
+    rejection = rollout.get("evidence", {}).get("rejection")
+    return text + (f'. A client says: "{rejection}"' if rejection else "") + f". It {_summarize(rollout)}."
+
+
+def _summarize(rollout: dict[str, Any]) -> str:
+    """Return what the state rests on. Servers of 0.2.0 return only the number of addresses."""
+    if "evidence" in rollout:
+        return str(rollout["evidence"]["summary"])
+    return f"watched addresses: {rollout['selected']['count']}"
 
 
 def _print_list(args: argparse.Namespace, found: list[dict[str, Any]]) -> None:
@@ -174,7 +231,12 @@ def _print_list(args: argparse.Namespace, found: list[dict[str, Any]]) -> None:
         return
     names = ("id", "namespaceId", "groupName", "dataId", "state")
     rows = [
-        (*(str(each[name]) for name in names), _describe_step(each), format_time(each["startTime"]), each["reason"])
+        (
+            *(str(each[name]) for name in names),
+            _describe_step(each),
+            format_time(each["startTime"]),
+            "; ".join(filter(None, (each["reason"], _summarize(each)))),
+        )
         for each in found
     ]
     print_table(("ID", "NAMESPACE", "GROUP", "DATA ID", "STATE", "STEP", "STARTED", "REASON"), rows)

@@ -70,7 +70,7 @@ BY_IDS = {
 NEED_BOTH = {
     ("POST", f"/nacos/v3/{api}/cs/rollout{end}")
     for api in ("admin", "console")
-    for end in ("", "/pause", "/continue", "/abort")
+    for end in ("", "/checked", "/pause", "/continue", "/abort")
 } | {("POST", f"/nacos/v3/{api}/cs/value/reveal") for api in ("admin", "console")}
 """Routes that need two rights: to read, and to write or use."""
 NOT_FOR_READERS = {

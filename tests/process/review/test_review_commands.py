@@ -118,6 +118,11 @@ def test_start_of_a_rollout_is_reviewed(shell: Shell) -> None:
     assert len(shell.json("bob", "config gray list a.yaml")) == 1
 
 
+def test_wait_for_a_rollout_under_review_is_no_success(shell: Shell) -> None:
+    code, output, _ = shell.run("ann", "rollout start a.yaml", "threads: 2", "--review", "why", "--wait")
+    assert (code, "waits for a second person" in output) == (6, True)
+
+
 def test_server_without_reviews_gets_no_write(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
     shell.do("nacos", f"namespace unprotect {shell.namespace}")
     monkeypatch.setattr(review_options, "PROTECTIONS_PATH", "/nacos/v3/admin/unknown")

@@ -27,6 +27,19 @@
         <spring-cloud-alibaba>2025.1.0.0</spring-cloud-alibaba>
       </properties>
     </profile>
+    <!-- An addition to boot3, for the program in pool/. -->
+    <profile>
+      <id>actuator</id>
+      <properties>
+        <line>actuator</line>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.springframework.boot</groupId>
+          <artifactId>spring-boot-starter-actuator</artifactId>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
   <dependencyManagement>
     <dependencies>

@@ -38,7 +38,7 @@ PIECES = {
     "switch": "switches",
     "user": "administrator",
     "lock": "locks claimed_locks lock_waiters",
-    "rollout": "rollouts ended_rollouts",
+    "rollout": "rollouts ended_rollouts rollout_evidence",
     "protection": "protections protected_registries",
     "request": "review_requests last_review_id",
     "token": "token_creators",

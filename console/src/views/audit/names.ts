@@ -29,6 +29,7 @@ export const ACTIONS: Record<string, Name> = {
   "gray.promote": "grayPromote",
   "gray.remove": "grayRemove",
   "rollout.start": "rolloutStart",
+  "rollout.start.checked": "rolloutStart",
   "rollout.pause": "rolloutPause",
   "rollout.continue": "rolloutContinue",
   "rollout.abort": "rolloutAbort",

@@ -11,6 +11,8 @@ import { NamespaceTag } from "../../components/namespace";
 import { Time } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { may } from "../../session";
+import { Evidence } from "./evidence";
+import { translateReason } from "./reasons";
 import { NewRollout } from "./start";
 import { t } from "./texts";
 import "./rollouts.css";
@@ -18,7 +20,7 @@ import "./rollouts.css";
 type Rollout = Data<"/nacos/v3/console/cs/rollout/list">[number];
 
 const TONES = { "running": "", "finished": "good", "paused": "warn", "waiting": "warn", "aborted": "warn", "taken-back": "bad" };
-const TROUBLES = ["goneCount", "interruptedCount", "unhealthyCount", "behindCount"] as const;
+const TROUBLES = ["goneCount", "interruptedCount", "unhealthyCount", "rejectedCount", "failingCount", "behindCount"] as const;
 
 export default function Rollouts() {
   const namespaceId = namespace();
@@ -68,8 +70,9 @@ function List({ namespaceId }: { namespaceId: string }) {
 }
 
 function Card({ rollout, reload }: { rollout: Rollout; reload: () => void }) {
-  const { state, step, reason, dataId: name, namespaceId } = rollout;
-  const tone = TONES[state];
+  const { state, step, evidence, dataId: name, namespaceId } = rollout;
+  const reason = translateReason(rollout.reason);
+  const tone = state === "finished" && evidence.allowedCount ? "warn" : TONES[state];
   const isActive = !rollout.endTime;
   const seconds = Math.ceil((rollout.dueTime - Date.now()) / 1000);
   const send = async (action: "pause" | "continue" | "abort") => {
@@ -114,12 +117,11 @@ function Card({ rollout, reload }: { rollout: Rollout; reload: () => void }) {
           </span>
         </p>
       )}
-      {isActive && (
-        <dl class="details">
-          <Addresses label={t("selected")} group={rollout.selected} />
-          <Addresses label={t("others")} group={rollout.others} />
-        </dl>
-      )}
+      <dl class="details">
+        <Addresses label={t("selected")} group={rollout.selected} />
+        <Addresses label={t("others")} group={rollout.others} />
+        <Evidence of={evidence} />
+      </dl>
       <div class="rollout-line">
         <a href={href("receivers", { namespace: namespaceId, group: rollout.groupName, name })}>{t("receivers")}</a>
         {state === "running" && seconds > 0 && <span class="muted">{t("remaining", { seconds })}</span>}

@@ -15,6 +15,9 @@ import { Hidden, mayReveal } from "../configs/secrets";
 import { TemplateEditor } from "../values/template_editor";
 import { t } from "./texts";
 
+const NO_CHECKS = { healthPath: "", healthService: "", prometheusUrl: "", prometheusQuery: "", checkUrl: "" };
+type Checks = typeof NO_CHECKS;
+
 export function NewRollout({ onEnd }: { onEnd: () => void }) {
   const [groupName, setGroupName] = useState(queryValue("group", "DEFAULT_GROUP"));
   const [dataId, setDataId] = useState(queryValue("name"));
@@ -53,6 +56,8 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
   const [seconds, setSeconds] = useState("60");
   const [tolerance, setTolerance] = useState("1");
   const [changeMessage, setChangeMessage] = useState("");
+  const [checks, setChecks] = useState(NO_CHECKS);
+  const hasChecks = Object.values(checks).some(Boolean);
   const [isReviewing, setIsReviewing] = useState(false);
   const isChanged = content !== formal.content || hasValues !== isTemplate(formal);
   const markSaved = useUnsaved(isChanged);
@@ -63,7 +68,9 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
   const start = async () => {
     const plan = { steps, pauseSeconds: Number(seconds), tolerancePercent: Number(tolerance) };
     const version = { content, values: String(hasValues) };
-    await api.post("/nacos/v3/console/cs/rollout", { ...keyOf(name), ...plan, ...version, changeMessage, casMd5: formal.md5 });
+    const form = { ...keyOf(name), ...plan, ...version, changeMessage, casMd5: formal.md5 };
+    if (hasChecks) await api.post("/nacos/v3/console/cs/rollout/checked", { ...form, ...checks });
+    else await api.post("/nacos/v3/console/cs/rollout", form);
     markSaved();
     onEnd();
   };
@@ -76,6 +83,7 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
         <TextField label={t("tolerance")} value={tolerance} onInput={setTolerance} type="number" isRequired />
         <TextField label={t("message")} value={changeMessage} onInput={setChangeMessage} />
       </div>
+      <CheckFields checks={checks} onChange={setChecks} />
       <Encryption dataId={name.dataId} encryptedDataKey={formal.encryptedDataKey} />
       <TemplateEditor
         name={name}
@@ -112,10 +120,31 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
           }
         >
           <p>{t("plan", { steps, seconds })}</p>
+          {!hasChecks && <p class="muted">{t("noChecks")}</p>}
           <SyntaxNotice error={pastedMask ?? warning} />
           <Difference labels={[t("formal"), t("newVersion")]} before={formal.content} after={content} type={type} />
         </Dialog>
       )}
     </>
+  );
+}
+
+function CheckFields({ checks, onChange }: { checks: Checks; onChange: (checks: Checks) => void }) {
+  return (
+    <details class="rollout-checks">
+      <summary>{t("checks")}</summary>
+      <div class="form">
+        {(Object.keys(NO_CHECKS) as (keyof Checks)[]).map((field) => (
+          <TextField
+            key={field}
+            label={t(field)}
+            help={t(`${field}Help`)}
+            value={checks[field]}
+            onInput={(value) => onChange({ ...checks, [field]: value })}
+            isCode
+          />
+        ))}
+      </div>
+    </details>
   );
 }

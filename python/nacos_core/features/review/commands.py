@@ -120,6 +120,35 @@ class Unprotect(ReviewCommand, frozen=True, tag="namespace.unprotect"):
         return f"namespace {self.namespace}", ""
 
 
+class UnprotectAndAnnounce(ReviewCommand, frozen=True, tag="namespace.unprotect.announced"):
+    """End the protection of a namespace, and report that to webhooks."""
+
+    min_version = 3
+    need = "nothing"
+
+    change: Unprotect
+    user: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (self.change,)
+
+    def unwrap(self) -> Command:
+        return self.change
+
+    def for_older_members(self) -> Command | None:
+        return self.change
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        if outcome := self.change.apply(state, index, now_ms):
+            namespace = self.change.namespace
+            text = f"{self.user or 'Somebody'} ended the protection of namespace {namespace}: changes need no review."
+            state[Webhooks].announce(Event("review.unprotected", now_ms, namespace, text, {"user": self.user}))
+        return outcome
+
+    def was_refused(self, outcome: RawOutcome) -> bool:
+        return self.change.was_refused(outcome)
+
+
 class Permit(ReviewCommand, frozen=True, tag="review.permit"):
     """Apply a command of a user who needs no review for it. Of an access token it records the creator."""
 
@@ -559,6 +588,7 @@ COMMANDS: Final = (
     Protect,
     ProtectWithAi,
     Unprotect,
+    UnprotectAndAnnounce,
     Permit,
     Override,
     SaveRequest,

@@ -12,9 +12,17 @@ from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.rollouts import plan
-from nacos_core.features.rollouts.commands import AbortRollout, ContinueRollout, PauseRollout, StartRollout
+from nacos_core.features.rollouts.checks import Checks, Kind, State, validate
+from nacos_core.features.rollouts.commands import (
+    AbortRollout,
+    ContinueRollout,
+    PauseRollout,
+    StartCheckedRollout,
+    StartRollout,
+)
 from nacos_core.features.rollouts.state import Phase, Rollout, Rollouts, Tally
 from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.features.rollouts.tasks.probes import check_reach
 from nacos_core.server.authorization import ANY, author_of, check, config_reader, may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, Route, endpoint
@@ -45,6 +53,45 @@ class WatchedAddresses(msgspec.Struct, rename="camel"):
     """Their clients have disconnected and returned."""
     unhealthy_count: int
     behind_count: int
+    rejected_count: int
+    """Their clients have rejected the new version."""
+    failing_count: int
+    """Their health path fails."""
+
+
+class CheckStatus(msgspec.Struct, rename="camel"):
+    """An outside check, and its latest result."""
+
+    kind: Kind
+    target: str
+    """Of a URL only the host: the rest may be secret."""
+    state: State
+    """``bad``: it has turned bad since the change. ``unknown`` is no pass."""
+    reason: str
+
+
+class RolloutEvidence(msgspec.Struct, rename="camel"):
+    """What the state of a rollout rests on. The counts concern the new version in the latest step."""
+
+    summary: str
+    """The other fields in words."""
+    addresses_count: int
+    clients_count: int
+    """0 while the upgrade from 0.2.0 is not finished."""
+    instances_count: int
+    """Registered instances of these clients."""
+    applied_count: int
+    """Addresses that have reported that they have applied the version."""
+    rejected_count: int
+    rejection: str
+    """The reason of one client. Empty for users who may only view the configuration."""
+    unheard_count: int
+    """Addresses that have read the version and do not listen; at most 100."""
+    allowed_count: int
+    """Steps that a person has allowed without evidence."""
+    seconds: int
+    """For how long clients with the new version were watched."""
+    checks: list[CheckStatus]
 
 
 class RolloutStatus(msgspec.Struct, rename="camel"):
@@ -72,18 +119,43 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     selected: WatchedAddresses
     """Those that get the new version."""
     others: WatchedAddresses
+    evidence: RolloutEvidence
+
+
+def _describe_evidence(call: Call, rollout: Rollout, now_ms: int) -> RolloutEvidence:
+    rollouts = call.context.state[Rollouts]
+    evidence = rollouts.find_evidence(rollout)
+    verdicts = map(evidence.find_verdict, evidence.checks.kinds)
+    may_read = evidence.rejection and config_reader(call.context, call.request)(rollout.key)
+    return RolloutEvidence(
+        summary=rollouts.summarize(rollout, now_ms),
+        addresses_count=rollout.selected.count,
+        clients_count=evidence.clients_count,
+        instances_count=evidence.instances_count,
+        applied_count=evidence.applied_count,
+        rejected_count=evidence.rejected_count,
+        rejection=evidence.rejection if may_read else "",
+        unheard_count=len(evidence.unheard),
+        allowed_count=evidence.allowed_count,
+        seconds=rollouts.count_watched_seconds(rollout, now_ms),
+        checks=[CheckStatus(each.kind, evidence.checks.show(each.kind), each.state, each.text) for each in verdicts],
+    )
 
 
 def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
-    def count(tally: Tally) -> WatchedAddresses:
+    def count(tally: Tally, rejected_count: int = 0, failing_count: int = 0) -> WatchedAddresses:
+        rejected_count = min(rejected_count, tally.count - tally.failed)  # each address counts once
         return WatchedAddresses(
             count=tally.count,
             gone_count=tally.gone,
             interrupted_count=tally.interrupted,
             unhealthy_count=tally.unhealthy,
             behind_count=tally.behind,
+            rejected_count=rejected_count,
+            failing_count=min(failing_count, tally.count - tally.failed - rejected_count),
         )
 
+    evidence = call.context.state[Rollouts].find_evidence(rollout)
     is_halted = not rollout.ended_ms and call.context.cluster.is_paused_copy
     has_due_time = rollout.step and not rollout.ended_ms and not is_halted
     namespace, group, data_id = rollout.key
@@ -103,8 +175,9 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
         start_time=rollout.started_ms,
         due_time=rollout.round_ms + rollout.pause_seconds * 1000 if has_due_time else 0,
         end_time=rollout.ended_ms,
-        selected=count(rollout.selected),
+        selected=count(rollout.selected, evidence.rejected_count, evidence.find_verdict("health").failing_count),
         others=count(rollout.others),
+        evidence=_describe_evidence(call, rollout, rollout.round_ms if is_halted else call.context.log_clock()),
     )
 
 
@@ -157,14 +230,27 @@ class NewRollout(Parameters):
         f"Share of a step's addresses that may fail without consequence (default: {plan.TOLERANCE_PERCENT_DEFAULT}).",
         default=plan.TOLERANCE_PERCENT_DEFAULT,
     )
+    health_path: str = text("healthPath", "Path that must stay good on the instances of a step: /PATH or :PORT/PATH.")
+    health_service: str = text("healthService", "Only the instances of this service have the health path.")
+    prometheus_url: str = text("prometheusUrl", "URL of the Prometheus server for the query.")
+    prometheus_query: str = text("prometheusQuery", "Query that must stay 1. The result 0 takes the rollout back.")
+    check_url: str = text("checkUrl", "URL whose status must stay 2xx. The status 5xx takes the rollout back.")
     message: str = text("changeMessage", "Reason for the change, for the history and the audit log.")
     author: str | None = _AUTHOR
 
 
-@endpoint(_post(""), access="permission", response=RolloutStatus, statuses=(500,))
-def start_rollout(call: Call, params: NewRollout) -> Deferred:
-    """Give a new content to the clients of a configuration in steps, and take it back if they fail."""
+@endpoint((*_post(""), *_post("/checked")), access="permission", response=RolloutStatus, statuses=(500,))
+async def start_rollout(call: Call, params: NewRollout) -> Deferred:
+    """Give a new content to the clients of a configuration in steps, and take it back if they fail.
+
+    Send checks to `/checked`: a server of 0.2.0 lacks that path, but would ignore them at the other.
+    """
     context = call.context
+    checks = Checks(
+        params.health_path, params.health_service, params.prometheus_url, params.prometheus_query, params.check_url
+    )
+    validate(checks)
+    await check_reach(context, checks)
     steps, pause_seconds, tolerance_percent = plan.parse_plan(
         params.steps, params.pause_seconds, params.tolerance_percent
     )
@@ -181,7 +267,8 @@ def start_rollout(call: Call, params: NewRollout) -> Deferred:
     )
     release = gray.build_publish_gray(publication, gray.Terms(RELEASE, 0, "percent", "0"))
     explain = partial(hide_usage, config_reader(context, call.request), release.namespace)
-    command = StartRollout(release, steps=steps, pause_seconds=pause_seconds, tolerance_percent=tolerance_percent)
+    terms = release, steps, pause_seconds, tolerance_percent
+    command = StartCheckedRollout(*terms, checks) if checks.kinds else StartRollout(*terms)
     return call.propose(command, partial(_show, call), explain)
 
 

@@ -1,6 +1,6 @@
 """Commands of the log for rollouts. People start, pause, continue and abort them; the leader proposes the others."""
 
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, ClassVar, Final, TypeAlias
 
 from msgspec.structs import replace
 
@@ -8,6 +8,8 @@ from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.commands import CONFIGURATION, PromoteGray, RemoveGray, WithGray
 from nacos_core.features.config.releases import find_release
+from nacos_core.features.rollouts.checks import NAMES, Checks
+from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
 from nacos_core.features.rollouts.state import (
     ROLLOUTS_COUNT_MAX,
     Baseline,
@@ -20,9 +22,21 @@ from nacos_core.features.rollouts.state import (
     find_interference,
 )
 from nacos_core.features.rollouts.survey import RELEASE
-from nacos_core.features.webhooks.events import Event
+from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.state import Webhooks
-from nacos_core.replication.commands import Command, NotApplied, Parts, RawOutcome, Refusal, ResourceKey, from_core, md5
+from nacos_core.replication import footprint
+from nacos_core.replication.commands import (
+    Command,
+    Growth,
+    NotApplied,
+    Parts,
+    RawOutcome,
+    Refusal,
+    ResourceKey,
+    from_core,
+    md5,
+)
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -96,6 +110,27 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
         return md5(self.release.content)
 
 
+class StartCheckedRollout(StartRollout, frozen=True, tag="rollout.start.checked"):
+    """Start a rollout with outside checks."""
+
+    min_version = EVIDENCE_VERSION
+
+    checks: Checks
+
+    def growth(self, state: "StateMachine") -> Growth:
+        return Growth(super().growth(state).bytes_count + footprint.of_value(self.checks))
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        outcome = super().apply(state, index, now_ms)
+        if isinstance(outcome, int):
+            state[Rollouts].evidence[outcome] = Evidence(self.checks)
+        return outcome
+
+    def describe(self) -> tuple[str, str]:
+        name, plan = super().describe()
+        return name, "; ".join((*(f"{NAMES[kind]} {self.checks.show(kind)}" for kind in self.checks.kinds), plan))
+
+
 class _OfRollout(Command, frozen=True):
     """A change of an active rollout. If somebody has interfered with it, it ends instead. The outcome is its id."""
 
@@ -117,6 +152,8 @@ class _OfRollout(Command, frozen=True):
             changed = _end(state, index, now_ms, rollout, *interference)
         else:
             changed = self._change(state, index, now_ms, rollout)
+        if changed.phase == "waiting" != rollout.phase and _has_evidence(state):
+            _announce(state, "rollout.waiting", now_ms, changed, "waits for a person")
         state[Rollouts].put(replace(changed, revision=rollout.revision + 1))
         return rollout.id
 
@@ -255,20 +292,95 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
         return _end(state, index, now_ms, rollout, self.ending, self.reason)
 
 
+AnyDecision: TypeAlias = NoteRollout | BeginRound | EndRollout
+
+
+class DecideWithEvidence(Command, frozen=True, tag="rollout.evidence"):
+    """Apply a decision, and store the evidence that it rests on."""
+
+    min_version: ClassVar[int] = EVIDENCE_VERSION
+    is_follow_up = True
+
+    decision: AnyDecision
+    evidence: Evidence
+    good_targets: tuple[str, ...] = ()
+    """If the decision begins a step: the checks and instances that are good now."""
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (self.decision,)
+
+    def for_older_members(self) -> Command | None:
+        return self.decision
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        rollouts, decision = state[Rollouts], self.decision
+        before = rollouts.active.get(decision.key)
+        if before is None or decision.id not in (0, before.id) or decision.revision != before.revision:
+            raise CommandRefused("the rollout has changed since the survey")
+        is_finish = isinstance(decision, EndRollout) and decision.ending == "finished"
+        allowed_count = self.evidence.allowed_count + (before.is_cleared and is_finish)
+        rollouts.evidence[before.id] = replace(self.evidence, allowed_count=allowed_count)  # events contain it
+        outcome = decision.apply(state, index, now_ms)
+        after = rollouts.active.get(decision.key)
+        if after is not None and after.round != before.round:
+            rollouts.evidence[before.id] = self._begin_round(before, after, now_ms)
+        return outcome
+
+    def _begin_round(self, before: Rollout, after: Rollout, now_ms: int) -> Evidence:
+        """Return the evidence for a new round. Suspects stay until they listen, or until a person accepts them."""
+        evidence = replace(self.evidence, verdicts=(), has_check_failed=False).count_clients(after.canaries)
+        if after.step == before.step:
+            return evidence
+        return replace(
+            evidence,
+            good_before=self.good_targets,
+            unheard=() if before.is_cleared else evidence.unheard,
+            dying=(),
+            passed_ms=evidence.passed_ms + (now_ms - before.round_ms if before.step else 0),
+            allowed_count=evidence.allowed_count + before.is_cleared,
+        )
+
+
 def _hold(rollout: Rollout, reason: str) -> Rollout:
     return replace(rollout, phase="waiting", reason=reason, is_cleared=False)
 
 
 def _end(state: "StateMachine", index: int, now_ms: int, rollout: Rollout, ending: Ending, reason: str) -> Rollout:
     """Remove the release unless it belongs to somebody else by now, and announce the end."""
-    namespace, group, data_id = rollout.key
     if digest_release(find_release(state.hub.configs, rollout.key, RELEASE)) == rollout.release_digest:
         message = f"rollout {rollout.id} {ENDINGS[ending]}"
         RemoveGray(*rollout.key, RELEASE, message=message).apply(state, index, now_ms)
-    summary = f"The rollout of {group}/{data_id} {ENDINGS[ending]}: {reason}."
-    details = {"groupName": group, "dataId": data_id, "state": ending, "reason": reason}
-    state[Webhooks].announce(Event("rollout.ended", now_ms, namespace, summary, {"id": rollout.id, **details}))
-    return replace(rollout, phase=ending, reason=reason, ended_ms=now_ms, baseline=Baseline(), sick=(), unsteady=())
+    ended = replace(rollout, phase=ending, reason=reason, ended_ms=now_ms, baseline=Baseline(), sick=(), unsteady=())
+    _announce(state, "rollout.ended", now_ms, ended, ENDINGS[ending])
+    return ended
 
 
-COMMANDS: Final = (StartRollout, PauseRollout, ContinueRollout, AbortRollout, NoteRollout, BeginRound, EndRollout)
+def _has_evidence(state: "StateMachine") -> bool:
+    """Return whether all members announce the same: those of 0.2.0 know no evidence."""
+    return state[VersionState].used >= EVIDENCE_VERSION
+
+
+def _announce(state: "StateMachine", type: EventType, now_ms: int, rollout: Rollout, predicate: str) -> None:
+    namespace, group, data_id = rollout.key
+    details: dict[str, str | int] = {"id": rollout.id, "groupName": group, "dataId": data_id}
+    details |= {"state": rollout.phase, "reason": rollout.reason}
+    summary = f"The rollout of {group}/{data_id} {predicate}: {rollout.reason}."
+    if _has_evidence(state):
+        rollouts = state[Rollouts]
+        evidence, seconds = rollouts.summarize(rollout, now_ms), rollouts.count_watched_seconds(rollout, now_ms)
+        details |= {"evidence": evidence, "addressesCount": rollout.selected.count, "watchedSeconds": seconds}
+        summary = f"The rollout of {group}/{data_id} in {namespace} {predicate}: {rollout.reason}. It {evidence}."
+    state[Webhooks].announce(Event(type, now_ms, namespace, summary, details))
+
+
+COMMANDS: Final = (
+    StartRollout,
+    StartCheckedRollout,
+    PauseRollout,
+    ContinueRollout,
+    AbortRollout,
+    NoteRollout,
+    BeginRound,
+    EndRollout,
+    DecideWithEvidence,
+)

@@ -6,7 +6,7 @@ from typing import Final
 import trio
 
 from nacos_core.features.rollouts import commands
-from nacos_core.features.rollouts.broken_polls import BrokenPolls
+from nacos_core.features.rollouts.notes import Notes
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
@@ -14,7 +14,7 @@ from nacos_core.server.push.long_poll import WaitingRequest
 
 
 def _open(host: Host) -> None:
-    host.keep(BrokenPolls(host.state[Rollouts]))
+    host.keep(Notes(host.state[Rollouts]))
 
 
 async def _start(host: Host) -> None:
@@ -25,19 +25,23 @@ async def _run(host: Host) -> None:
     """Drive the rollouts while there are any. The driver is loaded for the first one."""
     rollouts = host.state[Rollouts]
     while True:
-        host.context.own(BrokenPolls).forget_ended()
+        host.context.own(Notes).forget_ended()
         while not rollouts.active:
             changed = trio.Event()
             rollouts.on_change = changed.set
             await changed.wait()
-        from nacos_core.features.rollouts.tasks import RolloutDriver
+        from nacos_core.features.rollouts.tasks.driver import RolloutDriver
 
         await RolloutDriver(host).run()
 
 
 def _note_broken_poll(context: Context, request: WaitingRequest) -> None:
     if context.state[Rollouts].active:
-        context.own(BrokenPolls).note(request.client_ip, request.stored_keys())
+        context.own(Notes).note_broken_poll(request.client_ip, request.stored_keys())
+
+
+def _note_redirect(context: Context, connection: int) -> None:
+    context.own(Notes).note_disturbance(trio.current_time())
 
 
 FEATURE: Final = Feature(
@@ -46,5 +50,6 @@ FEATURE: Final = Feature(
     rare_endpoints=[f"{__package__}.api"],
     open=_open,
     start=_start,
+    on_redirect=_note_redirect,
     on_broken_poll=_note_broken_poll,
 )

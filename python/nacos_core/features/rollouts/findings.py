@@ -1,12 +1,13 @@
 """Compares the clients of a rollout with those at the start of its round (docs/rollouts.md)."""
 
 from collections import Counter
-from collections.abc import Container
+from collections.abc import Container, Sequence
 from math import sqrt
 from typing import Final, Literal, TypeAlias
 
+from nacos_core.common.printable import to_line
 from nacos_core.features.rollouts.state import Rollout, Tally
-from nacos_core.features.rollouts.survey import Address, Survey
+from nacos_core.features.rollouts.survey import ADDRESS_CHARACTERS_MAX, Address, Survey
 
 CALM_SHARE: Final = 0.1
 """If a larger share of the other addresses has troubles, a step with troubles does not pass."""
@@ -26,8 +27,9 @@ _TEXTS: Final[dict[Trouble, str]] = {
 class Findings:
     """The troubles of the watched addresses.
 
-    A member that was restarted, removed or down has disturbed its clients. They may reconnect, and count as gone only
-    if they stay away although others have returned. Nothing is known about the clients of a silent member.
+    A member that was restarted, removed, paused or down has disturbed its clients. They may reconnect, and count as
+    gone only if they stay away although others have returned. Nothing is known about the clients of a silent
+    member.
 
     Args:
         is_recovering: the disturbance is recent.
@@ -47,6 +49,7 @@ class Findings:
         # An instance may be registered at another member than the one that its application listens to.
         self._are_instances_known = not self._silent_mask and not is_recovering
         self._earlier_sick = set(rollout.sick)
+        self._rejections = survey.rejections
         pairs = [(old, survey.addresses.get(old.ip) or Address(old.ip, 0)) for old in rollout.baseline.addresses]
         have_returned = any(old.members & self._disturbed_mask and new.listeners_count for old, new in pairs)
         self._may_still_return = is_recovering or not have_returned
@@ -63,6 +66,8 @@ class Findings:
                 self.unknown_count += 1
                 continue
             counts["count"] += 1
+            if old.ip in self._rejections:  # the evidence counts it
+                continue
             if _is_unhealthy(old, new) and self._are_instances_known and old.ip not in self._earlier_sick:
                 self.sick.append(old.ip)
             if trouble := self._find_trouble(old, new):
@@ -100,31 +105,47 @@ class Findings:
         return usual.failed / usual.count if 0 < usual.failed <= usual.count * CALM_SHARE else 0
 
     @property
-    def _accepted_count(self) -> float:
-        return self.selected.count * (self._share + self._rollout.tolerance_percent / 100) + 1e-9  # for rounding errors
-
-    @property
     def is_well(self) -> bool:
         """Whether the step is as healthy as the others, and these are healthy enough for a comparison."""
         failed_count = self.selected.failed
-        return not failed_count or (failed_count <= self._accepted_count and self._share <= CALM_SHARE)
+        accepted_count = _count_accepted(self.selected.count, self._share, self._rollout.tolerance_percent)
+        return not failed_count or (failed_count <= accepted_count and self._share <= CALM_SHARE)
 
     def is_worse(self, *, is_due: bool) -> bool:
         """Return whether the step is clearly worse. Clients have time to receive their version until it is due."""
         failed_count = self.selected.failed - (0 if is_due else self.selected.behind)
-        chance = _DEVIATIONS_COUNT * sqrt(self.selected.count * self._share * (1 - self._share))
-        return failed_count > self._accepted_count + chance
+        return is_clearly_worse(failed_count, self.selected.count, self._share, self._rollout.tolerance_percent)
 
     def explain(self) -> str:
         """Return the troubles of both groups in words."""
         rollout, parts = self._rollout, []
-        selected = [each.ip for each in rollout.baseline.addresses if each.position < rollout.threshold]
+        selected = [each.ip for each in rollout.canaries]
         for trouble, text in _TEXTS.items():
             if ips := [ip for ip in selected if self.troubles.get(ip) == trouble]:
-                named = ", ".join(ips[:_NAMED_COUNT]) + (", ..." if len(ips) > _NAMED_COUNT else "")
-                parts.append(f"{len(ips)} of {self.selected.count} addresses {text} ({named})")
+                parts.append(f"{len(ips)} of {self.selected.count} addresses {text} ({name_some(ips)})")
         others = f"; {self.others.failed} of {self.others.count} others had troubles" if self.others.count else ""
-        return f"in the step of {rollout.steps[rollout.step - 1]} %, {', '.join(parts)}{others}"
+        return ", ".join(parts) + others
+
+
+def place_in_step(rollout: Rollout, finding: str) -> str:
+    """Return a finding together with the present step."""
+    return f"in the step of {rollout.steps[rollout.step - 1]} %, {finding}"
+
+
+def name_some(names: Sequence[str]) -> str:
+    """Return the first few addresses of a list. Clients choose them, so they may contain anything."""
+    named = ", ".join(to_line(each[:ADDRESS_CHARACTERS_MAX]) for each in names[:_NAMED_COUNT])
+    return named + (", ..." if len(names) > _NAMED_COUNT else "")
+
+
+def is_clearly_worse(failed_count: int, count: int, share: float, tolerance_percent: int) -> bool:
+    """Return whether so many failures are no chance, if a ``share`` fails without the new version."""
+    chance = _DEVIATIONS_COUNT * sqrt(count * share * (1 - share))
+    return failed_count > _count_accepted(count, share, tolerance_percent) + chance
+
+
+def _count_accepted(count: int, share: float, tolerance_percent: int) -> float:
+    return count * (share + tolerance_percent / 100) + 1e-9  # for rounding errors
 
 
 def _is_gone(old: Address, new: Address) -> bool:
@@ -146,7 +167,8 @@ def _mask_of(rollout: Rollout, node_ids: Container[str]) -> int:
 
 
 def find_disturbing(rollout: Rollout, survey: Survey) -> set[str]:
-    """Return the members that were restarted, removed or down in this round."""
+    """Return the members that were restarted, removed or down in this round, or that report a disturbance."""
     members = rollout.baseline.members.items()
     changed = {each for each, old in members if each not in survey.silent and survey.members.get(each) != old}
-    return changed | {each for each, _ in members if each in survey.down or each in rollout.unsteady}
+    down = {each for each, _ in members if each in survey.down or each in rollout.unsteady}
+    return changed | down | survey.disturbed

@@ -1,14 +1,15 @@
 """Decides after each survey whether a rollout goes on, is taken back, or waits for a person (docs/rollouts.md)."""
 
-from collections.abc import Container, Mapping
+from collections.abc import Container, Mapping, Sized
 from math import ceil
 from typing import Final, TypedDict
 
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.features.rollouts.commands import BeginRound, Decision, EndRollout, NoteRollout
-from nacos_core.features.rollouts.findings import CALM_SHARE, Findings, find_disturbing
+from nacos_core.features.rollouts.commands import AnyDecision, BeginRound, EndRollout, NoteRollout
+from nacos_core.features.rollouts.evidence import SUSPECTS_COUNT_MAX, Evidence, count_of
+from nacos_core.features.rollouts.findings import CALM_SHARE, Findings, find_disturbing, name_some, place_in_step
 from nacos_core.features.rollouts.state import Baseline, Rollout, Tally
 from nacos_core.features.rollouts.survey import POSITIONS_COUNT, Address, Survey
 
@@ -18,10 +19,13 @@ DELIVERY_SECONDS: Final = 15
 """Time for clients to report a new version if the pause is shorter. Some check for changes only every 5 s."""
 RECOVERY_SECONDS: Final = 30
 """Time for a silent member to answer, and then for its clients to return."""
+UNSETTLED_SECONDS_MAX: Final = 120
+"""Time for a member that keeps disturbing its clients to calm down."""
 REPEATS_COUNT_MAX: Final = 3
 """Further rounds for a step without a clear result."""
 WATCHED_COUNT_MAX: Final = 5000
 """Addresses that are watched in each group. Larger groups are sampled."""
+_NO_EVIDENCE: Final = Evidence()
 
 
 class Judge:
@@ -30,23 +34,36 @@ class Judge:
     def __init__(self) -> None:
         self._since_ms: dict[str, int] = {}
 
-    def decide(self, rollout: Rollout, survey: Survey, now_ms: int) -> Decision | None:
-        """Return the command that a survey leads to, if any."""
-        timers = _Timers(self._since_ms, now_ms, min(SETTLE_SECONDS, rollout.pause_seconds))
+    def decide(
+        self,
+        rollout: Rollout,
+        survey: Survey,
+        now_ms: int,
+        evidence: Evidence = _NO_EVIDENCE,
+        read_ms: int | None = None,
+    ) -> AnyDecision | None:
+        """Return the command that a survey leads to, if any.
+
+        Args:
+            evidence: it includes this survey.
+            read_ms: when the latest reading of the checks began. None: this round has none yet.
+        """
+        timers = _Timers(self._since_ms, now_ms, read_ms, min(SETTLE_SECONDS, rollout.pause_seconds))
         self._since_ms = timers.since_ms
         survey = _ignore_silence(survey, survey.down.intersection(rollout.baseline.vacated))
         if rollout.step == 0:
-            return _decide_first_step(rollout, survey, timers)
-        return _Evaluation(rollout, survey, timers).decide()
+            return _decide_first_step(rollout, survey, evidence, timers)
+        return _Evaluation(rollout, survey, evidence, timers).decide()
 
 
 class _Timers:
     """How long each finding has lasted. A finding that a survey does not pass to ``has_lasted`` starts anew."""
 
-    def __init__(self, earlier_ms: Mapping[str, int], now_ms: int, settle_seconds: int) -> None:
+    def __init__(self, earlier_ms: Mapping[str, int], now_ms: int, read_ms: int | None, settle_seconds: int) -> None:
         self._earlier_ms = earlier_ms
         self._settle_seconds = settle_seconds
         self.now_ms = now_ms
+        self.read_ms = read_ms
         self.since_ms: dict[str, int] = {}
 
     def has_lasted(self, finding: str, seconds: int) -> bool:
@@ -58,8 +75,20 @@ class _Timers:
         """Like ``has_lasted``, for the usual time before a finding has consequences."""
         return self.has_lasted(finding, self._settle_seconds)
 
+    def was_read_since(self, finding: str) -> bool:
+        """Record that a finding holds now, and return whether the checks were read after it began."""
+        self.has_lasted(finding, 0)
+        return self.read_ms is not None and self.read_ms >= self.since_ms[finding]
 
-def _decide_first_step(rollout: Rollout, survey: Survey, timers: _Timers) -> Decision | None:
+    def has_reading_settled(self, finding: str) -> bool:
+        """Like ``has_settled``, by the times of readings: a single one never settles."""
+        if self.read_ms is None:
+            return False
+        self.since_ms[finding] = self._earlier_ms.get(finding, self.read_ms)
+        return self.read_ms - self.since_ms[finding] >= self._settle_seconds * 1000
+
+
+def _decide_first_step(rollout: Rollout, survey: Survey, evidence: Evidence, timers: _Timers) -> AnyDecision | None:
     """Begin the first step once all listeners have the old version, or have had time to get it."""
     silence = _describe_silence(survey, timers)
     has_waited = timers.has_settled("start")
@@ -68,17 +97,25 @@ def _decide_first_step(rollout: Rollout, survey: Survey, timers: _Timers) -> Dec
     are_current = all(each.current_count == each.listeners_count for each in survey.addresses.values())
     is_ready = has_waited or (survey.listeners_count > 0 and are_current)
     head = _head(rollout, Tally(), Tally())
-    if rollout.is_cleared or (is_ready and not survey.silent):
+    if evidence.checks.kinds and timers.read_ms is None:
+        return None
+    if rollout.is_cleared:
         return _advance(rollout, survey, head)
-    return NoteRollout(**head, reason=silence) if silence else None
+    if not is_ready or survey.silent or survey.unsettled:
+        return NoteRollout(**head, reason=silence) if silence else None
+    if (doubts := _describe_doubts(evidence)) and _find_usable(survey):
+        reason = f"a check is not good before the change, so it cannot judge the new version: {doubts}"
+        return NoteRollout(**head, reason=reason) if timers.has_reading_settled("doubts") else None
+    return _advance(rollout, survey, head)
 
 
 class _Evaluation:
     """The evaluation of one survey during a step."""
 
-    def __init__(self, rollout: Rollout, survey: Survey, timers: _Timers) -> None:
+    def __init__(self, rollout: Rollout, survey: Survey, evidence: Evidence, timers: _Timers) -> None:
         self._rollout = rollout
         self._survey = survey
+        self._evidence = evidence
         self._timers = timers
         self._silence = _describe_silence(survey, timers)
         self._disturbing = find_disturbing(rollout, survey)
@@ -88,31 +125,47 @@ class _Evaluation:
         self._found = Findings(rollout, survey, is_recovering=self._is_recovering)
         self._head = _head(rollout, self._found.selected, self._found.others)
 
-    def decide(self) -> Decision | None:
+    def decide(self) -> AnyDecision | None:
         """Return the command of the first rule that applies."""
         is_due = self._is_pause_over()
         is_tried = self._has_version_been_tried()  # its timer also runs during the pause
+        failure = self._find_failed_check()
+        has_check_failed = bool(failure) and self._timers.has_reading_settled("check")
+        if rejecting := sorted(self._survey.rejections):
+            counted = count_of(len(rejecting), "address")
+            return self._take_back(f"{counted} rejected the new version ({name_some(rejecting)})")
+        if has_check_failed:
+            return self._take_back(failure)
         if self._found.is_worse(is_due=is_due):
-            return self._take_back()
+            return self._take_back(self._found.explain()) if self._timers.has_settled("worse") else self._note()
         if self._rollout.is_cleared:
-            return _advance(self._rollout, self._survey, self._head)
+            is_unread = self._evidence.checks.kinds and self._timers.read_ms is None
+            return self._note() if failure or is_unread else _advance(self._rollout, self._survey, self._head)
+        if self._survey.unsettled:
+            return self._note(self._silence if self._rollout.phase == "running" else "")
         if self._is_interruption_over():
             return self._repeat_after_interruption()
-        if self._rollout.phase == "running" and is_due:
+        if self._rollout.phase == "running" and is_due and not failure:
             return self._conclude(is_tried=is_tried)
         return self._note()
+
+    def _find_failed_check(self) -> str:
+        """Return why a check is bad. It may fail because of a member, such as a health path that asks the server."""
+        if self._is_recovering or self._awaited:
+            return ""
+        return "; ".join(each.text for each in self._evidence.verdicts if each.state == "bad")
 
     def _is_disturbance_recent(self) -> bool:
         if not self._disturbing:
             return False
         disturbance = f"{sorted(self._disturbing)} {sorted(self._awaited)}"
-        return not self._timers.has_lasted(disturbance, RECOVERY_SECONDS)
+        return bool(self._survey.unsettled) or not self._timers.has_lasted(disturbance, RECOVERY_SECONDS)
 
     def _is_pause_over(self) -> bool:
         seconds = self._rollout.pause_seconds
         if self._found.selected.behind:
             seconds = max(seconds, DELIVERY_SECONDS)
-        return self._timers.now_ms >= self._rollout.round_ms + seconds * 1000
+        return not self._survey.unsettled and self._timers.now_ms >= self._rollout.round_ms + seconds * 1000
 
     def _has_version_been_tried(self) -> bool:
         """Return whether the clients have had the new version long enough to fail."""
@@ -123,17 +176,15 @@ class _Evaluation:
         """Return whether a member was interrupted, and all its clients are accounted for again."""
         return bool(self._disturbing) and self._awaited <= self._survey.down and not self._found.unknown_count
 
-    def _take_back(self) -> Decision | None:
-        if not self._timers.has_settled("worse"):
-            return self._note()
-        return EndRollout(**self._head, ending="taken-back", reason=self._found.explain())
+    def _take_back(self, finding: str) -> AnyDecision:
+        return EndRollout(**self._head, ending="taken-back", reason=place_in_step(self._rollout, finding))
 
-    def _repeat_after_interruption(self) -> Decision:
+    def _repeat_after_interruption(self) -> AnyDecision:
         survey = _ignore_silence(self._survey, self._awaited)
         reason = "a member was interrupted, so the step is watched again"
         return _repeat(self._rollout, survey, self._found, self._rollout.repeats_count, reason)
 
-    def _conclude(self, *, is_tried: bool) -> Decision | None:
+    def _conclude(self, *, is_tried: bool) -> AnyDecision | None:
         """Decide at the end of the pause, for a step that is not clearly worse."""
         found = self._found
         if self._survey.silent:
@@ -142,21 +193,52 @@ class _Evaluation:
             return self._note()
         if found.unknown_count:
             return self._note(f"{found.unknown_count} addresses have not returned after a member was interrupted")
-        if not found.selected.count or not found.is_well:
-            return self._repeat_unclear_step()
-        return _advance(self._rollout, self._survey, self._head) if is_tried else self._note()
+        if self._exceeds_tolerance(dying := self._evidence.dying):
+            finding = f"clients at {count_of(len(dying), 'address')} keep ending after they have read the new version"
+            return self._note(place_in_step(self._rollout, f"{finding} ({name_some(dying)})"))
+        if not found.selected.count:
+            return self._repeat_unclear_step("no client of this step listens")
+        if not found.is_well:
+            return self._repeat_unclear_step(place_in_step(self._rollout, found.explain()))
+        if self._exceeds_tolerance(unheard := self._find_awaited_readers()):
+            finding = (
+                f"{count_of(len(unheard), 'address')} read the new version without listening ({name_some(unheard)})"
+            )
+            seconds = max(self._rollout.pause_seconds, DELIVERY_SECONDS)
+            is_late = any(self._timers.has_lasted(f"reader {ip}", seconds) for ip in unheard)
+            return self._note(place_in_step(self._rollout, finding) if is_late else "")
+        if not is_tried or (self._evidence.checks.kinds and not self._timers.was_read_since("tried")):
+            return self._note()
+        if doubts := _describe_doubts(self._evidence):
+            return self._repeat_unclear_step(place_in_step(self._rollout, doubts))
+        return _advance(self._rollout, self._survey, self._head)
 
-    def _repeat_unclear_step(self) -> Decision | None:
+    def _find_awaited_readers(self) -> list[str]:
+        """Return the readers that must listen before the step passes.
+
+        An application that starts reads long before it listens. During a deployment some always do, so those that
+        come after the pause belong to the next step. The last step has no next one, and awaits them too.
+        """
+        timers, unheard = self._timers, self._evidence.unheard
+        for finding in ("due", *(f"reader {ip}" for ip in unheard)):
+            timers.has_lasted(finding, 0)
+        is_last = self._rollout.step == len(self._rollout.steps)
+        return [ip for ip in unheard if is_last or timers.since_ms[f"reader {ip}"] == timers.since_ms["due"]]
+
+    def _exceeds_tolerance(self, suspects: Sized) -> bool:
+        tolerated_count = self._found.selected.count * self._rollout.tolerance_percent // 100
+        return len(suspects) > min(tolerated_count, SUSPECTS_COUNT_MAX - 1)
+
+    def _repeat_unclear_step(self, cause: str) -> AnyDecision | None:
         """Watch the step again, or wait for a person if that cannot help."""
         if not self._timers.has_settled("unclear"):
             return self._note()
-        cause = self._found.explain() if self._found.selected.count else "no client of this step listens"
         if self._rollout.repeats_count >= REPEATS_COUNT_MAX or not _find_usable(self._survey):
             return self._note(f"no clear result: {cause}")
         reason = f"no clear result, so the step is watched again: {cause}"
         return _repeat(self._rollout, self._survey, self._found, self._rollout.repeats_count + 1, reason)
 
-    def _note(self, reason: str = "") -> Decision | None:
+    def _note(self, reason: str = "") -> AnyDecision | None:
         """Record new findings, if there are any. With a reason, the rollout then waits for a person."""
         rollout, found = self._rollout, self._found
         down = self._survey.down.intersection(rollout.baseline.members)
@@ -187,10 +269,18 @@ def _ignore_silence(survey: Survey, node_ids: Container[str]) -> Survey:
 
 
 def _describe_silence(survey: Survey, timers: _Timers) -> str:
-    """Return the reason to wait for a person if members have been silent for too long, else an empty text."""
+    """Return the reason to wait for a person if members have been silent or unsettled for too long, else ``""``."""
+    if survey.unsettled and timers.has_lasted("unsettled", UNSETTLED_SECONDS_MAX):
+        return f"a member keeps interrupting its clients ({', '.join(survey.unsettled)})"
     if not survey.silent or not timers.has_lasted("silent", RECOVERY_SECONDS):
         return ""
     return f"the member {', '.join(sorted(survey.silent.values()))} does not answer, so its clients are unknown"
+
+
+def _describe_doubts(evidence: Evidence) -> str:
+    """Return why the checks are no pass; an empty text if they are one."""
+    doubts = "; ".join(each.text for each in evidence.verdicts if each.state != "good")
+    return doubts or ("a check has failed for a while" if evidence.has_check_failed else "")
 
 
 def _find_usable(survey: Survey) -> list[Address]:
@@ -198,7 +288,7 @@ def _find_usable(survey: Survey) -> list[Address]:
     return sorted((each for each in survey.addresses.values() if each.current_count), key=lambda each: each.position)
 
 
-def _advance(rollout: Rollout, survey: Survey, head: _Head) -> Decision:
+def _advance(rollout: Rollout, survey: Survey, head: _Head) -> AnyDecision:
     """Begin the next step, or finish after the last one."""
     if rollout.step == len(rollout.steps):
         reason = "a person allowed the end without evidence" if rollout.is_cleared else "all steps have passed"
@@ -211,7 +301,7 @@ def _advance(rollout: Rollout, survey: Survey, head: _Head) -> Decision:
     return BeginRound(**head, step=rollout.step + 1, threshold=threshold, baseline=baseline)
 
 
-def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: int, reason: str) -> Decision:
+def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: int, reason: str) -> AnyDecision:
     """Watch the step again. Addresses that have not recovered stay on record, unless new ones have replaced them."""
     head = _head(rollout, found.selected, found.others)
     addresses = {each.ip: each for each in _find_usable(survey)}
@@ -240,7 +330,7 @@ def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: in
 
 
 def _choose_threshold(rollout: Rollout, addresses: list[Address], percent: int) -> tuple[int, str]:
-    """Return the lowest threshold that selects a share of the listeners, and a warning if it selects far more."""
+    """Return the lowest threshold that selects a share of the listeners, and a warning if it selects too many."""
     if percent == 100 or not addresses:
         return max(rollout.threshold, percent * POSITIONS_COUNT // 100), ""
     total_count = sum(each.listeners_count for each in addresses)
@@ -256,6 +346,9 @@ def _choose_threshold(rollout: Rollout, addresses: list[Address], percent: int) 
     if is_first and count > wanted_count and (count == total_count or is_unwanted_majority):
         warning = f"the step of {percent} % would reach {count} of {total_count} clients, because they share addresses"
         return threshold, warning
+    if is_first and threshold > addresses[-1].position:
+        reach = f"the step of {percent} % would reach {len(addresses)} of {len(addresses)} addresses"
+        return threshold, f"the steps cannot reach different clients: {reach}"
     return threshold, ""
 
 

@@ -8,6 +8,7 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
+from nacos_core.features.rollouts.evidence import Evidence, summarize
 from nacos_core.features.rollouts.survey import RELEASE, Address
 from nacos_core.replication.commands import encode, md5
 
@@ -100,12 +101,18 @@ class Rollout(msgspec.Struct, frozen=True, array_like=True):
         """Namespace, group and data id."""
         return self.release.key
 
+    @property
+    def canaries(self) -> list[Address]:
+        """The addresses of the baseline that get the new version."""
+        return [each for each in self.baseline.addresses if each.position < self.threshold]
+
 
 class SavedRollouts(msgspec.Struct):
     """The pieces of a snapshot."""
 
     rollouts: list[Rollout] = []
     ended_rollouts: list[Rollout] = []
+    rollout_evidence: list[tuple[int, Evidence]] = []
 
 
 class Rollouts:
@@ -116,6 +123,8 @@ class Rollouts:
     def __init__(self) -> None:
         self.active: dict[Key, Rollout] = {}
         self._ended: list[Rollout] = []
+        self.evidence: dict[int, Evidence] = {}
+        """By id. A rollout has none while the cluster version is too low."""
         self.last_id = 0
         self.on_change: Callable[[], None] = lambda: None
 
@@ -128,10 +137,29 @@ class Rollouts:
         self.last_id = max(self.last_id, rollout.id)
         if rollout.ended_ms:
             del self.active[rollout.key]
-            self._ended = [*self._ended, rollout][-ROLLOUTS_ENDED_COUNT:]
+            self._ended.append(rollout)
+            if len(self._ended) > ROLLOUTS_ENDED_COUNT:
+                self.evidence.pop(self._ended.pop(0).id, None)
+            if (old := self.evidence.get(rollout.id)) is not None:
+                checks = old.checks.without_secrets()
+                self.evidence[rollout.id] = msgspec.structs.replace(old, checks=checks, good_before=())
         else:
             self.active[rollout.key] = rollout
         self.on_change()
+
+    def find_evidence(self, rollout: Rollout) -> Evidence:
+        """Return the stored evidence of a rollout, or an empty one."""
+        return self.evidence.get(rollout.id, Evidence())
+
+    def count_watched_seconds(self, rollout: Rollout, now_ms: int) -> int:
+        """Return for how long clients with the new version have been watched."""
+        round_ms = max(0, (rollout.ended_ms or now_ms) - rollout.round_ms) if rollout.step else 0
+        return (self.find_evidence(rollout).passed_ms + round_ms) // 1000
+
+    def summarize(self, rollout: Rollout, now_ms: int) -> str:
+        """Return in words what the state of a rollout rests on."""
+        seconds = self.count_watched_seconds(rollout, now_ms)
+        return summarize(self.find_evidence(rollout), rollout.selected.count, seconds)
 
     def shift_time(self, by_ms: int, now_ms: int) -> None:
         """See ``log_time.Timed``. Pauses keep their remaining time."""
@@ -141,11 +169,12 @@ class Rollouts:
 
     def save(self) -> SavedRollouts:
         """See ``snapshot.Stored``."""
-        return SavedRollouts(list(self.active.values()), list(self._ended))
+        return SavedRollouts(list(self.active.values()), list(self._ended), list(self.evidence.items()))
 
     def restore(self, saved: SavedRollouts) -> None:
         """See ``snapshot.Stored``."""
-        self.active, self._ended = {each.key: each for each in saved.rollouts}, saved.ended_rollouts
+        self.active, self._ended = {each.key: each for each in saved.rollouts}, list(saved.ended_rollouts)
+        self.evidence = dict(saved.rollout_evidence)
         self.last_id = max((each.id for each in self), default=0)
         self.on_change()
 

@@ -2,7 +2,8 @@
 
 import hashlib
 import zlib
-from collections.abc import Collection, Iterable, Mapping
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Set
 from typing import Final
 
 import msgspec
@@ -44,6 +45,18 @@ class Report(msgspec.Struct, array_like=True):
     addresses: list[Address]
     aliases: set[tuple[str, str]] = set()
     """Addresses of gRPC clients, each with another address at which such a client has registered an instance."""
+    was_disturbed: bool = False
+    """It has given its clients a reason to reconnect in this round: it was paused, refused them or sent them away."""
+    is_unsettled: bool = False
+    """That was so recent that they may still reconnect."""
+    readers: set[str] = set()
+    """Addresses outside the baseline that have read the new version here, and do not listen here."""
+    deaths: dict[str, int] = {}
+    """Clients outside the baseline that have got the new version and then closed their connection, by address."""
+    applied: set[str] = set()
+    """Addresses that have reported that they have applied the new version."""
+    rejections: dict[str, str] = {}
+    """The reasons of those that have rejected it."""
 
 
 class Survey(msgspec.Struct, frozen=True):
@@ -56,6 +69,16 @@ class Survey(msgspec.Struct, frozen=True):
     """Addresses of the members that have not answered, by their ids."""
     down: frozenset[str] = frozenset()
     """Ids of members that have not answered and have also missed their heartbeats."""
+    disturbed: frozenset[str] = frozenset()
+    """Ids of the members with ``Report.was_disturbed``."""
+    unsettled: tuple[str, ...] = ()
+    """Addresses of the members with ``Report.is_unsettled``."""
+    aliases: set[tuple[str, str]] = set()
+    readers: set[str] = set()
+    deaths: dict[str, int] = {}
+    applied: set[str] = set()
+    rejections: dict[str, str] = {}
+    """These five unite the fields of all reports."""
 
     @property
     def listeners_count(self) -> int:
@@ -77,6 +100,11 @@ def position_of(group: str, data_id: str, ip: str) -> int:
     return int.from_bytes(digest[:8], "big") % POSITIONS_COUNT
 
 
+def checksum_of(connection_id: str) -> int:
+    """Return the form in which ``Address.connections`` has a connection."""
+    return zlib.crc32(connection_id.encode())
+
+
 def group_listeners(group: str, data_id: str, deliveries: bytes, broken_polls: Iterable[str]) -> list[Address]:
     """Return the addresses of the listeners in the result of ``Configs.deliveries``."""
     found: dict[str, Address] = {}
@@ -95,13 +123,34 @@ def group_listeners(group: str, data_id: str, deliveries: bytes, broken_polls: I
         if each.md5 == each.current_md5:
             address.current_count += 1
         if each.client_id is not None:
-            address.connections.append(zlib.crc32(each.client_id.encode()))
+            address.connections.append(checksum_of(each.client_id))
     for ip in broken_polls:
         find(ip).has_broken_poll = True
     return [each for each in found.values() if len(each.ip) <= ADDRESS_CHARACTERS_MAX]
 
 
-def merge(reports: Collection[Report], healthy_counts: Mapping[str, int]) -> dict[str, Address]:
+def combine(
+    reports: Mapping[str, Report], members: Mapping[str, str], down: Set[str], healthy_counts: Mapping[str, int]
+) -> Survey:
+    """Return the survey of these reports. ``members`` has the addresses of all members; both are by member id."""
+    silent = {each: address for each, address in members.items() if each not in reports}
+    found = reports.values()
+    return Survey(
+        members={each: report.incarnation for each, report in reports.items()},
+        addresses=_merge(found, healthy_counts),
+        silent=silent,
+        down=frozenset(down & silent.keys()),
+        disturbed=frozenset(each for each, report in reports.items() if report.was_disturbed),
+        unsettled=tuple(members.get(each, each) for each, report in reports.items() if report.is_unsettled),
+        aliases={pair for report in found for pair in report.aliases},
+        readers={ip for report in found for ip in report.readers},
+        deaths=sum((Counter(report.deaths) for report in found), Counter[str]()),
+        applied={ip for report in found for ip in report.applied},
+        rejections={ip: reason for report in found for ip, reason in report.rejections.items()},
+    )
+
+
+def _merge(reports: Collection[Report], healthy_counts: Mapping[str, int]) -> dict[str, Address]:
     """Return the addresses of all members. ``reports`` has the order of ``Survey.members``."""
     merged: dict[str, Address] = {}
     for place, report in enumerate(reports):

@@ -13,12 +13,13 @@ from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, RemoveTarget
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Target, Webhooks
-from nacos_core.features.webhooks.tasks.sender import Sender, resolve
+from nacos_core.features.webhooks.tasks.sender import Sender, find_allowed
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_text, text
 from nacos_core.server.responses import NOT_FOUND
 from nacos_core.server.writers import RequestError
+from nacos_core.system.outbound import NotReached, resolve
 
 _PATH: Final = "/nacos/v3/admin/core/webhook"
 
@@ -157,7 +158,7 @@ async def _read(call: Call, params: DescribedWebhook, old: Target) -> Target:
         if call.context.state[Namespaces].get(each) is None:
             raise InvalidParameter(f"there is no namespace with the id {each[:128]!r}")
     try:
-        await resolve(call.context.settings.webhook_networks, urlsplit(target.url).hostname or "")
-    except NotDelivered as error:
+        await resolve(find_allowed(call.context), urlsplit(target.url).hostname or "")
+    except NotReached as error:
         raise InvalidParameter(str(error)) from None
     return target

@@ -11,6 +11,8 @@ EventType: TypeAlias = Literal[
     "value.changed",
     "review.requested",
     "review.decided",
+    "review.unprotected",
+    "rollout.waiting",
     "rollout.ended",
     "client.rejected",
     "service.down",

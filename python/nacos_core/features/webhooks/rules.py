@@ -63,21 +63,26 @@ def check(target: Target) -> None:
     """Raise ``InvalidParameter`` for a target that cannot work. The messages never repeat a secret or the URL."""
     if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,63}", target.name):
         raise InvalidParameter("the name of a webhook has 1 to 64 letters, digits, dots, hyphens and underscores")
-    if len(target.url) > URL_CHARACTERS_MAX:
-        raise InvalidParameter(f"the URL has {len(target.url)} characters; the limit is {URL_CHARACTERS_MAX}")
-    try:
-        parts = urlsplit(target.url)
-        is_valid = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
-    except ValueError:
-        is_valid = False
-    if not is_valid or not re.fullmatch(r"[!-\[\]-~]+", target.url):
-        raise InvalidParameter("the URL must be http://HOST/PATH or https://HOST/PATH, in ASCII and without spaces")
+    check_url(target.url)
     if target.robot_secret and target.format not in ("dingtalk", "feishu"):
         raise InvalidParameter("only the formats dingtalk and feishu have a robot secret")
     if len(target.robot_secret) > _ROBOT_SECRET_CHARACTERS_MAX:
         raise InvalidParameter(f"a robot secret has at most {_ROBOT_SECRET_CHARACTERS_MAX} characters")
     if len(target.namespaces) > NAMESPACES_COUNT_MAX:
         raise InvalidParameter(f"a webhook names at most {NAMESPACES_COUNT_MAX} namespaces")
+
+
+def check_url(url: str) -> None:
+    """Raise ``InvalidParameter`` for a URL that a node cannot call. The message does not repeat it."""
+    if len(url) > URL_CHARACTERS_MAX:
+        raise InvalidParameter(f"the URL has {len(url)} characters; the limit is {URL_CHARACTERS_MAX}")
+    try:
+        parts = urlsplit(url)
+        is_valid = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
+    except ValueError:
+        is_valid = False
+    if not is_valid or not re.fullmatch(r"[!-\[\]-~]+", url):
+        raise InvalidParameter("the URL must be http://HOST/PATH or https://HOST/PATH, in ASCII and without spaces")
 
 
 def show_url(url: str) -> str:

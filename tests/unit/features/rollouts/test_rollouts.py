@@ -2,29 +2,14 @@
 
 from __future__ import annotations
 
-from functools import wraps
-from inspect import signature
-
 import pytest
 import trio
 
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.webhooks.state import Webhooks
 from support.distro_nodes import NAMES
-from support.rollout_fleet import OLD, Fleet, with_fleet
+from support.rollout_fleet import OLD, Fleet, story
 from support.slow import slow_after
-
-
-def story(tell):
-    """Run an async function with a `Fleet` as its first argument as a test."""
-
-    @wraps(tell)
-    def test(**arguments) -> None:
-        with_fleet(lambda fleet: tell(fleet, **arguments))
-
-    test.__signature__ = signature(tell).replace(parameters=list(signature(tell).parameters.values())[1:])
-    del test.__wrapped__
-    return test
 
 
 @pytest.mark.parametrize("offset_ms", slow_after(1, [7_200_000, -7_200_000]))

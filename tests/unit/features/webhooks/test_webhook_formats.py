@@ -154,7 +154,8 @@ def test_invalid_target_is_refused(fields) -> None:
 
 
 def test_unknown_or_empty_event_never_means_all() -> None:
-    assert rules.read_types("review,config.changed") == ("config.changed", "review.requested", "review.decided")
+    of_reviews = ("review.requested", "review.decided", "review.unprotected")
+    assert rules.read_types("review,config.changed") == ("config.changed", *of_reviews)
     with pytest.raises(InvalidParameter, match=r"did you mean service\.down"):
         rules.read_types("service.dwn")
     with pytest.raises(InvalidParameter, match="empty item"):

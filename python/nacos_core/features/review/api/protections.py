@@ -11,7 +11,7 @@ from nacos_core.features.config.rules import check_key
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review.api.gate import require_user, reviews_resources
-from nacos_core.features.review.commands import Protect, ProtectWithAi, Unprotect
+from nacos_core.features.review.commands import Protect, ProtectWithAi, Unprotect, UnprotectAndAnnounce
 from nacos_core.features.review.state import RESOURCES_VERSION, Reviews
 from nacos_core.replication.versions import MembersTooOld, VersionState
 from nacos_core.server.authorization import may_enter
@@ -88,7 +88,7 @@ def unprotect_namespace(call: Call, asked: OneProtection) -> Deferred:
     """End the protection of a namespace. Return false if it had none. Its requests stay."""
     namespace = namespace_of(asked.namespace)
     check_key(namespace, "", "")
-    return call.propose(Unprotect(namespace), bool)
+    return call.propose(UnprotectAndAnnounce(Unprotect(namespace), call.request.user or ""), bool)
 
 
 def _read_names(given: str | None) -> list[str] | None:

@@ -1,0 +1,205 @@
+"""Drives the rollouts: every member reports its clients, and the leader surveys them and proposes its decisions."""
+
+import logging
+from collections import Counter
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+import trio
+
+from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.rollouts.commands import BeginRound, DecideWithEvidence, NoteRollout, name_of
+from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
+from nacos_core.features.rollouts.gathering import gather
+from nacos_core.features.rollouts.judge import Judge
+from nacos_core.features.rollouts.state import Rollout, Rollouts, find_interference
+from nacos_core.features.rollouts.survey import Report, Survey, combine
+from nacos_core.features.rollouts.tasks.probes import Prober
+from nacos_core.features.rollouts.tasks.reports import Reporter
+from nacos_core.features.rollouts.verdicts import Readings, Sample, choose_sample
+from nacos_core.replication.commands import Command
+from nacos_core.replication.versions import VersionState
+from nacos_core.server.feature import Host
+
+if TYPE_CHECKING:
+    from nacos_core.common.names import Key
+
+_TOPIC: Final = "rollout"
+SURVEY_SECONDS: Final = 1.0
+"""Pause between surveys."""
+_SECONDS_PER_CLIENT: Final = 1 / 20_000
+"""The pause grows with each listener and instance, so that surveys take a small share of the time."""
+_SCANNED_SERVICES_COUNT: Final = 16
+
+_logger = logging.getLogger(__name__)
+
+
+class _Instance(msgspec.Struct, gc=False):
+    ip: str
+    port: int
+    healthy: bool
+    enabled: bool
+
+
+class _Instances(msgspec.Struct):
+    """The healthy and enabled instances of all services."""
+
+    counts: Counter[str] = msgspec.field(default_factory=Counter)
+    """By address."""
+    by_service: list[tuple[str, list[_Instance]]] = []
+    """With the names of their services. Empty unless a rollout has a health path."""
+
+
+class _Watch(msgspec.Struct):
+    """The leader's objects for one round, so that each round starts without memories."""
+
+    judge: Judge = msgspec.field(default_factory=Judge)
+    prober: Prober | None = None
+
+
+class RolloutDriver:
+    """The work of one node for all rollouts."""
+
+    def __init__(self, host: Host) -> None:
+        self._host, self._context = host, host.context
+        self._rollouts = host.context.state[Rollouts]
+        self._reporter = Reporter(host.context)
+        self._watches: dict[tuple[int, int], _Watch] = {}
+        """By the id of the rollout and its round."""
+
+    async def run(self) -> None:
+        """Report the clients of this node, and as the leader decide, until no rollout is active."""
+        self._context.cluster_query.answer(_TOPIC, self._reporter.report)
+        await self._context.cluster.wait_resumed()
+        async with trio.open_nursery() as self._nursery:
+            self._nursery.start_soon(self._reporter.run)
+            while self._rollouts.active:
+                clients_count = 0
+                if self._host.raft.replica.is_leader and self._context.is_ready():
+                    clients_count = await self._drive_all()
+                else:
+                    self._keep_watches([])
+                await trio.sleep(SURVEY_SECONDS + clients_count * _SECONDS_PER_CLIENT)
+            self._nursery.cancel_scope.cancel()
+
+    def _keep_watches(self, rollouts: list[Rollout]) -> None:
+        ended, rounds = self._watches, [(each.id, each.round) for each in rollouts]
+        self._watches = {round: ended.pop(round, _Watch()) for round in rounds}
+        for each in ended.values():
+            if each.prober is not None:
+                each.prober.stop()
+
+    async def _drive_all(self) -> int:
+        """Survey each rollout once. Return the number of listeners and instances that this has scanned."""
+        instances = await self._scan_instances()
+        rollouts = list(self._rollouts.active.values())
+        self._keep_watches(rollouts)
+        async with trio.open_nursery() as nursery:
+            for each in rollouts:
+                nursery.start_soon(self._drive, each, instances)
+        return instances.counts.total() + sum(each.baseline.listeners_count for each in rollouts)
+
+    async def _drive(self, rollout: Rollout, instances: _Instances) -> None:
+        command = await self._decide(rollout, instances)
+        if command is None:
+            return
+        try:
+            await self._host.proposer.apply(command)
+        except NacosCoreError as error:
+            _logger.debug("cannot record a decision about a rollout: %s", error)
+            return
+        after = next((each for each in self._rollouts if each.id == rollout.id), rollout)
+        if (after.phase, after.round) != (rollout.phase, rollout.round):
+            self._record("step" if after.round != rollout.round else after.phase, after)
+
+    async def _decide(self, rollout: Rollout, instances: _Instances) -> Command | None:
+        context, watch = self._context, self._watches[rollout.id, rollout.round]
+        unchanged = NoteRollout(rollout.key, rollout.id, rollout.revision, rollout.selected, rollout.others)
+        if find_interference(context.hub, rollout):  # any command ends the rollout
+            return unchanged
+        stored = self._rollouts.find_evidence(rollout)
+        survey = await self._survey(rollout, instances.counts)
+        readings = await self._read_checks(rollout, stored, survey, instances) if stored.checks.kinds else None
+        evidence = await context.background.run_in_thread(gather, rollout, stored, survey, readings)
+        # Judges count in stamps, which no correction of the time moves.
+        stamped = msgspec.structs.replace(rollout, round_ms=rollout.round_ms - context.log_clock.time.shift_ms)
+        now_ms, read_ms = context.log_clock.read_stamp(), None if readings is None else readings.began_ms
+        decision = await context.background.run_in_thread(
+            watch.judge.decide, stamped, survey, now_ms, evidence, read_ms
+        )
+        if not context.state[VersionState].allows(EVIDENCE_VERSION, context.cluster.founding_version):
+            return decision
+        if decision is None and evidence == stored:
+            return None
+        good_targets = readings.good_targets if readings and isinstance(decision, BeginRound) else ()
+        return DecideWithEvidence(decision or unchanged, evidence, good_targets)
+
+    async def _read_checks(
+        self, rollout: Rollout, evidence: Evidence, survey: Survey, instances: _Instances
+    ) -> Readings | None:
+        """Return the latest readings of this round, and choose the instances for the next."""
+        checks, watch = evidence.checks, self._watches[rollout.id, rollout.round]
+
+        def choose() -> Sample:
+            locations: dict[str, set[str]] = {}
+            for name, listed in instances.by_service:
+                if checks.health_path and checks.health_service in ("", name):
+                    for each in listed:
+                        locations.setdefault(each.ip, set()).add(checks.locate_instance(each.ip, each.port))
+            return choose_sample(rollout, survey, locations, set(evidence.good_before))
+
+        sample = await self._context.background.run_in_thread(choose)
+        if watch.prober is None:
+            watch.prober = Prober(self._context, checks, rollout.pause_seconds, sample)
+            self._nursery.start_soon(watch.prober.run)
+        watch.prober.sample = sample
+        return watch.prober.latest
+
+    def _record(self, action: str, rollout: Rollout) -> None:
+        """Write a step, a wait or an end to the log of the node and to the audit log."""
+        context = self._context
+        text = f"rollout {rollout.id}, step {rollout.step} of {len(rollout.steps)}"
+        text += f" ({rollout.reason})" if rollout.reason else ""
+        if action != "step":
+            text += f", {self._rollouts.summarize(rollout, context.log_clock())}"
+        _logger.info("%s: state=%s config=%s/%s/%s", text, rollout.phase, *rollout.key)
+        if context.auditor is not None and context.authenticator is not None:
+            context.auditor.note(None, f"rollout.{action}", name_of(rollout.key), text)
+
+    async def _survey(self, rollout: Rollout, healthy_counts: Counter[str]) -> Survey:
+        cluster, text = self._context.cluster, msgspec.json.encode(rollout.key).decode()
+        answers = await self._context.cluster_query.remote_by_member(ClientQuery("clients", (_TOPIC, text)))
+        answers[cluster.node_id] = await self._reporter.report(text)
+        members = {each.node_id: each.address for each in cluster.members()}
+        down = {each for each in members if cluster.state_of(each) != "UP"}
+
+        def build() -> Survey:
+            found = {each: msgspec.json.decode(rows[0][0], type=Report) for each, rows in answers.items() if rows}
+            reports = {each: found[each] for each in sorted(found) if found[each].round == rollout.round}
+            return combine(reports, members, down, healthy_counts)
+
+        return await self._context.background.run_in_thread(build)
+
+    async def _scan_instances(self) -> _Instances:
+        """Return the healthy and enabled instances. Every member knows all instances."""
+        naming, found, rollouts = self._context.hub.naming, _Instances(), self._rollouts
+        are_probed = any(rollouts.find_evidence(each).checks.health_path for each in rollouts.active.values())
+        services: list[Key] = []
+        place: int | None = 0
+
+        def scan() -> bool:
+            nonlocal place, services
+            if services:
+                service = services.pop()
+                listed = msgspec.json.decode(naming.all_instances(*service), type=list[_Instance])
+                serving = [each for each in listed if each.healthy and each.enabled]
+                found.counts.update(each.ip for each in serving)
+                if are_probed:
+                    found.by_service.append((service[2], serving))
+            elif place is not None:
+                services, place = naming.service_keys(place, _SCANNED_SERVICES_COUNT)
+            return place is None and not services
+
+        await self._context.background.run_in_slices(scan)
+        return found

@@ -1,0 +1,103 @@
+"""Compares the readings of the outside checks with those before the step (docs/rollouts.md)."""
+
+from collections.abc import Collection, Container, Iterable, Mapping, Sequence
+from typing import Final
+
+import msgspec
+
+from nacos_core.features.rollouts.checks import NAMES, Checks, Kind, Reading
+from nacos_core.features.rollouts.evidence import Verdict
+from nacos_core.features.rollouts.findings import is_clearly_worse, name_some
+from nacos_core.features.rollouts.state import Rollout
+from nacos_core.features.rollouts.survey import Survey
+
+PROBED_COUNT_MAX: Final = 64
+"""Instances with the new version whose health path is read."""
+PROBED_OTHERS_COUNT_MAX: Final = 32
+"""The same with the old version."""
+_NOT_GOOD_BEFORE: Final = "; it was not good before the change either"
+
+
+class Sample(msgspec.Struct, frozen=True):
+    """The instances whose health path is read, each as host and port."""
+
+    selected: Sequence[str] = ()
+    others: Sequence[str] = ()
+
+
+class Readings(msgspec.Struct, frozen=True):
+    """The results of reading all checks once."""
+
+    began_ms: int
+    sample: Sample
+    by_target: dict[str, Reading]
+    """By instance, and by the kinds of the other checks."""
+
+    @property
+    def good_targets(self) -> tuple[str, ...]:
+        """The targets whose reading is good."""
+        return tuple(sorted(target for target, each in self.by_target.items() if each.state == "good"))
+
+
+def choose_sample(
+    rollout: Rollout, survey: Survey, locations: Mapping[str, Iterable[str]], good_before: Container[str]
+) -> Sample:
+    """Choose among the instances of the listeners. ``locations`` has their hosts and ports by address.
+
+    The others are those that get the new version next, so the next step has instances that were read before it.
+    """
+    positions: dict[str, int] = {}
+    for ip, instances_ip in (*((ip, ip) for ip in survey.addresses), *survey.aliases):
+        if (address := survey.addresses.get(ip)) and address.listeners_count:
+            positions |= dict.fromkeys(locations.get(instances_ip, ()), address.position)
+    ordered = sorted(positions, key=lambda each: (positions[each], each))
+    others = [each for each in ordered if positions[each] >= rollout.threshold]
+    selected = [each for each in reversed(ordered) if positions[each] < rollout.threshold]
+    selected.sort(key=lambda each: each not in good_before)
+    return Sample(selected[:PROBED_COUNT_MAX], others[:PROBED_OTHERS_COUNT_MAX])
+
+
+def assess(rollout: Rollout, checks: Checks, readings: Readings, good_before: Collection[str]) -> tuple[Verdict, ...]:
+    """Return the verdict of each check. It is bad only if the check was good before the step."""
+    return tuple(
+        _assess_health(rollout, readings, good_before)
+        if kind == "health"
+        else _assess_single(rollout, kind, readings.by_target[kind], good_before)
+        for kind in checks.kinds
+    )
+
+
+def _assess_single(rollout: Rollout, kind: Kind, reading: Reading, good_before: Container[str]) -> Verdict:
+    if reading.state == "good":
+        return Verdict(kind, "good")
+    text = f"{NAMES[kind]} {'fails' if reading.state == 'bad' else 'cannot be read'}: {reading.detail}"
+    if kind in good_before:
+        return Verdict(kind, reading.state, text)
+    return Verdict(kind, "unknown", text + _NOT_GOOD_BEFORE if rollout.step else text)
+
+
+def _assess_health(rollout: Rollout, readings: Readings, good_before: Container[str]) -> Verdict:
+    sample, found = readings.sample, readings.by_target
+    targets, others = (sample.selected, sample.others) if rollout.step else (sample.others, ())
+    if not targets:
+        return Verdict("health", "unknown", "the health path has no instance to probe")
+    failing = [each for each in targets if found[each].state == "bad"]
+    unread = [each for each in targets if found[each].state == "unknown"]
+    good_count = len(targets) - len(failing) - len(unread)
+    counts = good_count, len({each.rpartition(":")[0] for each in failing}) if rollout.step else 0
+    compared = [each for each in targets if each in good_before]
+    controls = [each for each in others if each in good_before]
+    failed_controls_count = sum(found[each].state == "bad" for each in controls)
+    share = failed_controls_count / len(controls) if controls else 0
+    turned_count = sum(each in good_before for each in failing)
+    is_worse = is_clearly_worse(turned_count, len(compared), share, rollout.tolerance_percent)
+    if not is_worse and good_count * 100 >= len(targets) * (100 - rollout.tolerance_percent):
+        return Verdict("health", "good", "", *counts)
+    named, verb = (failing, "fails") if failing else (unread, "cannot be read")
+    text = f"the health path {verb} on {len(named)} of {len(targets)} instances ({name_some(sorted(named))})"
+    text += f": {found[named[0]].detail}"
+    if failing and controls:
+        text += f"; {failed_controls_count} of {len(controls)} others had troubles"
+    if rollout.step and not any(each in good_before for each in named):
+        text += _NOT_GOOD_BEFORE
+    return Verdict("health", "bad" if is_worse else "unknown", text, *counts)
