@@ -8,6 +8,8 @@ import pytest
 
 from nacos_core.features.changes.api import changes as endpoints
 from nacos_core.features.config import change_sets
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.server.writes import Writes
 from support.changes import (
     ADDRESS,
     CHANGE,
@@ -108,6 +110,30 @@ def test_pages_have_each_change_once_and_scan_little(story, monkeypatch):
     assert (page["changes"], page["next"] is None) == ([], False)
     assert list_changes(story.ann, name="a.yaml") == whole[-1:]
     assert list_changes(story.ann) == whole
+
+
+def test_scan_skips_the_events_of_a_large_import(admin, monkeypatch):
+    done(import_configs(admin, {f"n{number}": "1" for number in range(150)}))
+    monkeypatch.setattr(endpoints, "SCANS_COUNT_MAX", 5)
+    page = admin.do("GET", f"{CHANGE}/list", kind="config")
+    assert ([each["id"] for each in page["changes"]], page["next"]) == (["event-1"], None)
+
+
+def test_publications_between_the_parts_of_an_import_stay_their_own(team, monkeypatch):
+    apply_all = Writes.apply_all
+
+    async def interleave(self, commands, request, *more):
+        results = []
+        for command in commands:
+            results += await apply_all(self, [command], request, *more)
+            await self.proposer("node").apply(PublishConfig("prod", "G", "other", command.content, "text"))
+        return results
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Writes, "apply_all", interleave)
+        done(import_configs(team.ann, THREE))
+    assert [each["name"] for each in find_change(team.ann, "import")["items"]] == ["z", "y", "x"]
+    assert [each["id"] for each in list_changes(team.ann, kind="config")] == [f"event-{id}" for id in (7, 5, 3, 1)]
 
 
 def test_user_sees_only_the_items_that_it_may_view(story):

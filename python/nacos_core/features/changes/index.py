@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 _NUMBER_CHARACTERS_MAX: Final = 18
+_SKIPPED_COUNT_MIN: Final = 100
+"""Events are read in portions, so skipping fewer saves nothing."""
 
 
 class Cursor(NamedTuple):
@@ -166,24 +168,30 @@ class Index:
             yield run[0], change
 
     def _read_events(self, before_id: int, since_ms: int) -> "Iterator[HistoryEvent]":
-        """Yield events, the newest first. After an old one, only those before a setback of the time can be young."""
+        """Yield events, the newest first, but only the first of a long range that belongs to one record."""
         last_id = before_id - 1
         while last_id > 0:
             for event in read_events(self._configs, 1, last_id):
-                if event.stamped_ms < since_ms:
+                if event.stamped_ms < since_ms:  # only those before a setback of the time can be younger
                     last_id = max((id for id in self._state[Setbacks].event_ids if id < event.id), default=0)
                     break
                 yield event
+                if (found := self._find_range(event.id)) and event.id - found[0] >= _SKIPPED_COUNT_MIN:
+                    last_id = found[0] - 1
+                    break
             else:
                 return
 
     def _continues(self, event: "HistoryEvent", other: "HistoryEvent") -> bool:
         return sources.are_joined(event, other) and self._find_owner(other) is None
 
+    def _find_range(self, event_id: int) -> tuple[int, int, Change] | None:
+        at = bisect_right(self._ranges, event_id, key=lambda each: each[0])
+        return self._ranges[at - 1] if at and event_id <= self._ranges[at - 1][1] else None
+
     def _find_owner(self, event: "HistoryEvent") -> Change | None:
-        at = bisect_right(self._ranges, event.id, key=lambda each: each[0])
-        if at and event.id <= self._ranges[at - 1][1]:
-            return self._ranges[at - 1][2]
+        if found := self._find_range(event.id):
+            return found[2]
         key = sources.key_of(event)
         for rollout, change in self._rollouts.get(key, ()):
             if sources.is_of_rollout(rollout, event):
