@@ -64,6 +64,13 @@ export function open(path: string, query: Query = {}): void {
   visit(href(path, query));
 }
 
+/** Open a view instead of the current one, which gets no entry in the history. */
+export function redirect(path: string, query: Query = {}): void {
+  shown = href(path, query);
+  history.replaceState(null, "", shown);
+  address.value = read();
+}
+
 /** Change values of the query and stay in the view. An empty value removes its name. The history gets no entry. */
 export function setQuery(changes: Query): void {
   const query = new URLSearchParams(address.peek().query);

@@ -28,6 +28,8 @@ export interface View {
   isOffered?: () => boolean;
   /** Namespaces that the chooser in the header offers. `none` hides it. */
   namespaces: "one" | "one or all" | "none";
+  /** It shows all namespaces unless the user has chosen one. */
+  startsWithAll?: boolean;
   load: () => Promise<{ default: ComponentType }>;
 }
 

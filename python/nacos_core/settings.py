@@ -379,7 +379,7 @@ class Settings:
         "",
         address("https", "http"),
         "URL",
-        "address of this node in browsers, for --oidc-issuer",
+        "address of this node in browsers, for --oidc-issuer and the links of webhooks",
         more="It includes the path under which a proxy shows `/nacos`",
     )
     group_roles: tuple[tuple[str, str], ...] = _SIGN_IN.option(

@@ -47,7 +47,7 @@ def test_user_starts_in_a_readable_namespace(guarded: NodeProcess, accounts: Acc
     expect(page.get_by_role("banner")).to_contain_text(user)
 
     start = f"http://{guarded.address}/nacos/ui/"
-    for view in ("config?name=tax.yaml&group=G", *(f"{each}?namespace=public" for each in ("history", "services"))):
+    for view in ("config?name=tax.yaml&group=G", *(f"{each}?namespace=public" for each in ("changes", "services"))):
         page.goto(start + view)
         expect(page.get_by_role("alert")).to_contain_text(re.compile(r"You may not read the \w+ of public"))
     assert accessibility_errors(page) == []
@@ -69,7 +69,7 @@ def test_empty_list_follows_the_current_permissions(
     expect(page.get_by_text("There is nothing here that you may read")).to_be_visible()
     accounts.permit(user, "public:*:*", "r")
     accounts.forbid(user, f"{namespace}:other:*", "r")
-    page.get_by_role("link", name="History").click()
+    page.get_by_role("link", name="Changes").click()
     expect(page.get_by_role("alert")).to_contain_text(f"You may not read the configurations of {namespace}")
 
 

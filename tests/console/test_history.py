@@ -23,11 +23,11 @@ def test_removed_configuration_is_found_and_restored(node: NodeProcess, open_vie
     publish(node, namespace, "kept.yaml")
     key = {"namespaceId": namespace, "groupName": "G", "dataId": "a.yaml"}
     call_http(node.port, "DELETE", CONFIG, key)
-    page = open_view(f"history?namespace={namespace}", is_dark=True)
-    expect(page.get_by_text("4 found")).to_be_visible()
+    page = open_view(f"changes?namespace={namespace}", is_dark=True)
+    expect(page.get_by_role("listitem")).to_have_count(4)
     assert accessibility_errors(page) == []
     page.get_by_label("Show", exact=True).select_option("removed")
-    expect(page.get_by_text("1 found")).to_be_visible()
+    expect(page.get_by_role("listitem")).to_have_count(1)
     page.get_by_role("link", name="a.yaml").click()
     page.get_by_role("link", name="ann").click()
     page.get_by_role("button", name="Restore this version").click()
@@ -77,8 +77,9 @@ def test_reasons_of_the_dialogs_are_shown_in_the_history(node: NodeProcess, open
     page.locator("dialog").get_by_role("button", name="Delete").click()
     expect(page.get_by_text("Deleted: 1")).to_be_visible()
 
-    page = open_view(f"history?namespace={namespace}")
-    page.get_by_role("row").filter(has_text="another port").get_by_role("link").click()
+    page = open_view(f"changes?namespace={namespace}")
+    page.get_by_role("listitem").filter(has_text="another port").click()
+    page.get_by_role("link", name="Show all versions").click()
     expect(page.locator("p.change-message")).to_have_text("another port")
     page.get_by_role("button", name="Restore this version").click()
     page.get_by_label("Reason").fill("still used")

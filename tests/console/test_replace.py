@@ -98,13 +98,11 @@ def test_protected_passwords_change_in_one_request_without_traces(
     confirm(other, "Approve")
     expect(other.get_by_text("Applied", exact=True)).to_be_visible()
     assert admin.content(namespaceId=namespace) == "password: hunter2\n"
-    other.get_by_role("link", name="Applies").click()
-    expect(other.get_by_role("table")).to_contain_text("rotate")
-    other.get_by_role("link", name="Apply ").click()
+    other.get_by_role("link", name="take it back").click()
     confirm(other, "Take back")
     other.get_by_label("Why is this change needed?").fill("outage")
     other.get_by_role("button", name="Override").click()
-    expect(other.get_by_text("Taken back by")).to_be_visible()
+    expect(other.get_by_text("The change is taken back")).to_be_visible()
     assert admin.content(namespaceId=namespace) == "password: hunter1\n"
 
 

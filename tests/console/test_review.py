@@ -54,9 +54,8 @@ def test_refused_changes_become_requests_that_another_user_approves(
     expect(page.locator(".review-facts")).to_contain_text("Revision1")  # one write made the whole request
     expect(page.get_by_role("button", name="Approve")).to_have_count(0)
 
-    first.get_by_role("link", name="Reviews").click()
-    expect(first.get_by_text("no longer used")).to_be_visible()
-    first.get_by_role("link", name="no longer used").click()
+    first.get_by_role("link", name="Changes").click()
+    first.get_by_role("listitem").filter(has_text="no longer used").click()
     expect(first.locator("pre").first).to_contain_text("-password: ******")
     first.get_by_role("button", name="Reveal secrets").click()
     expect(first.locator("pre").first).to_contain_text("-password: hunter2")

@@ -26,7 +26,7 @@ def test_rollout_is_started_paused_and_taken_back(node: NodeProcess, open_view: 
         client.set_up(client_ip="10.9.0.1")
         key = {"dataId": name, "group": "G", "tenant": "", "md5": md5("password: hunter2\n")}
         client.call("ConfigBatchListenRequest", {"listen": True, "configListenContexts": [key]})
-        page = open_view("rollouts")
+        page = open_view("changes")
         page.get_by_role("link", name="New rollout").click()
         page.get_by_label("Data id").fill(name)
         page.get_by_label("Group").fill("G")
@@ -47,6 +47,7 @@ def test_rollout_is_started_paused_and_taken_back(node: NodeProcess, open_view: 
         page.get_by_label("Health path of the instances").fill("")
         page.get_by_role("button", name="Review and start").click()
         page.get_by_role("button", name="Start", exact=True).click()
+        page.get_by_role("listitem").filter(has_text=name).click()
         card = page.get_by_role("article", name=re.compile(name))
         expect(card.get_by_text("1 without their version")).to_be_visible()
         card.get_by_role("button", name="Pause").click()

@@ -167,12 +167,13 @@ def test_apply_is_listed_and_taken_back(node: NodeProcess, open_view: OpenView) 
         == 200
     )
     page = open_view(f"applies?namespace={namespace}")
-    expect(page.get_by_text("2 created, 0 changed, 0 deleted")).to_be_visible()
+    expect(page.get_by_text("2 created")).to_be_visible()
     assert accessibility_errors(page) == []
-    page.get_by_role("link", name="Apply ").click()
-    expect(page.get_by_role("link", name="b", exact=True)).to_be_visible()
+    page.get_by_role("link", name="a and 1 more").click()
+    expect(page.locator(".change-item .difference")).to_contain_text(["password: ******"] * 2)
     assert accessibility_errors(page) == []
     page.get_by_role("button", name="Take back").click()
     page.locator("dialog").get_by_role("button", name="Take back").click()
-    expect(page.get_by_text("0 created, 0 changed, 2 deleted")).to_be_visible()
+    expect(page.get_by_text("2 deleted")).to_be_visible()
+    page.get_by_role("link", name="an earlier change").click()
     expect(page.get_by_text("Taken back by")).to_be_visible()

@@ -50,8 +50,8 @@ def test_differences_between_namespaces_are_copied(node: NodeProcess, open_view:
     expect(page.get_by_text("1 found")).to_be_visible()
     assert [published(node, there, name)["content"] for name in ("new.yaml", "other.yaml")] == ["a: 1", "a: 1"]
     assert published(node, there, "other.yaml")["schema"] == "{}"
-    page.goto(f"http://{node.address}/nacos/ui/applies?namespace={there}")
-    expect(page.get_by_role("row").filter(has_text=f"Copy from {here}")).to_contain_text("1 created, 1 changed")
+    page.goto(f"http://{node.address}/nacos/ui/changes?namespace={there}")
+    expect(page.get_by_role("listitem").filter(has_text=f"Copy from {here}")).to_contain_text("1 created · 1 changed")
 
 
 def test_export_is_imported_with_a_preview(node: NodeProcess, open_view: OpenView, tmp_path: Path) -> None:

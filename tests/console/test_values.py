@@ -90,11 +90,11 @@ def test_secret_is_created_changed_restored_shared_and_deleted(node: NodeProcess
     confirm(page, "Delete")
     expect(page.get_by_text("There are no values here")).to_be_visible()
 
-    page.get_by_role("link", name="Applies").click()
-    page.get_by_role("link", name="Apply ").first.click()
-    expect(page.get_by_role("link", name="Value db.key")).to_be_visible()
+    page.get_by_role("link", name="Changes").click()
+    page.get_by_role("link", name="db.key").first.click()
+    expect(page.get_by_text("The value is deleted")).to_be_visible()
     confirm(page, "Take back")
-    expect(page.get_by_text("Taken back by")).to_be_visible()
+    expect(page.get_by_text("The change is taken back")).to_be_visible()
     page.goto(f"http://{node.address}/nacos/ui/values?namespace={other}")
     page.get_by_role("link", name=f"{namespace}/db.key").click()
     expect(page.get_by_text(f"${{{{ {namespace}/db.key }}}}")).to_be_visible()
@@ -233,7 +233,7 @@ def test_pages_that_publish_again_keep_a_template(node: NodeProcess, open_view: 
     page.get_by_role("button", name="Edit the content").click()
     append_and_review(page, "\nnew: 1", "Review and start")
     page.get_by_role("button", name="Start", exact=True).click()
-    expect(page.get_by_role("article")).to_be_visible()
+    expect(page.get_by_role("region", name="Open requests and rollouts")).to_be_visible()
     query = {"namespaceId": dev, "groupName": "G", "dataId": "a.yaml"}
     (release,) = call_http(node.port, "GET", "/nacos/v3/console/cs/config/gray/versions", query).json["data"]
     assert release["version"]["attributes"]["values"] == "true"

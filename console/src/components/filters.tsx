@@ -8,11 +8,13 @@ interface FiltersProps {
   children: ComponentChildren;
   /** Number of rows that match. */
   count?: number | undefined;
+  /** Another filter than the first is set, so small screens start with all of them. */
+  isNarrowed?: boolean;
 }
 
 /** The line of filters above a table. */
-export function Filters({ children, count }: FiltersProps) {
-  const [isOpen, setIsOpen] = useState(false);
+export function Filters({ children, count, isNarrowed = false }: FiltersProps) {
+  const [isOpen, setIsOpen] = useState(isNarrowed);
   const [main, ...more] = toChildArray(children);
   return (
     <div class={isOpen ? "filters open" : "filters"} role="search">

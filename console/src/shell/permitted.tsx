@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect } from "preact/hooks";
-import { namespace, queryValue, setQuery } from "../address";
+import { ALL_NAMESPACES, namespace, queryValue, setQuery } from "../address";
 import { Loading, Show, useData } from "../components/data";
 import { Refusal } from "../components/elsewhere";
 import { type Kind, may, refreshSession, session } from "../session";
@@ -12,6 +12,7 @@ export function Permitted({ view, children }: { view: View; children: ComponentC
   const [kind, action] = [view.needs, view.isForViewers ? "v" : "r"] as const;
   // An administrator may have taken a permission back. If this request fails, those of the view report it.
   useEffect(() => void refreshSession().catch(() => undefined), [view.path, namespace()]);
+  if (view.startsWithAll && !queryValue("namespace")) return <Move to={ALL_NAMESPACES} />;
   if (!kind || kind === "all" || kind === "password" || view.namespaces === "none" || may(action, kind)) return <>{children}</>;
   // A link to one configuration or service without a namespace means the default one, and nothing else.
   const [first] = view.section && !queryValue("namespace") ? readable(kind, action) : [];

@@ -72,13 +72,13 @@ export interface Hidden extends ConfigKey {
 
 /** Say the same as `GrayNotice`, for releases that the node has named. */
 export function HiddenNotice({ changes }: { changes: readonly Hidden[] }) {
-  const lines = changes.flatMap((each) => each.releases.map((name) => ({ ...each, name })));
-  if (!lines.length) return null;
+  const lines = new Map(changes.flatMap((each) => each.releases.map((name) => [`${keyText(each)}\n${name}`, { ...each, name }] as const)));
+  if (!lines.size) return null;
   return (
     <div class="notice" role="alert">
       <ul class="gray-notice" tabIndex={0}>
-        {lines.map(({ namespaceId: namespace, groupName: group, dataId, name, isRemoval }) => (
-          <li key={[namespace, group, dataId, name].join("\n")}>
+        {[...lines].map(([key, { namespaceId: namespace, groupName: group, dataId, name, isRemoval }]) => (
+          <li key={key}>
             {namespace} / {group} / {dataId}: <strong>{t(isRemoval ? "someLoseIt" : "someMissIt", { name })}</strong>
           </li>
         ))}

@@ -1,11 +1,7 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
-  address: ["Address", "地址"],
   afterRestore: ["After the restore", "恢复后"],
-  allChanges: ["All changes", "所有更改"],
-  author: ["Author", "修改人"],
-  change: ["Change", "更改"],
   changed: ["Changed", "已修改"],
   compareWith: ["Compare with", "比较对象"],
   conflict: [
@@ -20,24 +16,14 @@ export const t = textsOf({
     "此版本不是模板，之后变量的修改不会再影响它。",
   ],
   grayRelease: ["Gray release {name}", "灰度发布 {name}"],
-  group: ["Group", "分组"],
-  latest: ["The latest {count} changes", "最近 {count} 次更改"],
-  message: ["Reason", "变更说明"],
-  name: ["Name", "名称"],
-  namespace: ["Namespace", "命名空间"],
   newer: ["Newer", "较新"],
   none: ["There are no changes", "没有更改记录"],
-  noneRemoved: ["No deleted configurations", "没有已删除的配置"],
   older: ["Older", "较旧"],
-  onlyRemoved: ["Deleted configurations", "已删除的配置"],
   publishedNow: ["Published now", "当前已发布"],
   removed: ["Deleted", "已删除"],
   restore: ["Restore this version", "恢复此版本"],
   restored: ["{name} is restored", "{name} 已恢复"],
   restoreTitle: ["Restore the version of {time}", "恢复 {time} 的版本"],
-  show: ["Show", "显示"],
-  time: ["Time", "时间"],
-  title: ["History", "历史版本"],
   todaysValues: ["This version is a template. It gets the values of today.", "此版本是模板，将填入变量当前的值。"],
   unknownVersion: [
     "The history does not have the content of these clients. It is too old, or it is a template with values filled in.",

@@ -13,7 +13,6 @@ import {
   isTemplate,
   publishContent,
   type Secrets,
-  secretsQuery,
 } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
@@ -26,7 +25,7 @@ import { Comparison, languageOf } from "../configs/comparison";
 import { MessageField } from "../configs/message";
 import { findSyntaxError, PublishButton, SyntaxNotice } from "../configs/notices";
 import { findGrayReleases, GrayNotice, type GrayReleases, hasNewRelease } from "../gray/notice";
-import { withFormalAttributes } from "../gray/rules";
+import { loadChange, loadDifference, type Sides } from "./differences";
 import { type Change, Operation } from "./operation";
 import { t } from "./texts";
 import "./versions.css";
@@ -107,19 +106,6 @@ interface ShownProps extends HistoryProps {
   change: Change;
 }
 
-interface Sides {
-  before: ConfigVersion | null;
-  after: ConfigVersion | null;
-}
-
-async function loadChange(key: ConfigKey, id: number, secrets: Secrets, signal?: AbortSignal): Promise<Sides> {
-  const found = await api.get("/nacos/v3/console/cs/history/change", { ...key, nid: id, ...secretsQuery(secrets) }, signal);
-  return {
-    before: found.old && { ...found.old, source: { key, name: `before:${id}` } },
-    after: found.new && { ...found.new, source: { key, name: `after:${id}` } },
-  };
-}
-
 /** Return the version after a change; after a removal the one before it. */
 async function versionOf(name: ConfigKey, id: number, secrets: Secrets, signal?: AbortSignal): Promise<ConfigVersion | null> {
   const { before, after } = await loadChange(name, id, secrets, signal);
@@ -127,13 +113,7 @@ async function versionOf(name: ConfigKey, id: number, secrets: Secrets, signal?:
 }
 
 async function loadSides(name: ConfigKey, change: Change, other: string, signal: AbortSignal): Promise<Sides> {
-  if (other === BEFORE) {
-    const { before, after } = await loadChange(name, change.id, "hide", signal);
-    if (before || !change.grayName) return { before, after };
-    // A new gray release replaces the version for all clients, at least for some of them.
-    const formal = await currentVersion(name, "hide", signal);
-    return { before: formal, after: after && withFormalAttributes(after, formal) };
-  }
+  if (other === BEFORE) return loadDifference(name, change, signal);
   const version = await versionOf(name, change.id, "hide", signal);
   if (other === CURRENT) return { before: version, after: await currentVersion(name, "hide", signal) };
   const second = await versionOf(name, Number(other), "hide", signal);

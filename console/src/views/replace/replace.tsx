@@ -143,7 +143,7 @@ export default function Replace() {
         <div class="selection-bar" role="status">
           {t("published", { count: applied.changedCount })}
           <span class="space" />
-          <a class="button" href={href("apply", { id: applied.id })}>
+          <a class="button" href={href("change", { id: `apply-${applied.id}` })}>
             {t("showApply")}
           </a>
         </div>

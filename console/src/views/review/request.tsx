@@ -20,10 +20,10 @@ import { TimeField } from "./time_field";
 const PATH = "/nacos/v3/console/review/request";
 
 type Shown = Data<typeof PATH>;
-export type Request = Shown["request"];
+type Request = Shown["request"];
 type Step = "approve" | "reject" | "withdraw" | "schedule";
 
-const TONES = { draft: "", open: "", scheduled: "good", applied: "good", rejected: "bad", withdrawn: "" };
+const TONES = { "draft": "", "open": "", "scheduled": "good", "applied": "good", "rejected": "bad", "withdrawn": "" };
 const ACTIONS = {
   publish: "publish",
   remove: "remove",
@@ -40,32 +40,38 @@ const ACTIONS = {
 /** Characters that are invisible, or change the direction of the text around them. */
 const UNSEEN = /[^\P{C}\t]|[\u2028\u2029]/gu;
 
-export function State({ request: { state, isStale } }: { request: Request }) {
+function State({ request: { state, isStale } }: { request: Request }) {
   return <span class={`tag ${isStale ? "warn" : TONES[state]}`}>{t(isStale ? "stale" : state)}</span>;
 }
 
 export function RequestView({ id }: { id: number }) {
+  return (
+    <div class="view review">
+      <RequestDifferences id={id} hasSummary />
+    </div>
+  );
+}
+
+export function RequestDifferences({ id, hasSummary = false }: { id: number; hasSummary?: boolean }) {
   const [reveal, setReveal] = useState(false);
   const shown = useData((signal) => api.get(PATH, { id, reveal }, signal), [reveal]);
   return (
-    <div class="view review">
-      <Show of={shown}>
-        {(data) => (
-          <>
-            <Summary shown={data} reload={shown.reload} />
-            {data.request.namespaces.every((each) => may("r", "config", each)) && (
-              <p class="review-secrets">
-                <ActionButton text={t(reveal ? "hide" : "reveal")} icon="key" onClick={() => setReveal(!reveal)} />
-                {reveal && data.changes.some((each) => each.action === "value.set") && <span class="muted">{t("valuesStayHidden")}</span>}
-              </p>
-            )}
-            {data.changes.map((each, number) => (
-              <Change key={number} change={each} />
-            ))}
-          </>
-        )}
-      </Show>
-    </div>
+    <Show of={shown}>
+      {(data) => (
+        <>
+          {hasSummary && <Summary shown={data} reload={shown.reload} />}
+          {data.request.namespaces.every((each) => may("r", "config", each)) && (
+            <p class="review-secrets">
+              <ActionButton text={t(reveal ? "hide" : "reveal")} icon="key" onClick={() => setReveal(!reveal)} />
+              {reveal && data.changes.some((each) => each.action === "value.set") && <span class="muted">{t("valuesStayHidden")}</span>}
+            </p>
+          )}
+          {data.changes.map((each, number) => (
+            <Change key={number} change={each} />
+          ))}
+        </>
+      )}
+    </Show>
   );
 }
 
@@ -93,10 +99,15 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
     <>
       <header>
         <h1>
-          <a href={href("review")}>{t("title")}</a> / #{id}
+          <a href={href("changes")}>{t("title")}</a> / {t("request")} {id}
         </h1>
         <State request={request} />
         <span class="space" />
+        {state === "applied" && (
+          <a class="button" href={href("change", { id: `request-${id}` })}>
+            {t("toChange")}
+          </a>
+        )}
         {isPending && (isOwn || isAdministrator()) && <ActionButton text={t("withdraw")} onClick={() => setStep("withdraw")} />}
         {isPending && isOwn && <ActionButton text={t("schedule")} icon="clock" onClick={() => setStep("schedule")} />}
         {isOwn && isStale && !isOfResource && <ActionButton text={t("renew")} kind="primary" onClick={() => revise({ renew: true })} />}
@@ -138,7 +149,7 @@ function StepDialog({ step, request, onClose }: { step: Step; request: Request; 
     if (step === "schedule") await api.put(PATH, { id, scheduledTime: atMs });
     else if (step === "approve") await api.post(`${PATH}/approve`, { id, revision, comment });
     else await api.post(`${PATH}/${step}`, { id, comment });
-    if (step === "withdraw" && request.state === "draft") open("review"); // it is deleted
+    if (step === "withdraw" && request.state === "draft") open("changes"); // it is deleted
     else onClose();
   };
   const effect = scheduledTime > Date.now() ? t("approveLater", { time: fullTime(scheduledTime) }) : t("approveNow");

@@ -2,11 +2,10 @@ import { defineView } from "../../views";
 
 export default defineView({
   path: "review",
-  title: ["Reviews", "变更审核"],
-  icon: "users",
-  section: "configs",
-  place: 35,
+  title: ["Request", "申请"],
+  parent: "changes",
   needs: "config",
+  isForViewers: true,
   namespaces: "none",
   load: () => import("./review"),
 });

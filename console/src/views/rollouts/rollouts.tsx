@@ -1,16 +1,14 @@
-/** The active and the latest rollouts, updated every second. */
+/** The page that starts a rollout, and the card that shows one on the page of its change. */
 
-import { ALL_NAMESPACES, href, namespace, queryValue, setQuery } from "../../address";
+import { ALL_NAMESPACES, href, namespace, queryValue, redirect } from "../../address";
 import { api, type Data } from "../../api/client";
 import { keyOf } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
-import { Empty, Show, useData } from "../../components/data";
 import { confirm } from "../../components/dialog";
-import { Icon } from "../../components/icons";
-import { NamespaceTag } from "../../components/namespace";
 import { Time } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { may } from "../../session";
+import Moved from "../changes/moved";
 import { Evidence } from "./evidence";
 import { translateReason } from "./reasons";
 import { NewRollout } from "./start";
@@ -24,52 +22,19 @@ const TROUBLES = ["goneCount", "interruptedCount", "unhealthyCount", "rejectedCo
 
 export default function Rollouts() {
   const namespaceId = namespace();
-  const mayStart = namespaceId !== ALL_NAMESPACES && may("w", "config");
-  const isNew = mayStart && Boolean(queryValue("new"));
+  if (!queryValue("new") || namespaceId === ALL_NAMESPACES) return <Moved />;
   return (
     <div class="view">
       <header>
-        <h1>{t(isNew ? "new" : "title")}</h1>
-        <span class="space" />
-        {mayStart && !isNew && (
-          <a class="button primary" href={href("rollouts", { new: 1 })}>
-            <Icon name="add" />
-            {t("new")}
-          </a>
-        )}
+        <h1>{t("new")}</h1>
       </header>
       <p class="muted">{t("explanation")}</p>
-      {isNew ? (
-        <NewRollout key={namespaceId} onEnd={() => setQuery({ new: undefined, group: undefined, name: undefined })} />
-      ) : (
-        <List namespaceId={namespaceId} />
-      )}
+      <NewRollout key={namespaceId} onEnd={() => redirect("changes", { show: "rollouts" })} />
     </div>
   );
 }
 
-function List({ namespaceId }: { namespaceId: string }) {
-  const found = useData((signal) => api.get("/nacos/v3/console/cs/rollout/list", { namespaceId }, signal), [namespaceId], {
-    refreshSeconds: 1,
-  });
-  return (
-    <Show of={found}>
-      {(rollouts) =>
-        rollouts.length ? (
-          <div class="rollouts">
-            {rollouts.map((each) => (
-              <Card key={each.id} rollout={each} reload={found.reload} />
-            ))}
-          </div>
-        ) : (
-          <Empty title={t("none")} />
-        )
-      }
-    </Show>
-  );
-}
-
-function Card({ rollout, reload }: { rollout: Rollout; reload: () => void }) {
+export function Card({ rollout, reload }: { rollout: Rollout; reload: () => void }) {
   const { state, step, evidence, dataId: name, namespaceId } = rollout;
   const reason = translateReason(rollout.reason);
   const tone = state === "finished" && evidence.allowedCount ? "warn" : TONES[state];
@@ -90,7 +55,6 @@ function Card({ rollout, reload }: { rollout: Rollout; reload: () => void }) {
       <div class="rollout-line">
         <h2>{name}</h2>
         <span class="muted">{rollout.groupName}</span>
-        {namespace() === ALL_NAMESPACES && <NamespaceTag id={namespaceId} />}
         <span class={`tag ${tone}`} role="status">
           {t(state)}
         </span>

@@ -3,10 +3,9 @@ import { defineView } from "../../views";
 export default defineView({
   path: "rollouts",
   title: ["Rollouts", "分批发布"],
-  icon: "gauge",
-  section: "configs",
-  place: 45,
+  parent: "changes",
   needs: "config",
+  isForViewers: true,
   namespaces: "one or all",
   load: () => import("./rollouts"),
 });

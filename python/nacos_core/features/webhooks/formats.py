@@ -41,25 +41,36 @@ class Request(NamedTuple):
     body: bytes
 
 
-def build(target: Target, id: str, events: Sequence[Event], now_ms: int, cluster_id: str = "") -> Request:
+def build(
+    target: Target, id: str, events: Sequence[Event], now_ms: int, cluster_id: str = "", link: str = ""
+) -> Request:
     """Return the signed request. Only chats get several events at once. A repeated request keeps its ``id``."""
+    if events[0].details.get("isShortened"):  # a filter may have refused the link
+        link = ""
     url, seconds = target.url.partition("#")[0], str(now_ms // 1000)
     body: dict[str, object]
     match target.format:
         case "standard":
             (event,) = events
             data = {"namespaceId": event.namespace, "summary": event.summary, **event.details}
+            data |= {"url": link} if link else {}
             body = {"type": event.type, "timestamp": timestamp(event.time_ms), "clusterId": cluster_id, "data": data}
         case "slack":
-            text = _write(events, {}, cluster_id).translate(_SLACK)
+            text = _write(events, {}, cluster_id, link).translate(_SLACK)
+            if link:  # without parsing, only this form is a link
+                before, escaped, after = text.rpartition(link.translate(_SLACK))
+                text = f"{before}<{escaped}>{after}"
             body = {"text": text, "mrkdwn": False, "parse": "none", "link_names": False, "unfurl_links": False}
         case "dingtalk" | "wecom":
-            body = {"msgtype": "text", "text": {"content": _write(events, _LOOKALIKES, cluster_id)}}
+            body = {"msgtype": "text", "text": {"content": _write(events, _LOOKALIKES, cluster_id, link)}}
             if secret := target.robot_secret:
                 sign = _sign(secret.encode(), f"{now_ms}\n{secret}".encode())
                 url += ("&" if "?" in url else "?") + urlencode({"timestamp": now_ms, "sign": sign})
         case "feishu":  # its plain messages interpret markup; the elements of a post do not
-            lines = [[{"tag": "text", "text": line}] for line in _write(events, _LOOKALIKES, cluster_id).split("\n")]
+            lines = [
+                [{"tag": "a", "text": line, "href": line} if link and line == link else {"tag": "text", "text": line}]
+                for line in _write(events, _LOOKALIKES, cluster_id, link).split("\n")
+            ]
             body = {"msg_type": "post", "content": {"post": {"en_us": {"title": "", "content": lines}}}}
             if secret := target.robot_secret:
                 body |= {"timestamp": seconds, "sign": _sign(f"{seconds}\n{secret}".encode(), b"")}
@@ -88,7 +99,7 @@ def _remove_texts(event: Event) -> Event:
     return replace(event, summary=summary, details=details)
 
 
-def _write(events: Sequence[Event], replaced: dict[int, str], cluster_id: str) -> str:
+def _write(events: Sequence[Event], replaced: dict[int, str], cluster_id: str, link: str) -> str:
     lines = [_cut(to_line(each.summary).translate(replaced), _LINE_BYTES_MAX) for each in events[:CHAT_LINES_COUNT]]
     if len(events) > CHAT_LINES_COUNT:
         counted = Counter(each.type for each in events[CHAT_LINES_COUNT:])
@@ -97,8 +108,8 @@ def _write(events: Sequence[Event], replaced: dict[int, str], cluster_id: str) -
         lines += [f"| {each}" for each in to_lines(str(difference)).translate(replaced).splitlines()[2:]]
     is_shortened = events[0].details.get("isShortened")
     start = "nacos-core (shortened, because this chat refused the full text): " if is_shortened else "nacos-core: "
-    end = f"\nCluster {cluster_id}" if cluster_id else ""
-    return _cut(start + "\n".join(lines), _CHAT_BYTES_MAX - len(end)) + end
+    end = (f"\n{link}" if link else "") + (f"\nCluster {cluster_id}" if cluster_id else "")
+    return _cut(start + "\n".join(lines), _CHAT_BYTES_MAX - len(end.encode())) + end
 
 
 def _cut(text: str, bytes_max: int) -> str:

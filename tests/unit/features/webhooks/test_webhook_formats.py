@@ -56,6 +56,17 @@ def test_chat_message_is_short_and_counts_the_rest(format) -> None:
     assert text.endswith("Further changes of configurations: 195")
 
 
+@pytest.mark.parametrize("format", rules.FORMATS)
+def test_link_is_never_cut_but_omitted_after_a_refusal(format) -> None:
+    link, long = "https://a.test/nacos/ui/change?id=event-7", Event("config.changed", 0, "dev", "配" * 2000)
+    events = [long] * (1 if format == "standard" else 9)
+    body = formats.build(target(format), "1", events, 0, "c", link).body.decode()
+    marked = {"standard": f'"url":"{link}"', "slack": f"\\n<{link}>\\n", "feishu": f'"href":"{link}"'}
+    assert marked.get(format, f"\\n{link}\\n") in body
+    (shortened, *_) = formats.shorten(target(format), [EVENT])
+    assert link not in formats.build(target(format), "1", shortened, 0, "c", link).body.decode()
+
+
 def test_robots_get_their_own_signatures() -> None:
     def sign(key: bytes, message: bytes) -> str:
         return base64.b64encode(hmac.new(key, message, hashlib.sha256).digest()).decode()

@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.webhooks import answers, formats
+from nacos_core.features.webhooks import answers, formats, links
 from nacos_core.system.outbound import Allowed, Caller, NotReached
 
 if TYPE_CHECKING:
@@ -33,7 +33,8 @@ class Sender(Caller):
     async def send(self, id: str, events: "Sequence[Event]") -> None:
         """Make one attempt, and raise ``NotDelivered`` if it fails."""
         now_ms, cluster_id = self._context.wall_clock(), self._context.cluster.cluster_id
-        request = formats.build(self._target, id, events, now_ms, cluster_id)
+        link = links.find_link(self._context.settings, self._context.state, events)
+        request = formats.build(self._target, id, events, now_ms, cluster_id, link)
         try:
             response = await self.call("POST", request.url, request.headers, request.body, ATTEMPT_SECONDS)
         except NotReached as error:

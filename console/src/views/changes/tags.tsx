@@ -1,0 +1,46 @@
+/** The state of a change, and the clients that have it. */
+
+import type { Change } from "./changes";
+import { t } from "./texts";
+
+const STATES = {
+  draft: ["draft", ""],
+  open: ["waitsForReview", "warn"],
+  scheduled: ["scheduled", ""],
+  rejected: ["rejected", "bad"],
+  withdrawn: ["withdrawn", ""],
+  running: ["running", ""],
+  paused: ["paused", "warn"],
+  waiting: ["waiting", "warn"],
+  "taken-back": ["takenBack", "bad"],
+  aborted: ["aborted", "warn"],
+} as const;
+
+/** A change that is simply in effect has no tag. */
+export function State({ change: { state, percent, undoneBy } }: { change: Change }) {
+  if (undoneBy) return <span class="tag warn">{t("takenBack")}</span>;
+  if (state === "done") return null;
+  const [text, tone] = STATES[state];
+  return (
+    <span class={`tag ${tone}`}>
+      {t(text)}
+      {Boolean(percent) && ` · ${percent} %`}
+    </span>
+  );
+}
+
+/** It is green only if every client has reported that it uses the change. */
+export function Clients({ clients }: { clients: NonNullable<Change["clients"]> }) {
+  const { count, behindCount, appliedCount, rejectedCount, grayCount, silentMemberCount } = clients;
+  const isVerified = appliedCount >= count && !behindCount && !rejectedCount && !grayCount && !silentMemberCount;
+  return (
+    <span class="change-tags">
+      <span class="muted">{count ? t("clientsCount", { count }) : t("noListeners")}</span>
+      {appliedCount > 0 && <span class={isVerified ? "tag good" : "tag"}>{t("appliedCount", { count: appliedCount })}</span>}
+      {rejectedCount > 0 && <span class="tag bad">{t("rejectedCount", { count: rejectedCount })}</span>}
+      {behindCount > 0 && <span class="tag warn">{t("behindCount", { count: behindCount })}</span>}
+      {grayCount > 0 && <span class="tag warn">{t("grayCount", { count: grayCount })}</span>}
+      {silentMemberCount > 0 && <span class="tag warn">{t("silentCount", { count: silentMemberCount })}</span>}
+    </span>
+  );
+}
