@@ -108,11 +108,11 @@ class Service:
     def roll_out(self, pool: object, pause: int = 1, steps: str = "25,100", **checks: str) -> None:
         self.send("POST", "rollout/checked", content=f"pool: {pool}", steps=steps, pauseSeconds=pause, **checks)
 
-    def hold_in_first_step(self) -> None:
-        """Pause the rollout during its first step. It still guards its clients."""
-        self.wait(lambda: self.status["step"])
+    def hold_in_step(self, step: int) -> None:
+        """Pause the rollout during a step. It still guards its clients."""
+        self.wait(lambda: self.status["step"] >= step)
         paused = self.send("POST", "rollout/pause")
-        assert (paused["state"], paused["step"]) == ("paused", 1)
+        assert (paused["state"], paused["step"]) == ("paused", step)
 
     @property
     def status(self) -> dict:
@@ -193,7 +193,7 @@ def test_value_that_fails_only_a_start_passes_and_says_so(service: Service) -> N
 def test_new_instances_that_die_at_their_start_stop_it(service: Service, replaces: bool) -> None:
     old = service.start("lazy", service.ips[2:6])
     service.roll_out("twenty", 5)
-    service.hold_in_first_step()
+    service.hold_in_step(1)
     if replaces:
         service.stop(old[2:])
         service.start("lazy", service.ips[10:12])
@@ -203,10 +203,11 @@ def test_new_instances_that_die_at_their_start_stop_it(service: Service, replace
     service.expect("waiting", "2 addresses read the new version without listening")
 
 
-def test_good_value_passes_a_rolling_deployment(service: Service) -> None:
+@pytest.mark.parametrize("step", [1, 2])
+def test_good_value_passes_a_rolling_deployment(service: Service, step: int) -> None:
     old = service.start("live", service.ips[1:5])
     service.roll_out(20, 5, healthPath="/health")
-    service.hold_in_first_step()
+    service.hold_in_step(step)
     for name, ip in zip(reversed(old), (service.ips[0], *service.ips[10:13]), strict=True):
         service.start("live", [ip])
         service.stop([name])
@@ -221,7 +222,7 @@ def test_good_value_passes_a_paused_member(cluster: ClusterProcess, service: Ser
     )
     service.start("live", service.ips[:6])
     service.roll_out(20, 5, steps="100")
-    service.hold_in_first_step()
+    service.hold_in_step(1)
     paused.process.send_signal(signal.SIGSTOP)
     try:
         time.sleep(15)  # the length of the fault: clients give up the member meanwhile
@@ -265,7 +266,7 @@ def test_spring_boot_with_actuator(
         service.expect("finished", "the health path: passed on 2 instances", formal=20)
 
         service.roll_out("twenty", 5, **checks)
-        service.hold_in_first_step()
+        service.hold_in_step(1)
         start(service.ips[0])
         service.wait(lambda: service.status["evidence"]["unheardCount"])
         service.send("POST", "rollout/continue")

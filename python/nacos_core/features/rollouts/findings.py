@@ -53,6 +53,10 @@ class Findings:
         pairs = [(old, survey.addresses.get(old.ip) or Address(old.ip, 0)) for old in rollout.baseline.addresses]
         have_returned = any(old.members & self._disturbed_mask and new.listeners_count for old, new in pairs)
         self._may_still_return = is_recovering or not have_returned
+        current_count = sum(each.current_count for each in survey.addresses.values())
+        self.are_replaced = 1 < rollout.step == len(rollout.steps) and current_count >= rollout.baseline.listeners_count
+        """New clients run with the new version in place of those that are gone, as during a deployment. This counts
+        only in the last step: it has no control group, and earlier steps have shown that the change ends no client."""
         self.selected = self._compare([(old, new) for old, new in pairs if old.position < rollout.threshold])
         self.others = self._compare([(old, new) for old, new in pairs if old.position >= rollout.threshold])
 
@@ -114,6 +118,7 @@ class Findings:
     def is_worse(self, *, is_due: bool) -> bool:
         """Return whether the step is clearly worse. Clients have time to receive their version until it is due."""
         failed_count = self.selected.failed - (0 if is_due else self.selected.behind)
+        failed_count -= self.selected.gone if self.are_replaced else 0
         return is_clearly_worse(failed_count, self.selected.count, self._share, self._rollout.tolerance_percent)
 
     def explain(self) -> str:

@@ -312,7 +312,7 @@ def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: in
         if overreach:
             return NoteRollout(**head, reason=overreach)
     is_calm = found.others.gone <= found.others.count * CALM_SHARE
-    are_replaced = survey.listeners_count >= rollout.baseline.listeners_count and not is_calm
+    are_replaced = found.are_replaced or (survey.listeners_count >= rollout.baseline.listeners_count and not is_calm)
     for old in rollout.baseline.addresses:
         trouble, new = found.troubles.get(old.ip), survey.addresses.get(old.ip)
         if trouble is None or (trouble == "gone" and are_replaced):

@@ -15,7 +15,7 @@ PROBED_COUNT_MAX: Final = 64
 """Instances with the new version whose health path is read."""
 PROBED_OTHERS_COUNT_MAX: Final = 32
 """The same with the old version."""
-_NOT_GOOD_BEFORE: Final = "; it was not good before the change either"
+_NOT_GOOD_BEFORE: Final = "; it had not passed before the change either"
 
 
 class Sample(msgspec.Struct, frozen=True):

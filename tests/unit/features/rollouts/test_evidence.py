@@ -189,7 +189,7 @@ async def test_check_that_was_bad_before_neither_fails_nor_passes(fleet: Fleet, 
     await fleet.do("POST", "cs/rollout/continue")
     held = await fleet.until()
     assert (held["state"], held["step"], held["evidence"]["checks"][0]["state"]) == ("waiting", 1, "unknown")
-    assert held["reason"].endswith("it was not good before the change either")
+    assert held["reason"].endswith("it had not passed before the change either")
 
 
 @with_networks

@@ -163,6 +163,17 @@ async def test_deployment_of_both_groups_repeats_the_step(fleet: Fleet, has_new_
     assert (await fleet.until())["state"] == "finished"
 
 
+@pytest.mark.parametrize(("steps", "state"), [("25,100", "finished"), ("100", "taken-back")])
+@story
+async def test_replaced_client_in_the_last_step_needs_an_earlier_step(fleet: Fleet, steps: str, state: str) -> None:
+    old = await fleet.add(4)
+    await fleet.start("new", steps=steps)
+    await fleet.until(steps.count(",") + 1)
+    await fleet.add(1)
+    old[0].stop()
+    assert (await fleet.until())["state"] == state
+
+
 @pytest.mark.slow
 @story
 async def test_failure_during_a_deployment_is_still_found(fleet: Fleet) -> None:
