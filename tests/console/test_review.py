@@ -67,6 +67,33 @@ def test_refused_changes_become_requests_that_another_user_approves(
     assert admin.content(namespaceId=namespace) is None
 
 
+def test_granted_role_overrides_the_protection(guarded: NodeProcess, accounts: Accounts, open_view: OpenView) -> None:
+    namespace, ann = phrases.unique("prod"), phrases.unique("ann")
+    admin = User(guarded.port, accounts.token)
+    accounts.add(ann, **{namespace: "rw"})
+    admin.do("POST", "/nacos/v3/admin/core/namespace", namespaceId=namespace, namespaceName=namespace)
+    admin.publish("port: 1\n", namespaceId=namespace)
+    admin.do("PUT", "/nacos/v3/admin/review/protection", namespaceId=namespace)
+    first = open_view(f"account?user={ann}", guarded)
+    log_in(first, "nacos", ADMINISTRATOR_PASSWORD)
+    first.get_by_role("button", name="Grant permission").click()
+    first.locator("dialog").get_by_label("Group", exact=True).fill("G")  # the permission covers all groups
+    first.get_by_label("Access", exact=True).select_option("o")
+    first.locator("dialog").get_by_label("Namespace", exact=True).select_option(namespace)
+    first.locator("dialog").get_by_role("button", name="Grant permission").click()
+    expect(first.get_by_text(f"Override the protection in {namespace}")).to_be_visible()
+
+    page = open_view(f"configs?namespace={namespace}", guarded)
+    log_in(page, ann)
+    page.get_by_label("Select all loaded rows").check()
+    page.get_by_role("button", name="Delete").click()
+    page.locator("dialog").get_by_role("button", name="Delete").click()
+    page.get_by_label("Why is this change needed?").fill("outage")
+    page.get_by_role("button", name="Override").click()
+    expect(page.get_by_role("link", name="a.yaml")).to_have_count(0)
+    assert admin.content(namespaceId=namespace) is None
+
+
 def test_editor_saves_a_draft_that_is_renewed_and_submitted(
     guarded: NodeProcess, accounts: Accounts, open_view: OpenView
 ) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from nacos_core.client.errors import NoSuchRoute, ServerRefused
+from nacos_core.client.errors import NotFound
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.system.clock import system_wall_clock
 from nacos_core.tools import config_gray, remote, review_options
@@ -104,13 +104,8 @@ async def _run(args: argparse.Namespace) -> int:
 
 
 async def _get(admin: "Admin", path: str, parameters: dict[str, Any]) -> Any:
-    try:
-        return await admin.request(
-            "GET", path, {name: str(it) for name, it in parameters.items() if it not in (None, "")}
-        )
-    except NoSuchRoute:
-        remedy = "`nacos-core config history` lists those of one configuration"
-        raise ServerRefused(f"this server has no list of changes: it is Nacos, or older than 0.3.0. {remedy}") from None
+    given = {name: str(value) for name, value in parameters.items() if value not in (None, "")}
+    return await admin.request("GET", path, given)
 
 
 async def _list(admin: "Admin", args: argparse.Namespace) -> None:
@@ -123,6 +118,8 @@ async def _list(admin: "Admin", args: argparse.Namespace) -> None:
             admin, f"{_PATH}/list", filters | {"cursor": cursor, "pageSize": args.limit + 1 - len(changes)}
         )
         changes, cursor = changes + page["changes"], page["next"]
+    if not changes and args.namespace not in ("", "*") and (missing := await remote.find_missing_namespace(args)):
+        raise NotFound(missing)  # an empty list would say that nothing has changed there
     if args.json:
         print_json(changes[: args.limit])
     else:
@@ -152,6 +149,7 @@ async def _show(admin: "Admin", args: argparse.Namespace) -> None:
         "who": _describe_people(change),
         "why": " ".join(change["message"].split()),
         "rollout" if change["kind"] == "rollout" else "comment": change["reason"],
+        "evidence": found["evidence"],
         "clients": _describe_clients(change["clients"]),
         "undo": obstacle["text"] if obstacle else f"nacos-core changes undo {change['id']}",
     }
@@ -222,5 +220,6 @@ def _describe_item(item: dict[str, Any]) -> str:
 def _describe_clients(clients: dict[str, int] | None) -> str:
     if clients is None:
         return ""
-    texts = [f"{clients['count'] - clients['behindCount']} of {clients['count']} received"]
+    count = clients["count"]
+    texts = [f"{count - clients['behindCount']} of {count} received" if count else "no listeners"]
     return ", ".join(texts + [text.format(clients[name]) for name, text in _CLIENT_DETAILS.items() if clients[name]])

@@ -48,7 +48,7 @@ def test_list_names_each_change_with_its_author_and_reason(team):
             "ann, approved by bob",
             "prod",
             "a.yaml and 1 more: 1 created, 1 changed",
-            "0 of 0 received",
+            "no listeners",
             "why",
         ],
         ["event-1", "nacos", "prod", "created a.yaml"],
@@ -58,6 +58,7 @@ def test_list_names_each_change_with_its_author_and_reason(team):
     limited = bob.run("changes", "list", "--limit", 2, "--json")
     assert (len(limited.json()), "more than these 2" in limited.err) == (2, True)
     assert "an age such as 30m" in bob.refused("changes", "--since", "1", code=2)
+    assert "is prod meant?" in bob.refused("changes", "--namespace", "PROD")
     assert "use config, gray" in bob.refused("changes", "--kind", "all")
     assert "there is no change apply-9" in bob.refused("changes", "show", "apply-9")
 

@@ -23,7 +23,7 @@ def test_members_list_the_same_changes_through_an_upgrade(cluster_of):
     done(user.publish("2", changeMessage="by 0.2.0"))
     done(apply_contents(user, {"b": "1", "c": "1"}))
     done(user.ask("POST", INSTANCE, **ADDRESS, ephemeral="false"))
-    assert "older than 0.3.0" in Commands(f"http://127.0.0.1:{third.port}").refused("changes", "--since", "1h")
+    assert "it is an older version" in Commands(f"http://127.0.0.1:{third.port}").refused("changes", "--since", "1h")
 
     restart(first, sys.executable)
     wait_until(lambda: len(list_changes(user)) == 3, WITHIN_S, lambda: "the old history is missing")

@@ -145,6 +145,8 @@ def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
 
     wait_until(has_finished)
     assert [each["id"] for each in list_changes(bob)] == ["rollout-2", "rollout-1", "event-1"]
+    status = bob.do("GET", f"{ROLLOUT}/list", **KEY)[0]
+    assert show_change(bob, "rollout-2")["evidence"] == status["evidence"]["summary"] != ""
     done(bob.approve(id_of(undo(ann, "rollout-2", **OPEN))))
     assert ann.content() == OLD
 

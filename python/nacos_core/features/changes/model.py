@@ -11,6 +11,7 @@ from nacos_core.features.config.change_sets import Applied
 from nacos_core.features.naming.instance_log import InstanceEdit, InstanceRecord
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import Request
+from nacos_core.features.rollouts.state import Rollout
 
 Kind: TypeAlias = Literal[
     "config", "gray", "apply", "value", "request", "rollout", "import", "clone", "removal", "instance"
@@ -70,6 +71,7 @@ class Change(msgspec.Struct, eq=False):
     undoes: str | None = None
     undone_by: str | None = None
     request: Request | None = None
+    rollout: Rollout | None = None
     applied: Applied | None = None
     bulk_write: BulkWrite | None = None
     instances: InstanceRecord | None = None

@@ -209,4 +209,5 @@ def read_rollout(configs: "Configs", rollout: Rollout) -> Change:
         state=_read_state(rollout.phase),
         reason=rollout.reason,
         percent=(rollout.steps[rollout.step - 1] if rollout.step else 0) if is_active else None,
+        rollout=rollout,
     )

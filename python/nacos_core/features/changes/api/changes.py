@@ -18,6 +18,7 @@ from nacos_core.features.config.commands import RemoveGray
 from nacos_core.features.config.discretion import hide_usage
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.naming.instance_log import RestoreInstances
+from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.authorization import ANY, REFUSED, author_of, config_reader
@@ -134,6 +135,8 @@ class ChangeDetails(msgspec.Struct):
 
     change: ChangeRow
     obstacle: UndoObstacle | None
+    evidence: str
+    """What the state of a rollout rests on; empty for other changes."""
 
 
 class NamedChange(Parameters):
@@ -144,7 +147,9 @@ class NamedChange(Parameters):
 async def get_whole_change(call: Call, asked: NamedChange) -> ChangeDetails:
     """Return a change with the items that the user may view, its clients, and whether it can be taken back."""
     row, builder = await _find(call, asked.id)
-    details = ChangeDetails(row, None)
+    details, rollout = ChangeDetails(row, None, ""), builder.change.rollout
+    if rollout is not None:
+        details.evidence = call.context.state[Rollouts].summarize(rollout, call.context.log_clock())
     try:
         await _build_undo(call, builder.change, None, "")
     except Obstacle as error:
