@@ -70,7 +70,8 @@ class Drift(NamedTuple):
     @property
     def code(self) -> str:
         """Names exactly these findings. It depends on no content, because it is shown in the logs of pipelines."""
-        findings = [(it.key, it.action, it.found.changes) for it in self.undone] or sorted(_list_steps(self.plan))
+        changes = [(each.key, each.action, each.found.changes) for each in self.undone]
+        findings = changes, sorted(_list_steps(self.plan)) if self.obstacle else []
         return hashlib.sha256(msgspec.json.encode(findings)).hexdigest()[:_CODE_CHARACTERS]
 
     def list_warnings(self) -> Iterator[str]:

@@ -103,6 +103,7 @@ async def confirm_versions(call: Call, asked: ReadVersions) -> bool:
 async def _read(call: Call, asked: ReadVersions, *actions: Action) -> list[ReadVersion]:
     """Return the versions in the body, after a check of their names and of the rights."""
     background = call.context.background
+    versions: list[ReadVersion]
     try:
         versions = await background.run_in_thread(partial(msgspec.json.decode, asked.body, type=list[ReadVersion]))
     except DECODING_ERRORS as error:
