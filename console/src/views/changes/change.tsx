@@ -53,7 +53,7 @@ function Shown({ change, obstacle, reload }: Details & { reload: () => void }) {
         {isInEffect && !obstacle && <TakeBack change={change} reload={reload} />}
       </header>
       {isInEffect && obstacle && <Obstacle obstacle={obstacle} />}
-      {isInEffect && <Releases change={change} />}
+      {(isInEffect || (change.isOpen && change.kind === "rollout")) && <Releases key={change.state} change={change} />}
       <Facts change={change} />
       {change.kind === "rollout" && <Rollout change={change} />}
       {needsRequest ? <RequestDifferences id={change.number} /> : <Items change={change} />}

@@ -21,7 +21,9 @@ async function findHiddenUsers(values: readonly Item[]): Promise<Hidden[]> {
 }
 
 export function Releases({ change, isUndo = false }: { change: Change; isUndo?: boolean }) {
-  const formal = change.items.filter((each) => each.type === "config" && !each.grayName);
+  const isRollout = change.kind === "rollout";
+  const formal = change.items.filter((each) => each.type === "config" && (isRollout || !each.grayName));
+  const isOwn = (name: string) => isRollout && change.items.some((each) => each.grayName === name);
   const isRemoved = (each: Item) => isUndo && each.operation === "I";
   const found = useData(
     () =>
@@ -35,9 +37,9 @@ export function Releases({ change, isUndo = false }: { change: Change; isUndo?: 
   if (found.isLoading) return null;
   return (
     <Show of={found}>
-      {([running, ending, users]) => (
+      {([kept, ending, users]) => (
         <>
-          <GrayNotice of={running} />
+          <GrayNotice of={{ ...kept, running: kept.running.filter((each) => !isOwn(each.release.grayName)) }} />
           <GrayNotice of={ending} isRemoval />
           <HiddenNotice changes={users} />
         </>
