@@ -55,11 +55,14 @@ class Service:
         ips = [f"127.0.{number}.{each}" for each in range(1, 21)]
         self.ips = sorted(ips, key=lambda ip: position_of(GROUP, self.data_id, ip))
         """Addresses for applications, in the order in which they get a new version."""
-        self._printed, self._names = folder / "printed", map(str, itertools.count())
+        self._printed, self._names = folder / f"printed{number}", map(str, itertools.count())
         self.send("POST", "config", content="pool: 10", type="yaml")
         command = [sys.executable, str(APPLICATIONS), cluster.members, self.data_id]
         output = stack.enter_context(self._printed.open("w"))
         self._manager = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, bufsize=0))
+        stack.callback(
+            ask, self.node, "POST", "/nacos/v3/console/cs/rollout/abort", dataId=self.data_id, groupName=GROUP
+        )
 
     def send(self, method: str, path: str, **form: object) -> Any:
         answer = ask(self.node, method, f"/nacos/v3/console/cs/{path}", dataId=self.data_id, groupName=GROUP, **form)
@@ -131,26 +134,35 @@ class Service:
 
 
 @pytest.fixture
-def service(cluster: ClusterProcess, tmp_path: Path) -> Iterator[Service]:
+def new_service(cluster: ClusterProcess, tmp_path: Path) -> Iterator[Callable[[], Service]]:
     with ExitStack() as stack:
-        yield (made := Service(cluster, tmp_path, stack))
-        ask(made.node, "POST", "/nacos/v3/console/cs/rollout/abort", dataId=made.data_id, groupName=GROUP)
+        yield lambda: Service(cluster, tmp_path, stack)
 
 
-@pytest.mark.parametrize(
-    ("kind", "pool", "checks", "words"),
-    [
-        pytest.param("live", 0, {}, "disconnected", id="crash"),
-        pytest.param("lazy", 0, {}, "disconnected", id="crash-without-reports"),
-        pytest.param("live", "twenty", {}, "1 address rejected the new version", id="rejection"),
-        pytest.param("lazy", -1, {"healthPath": "/health"}, "the health path fails on 1 of 1", id="health-path"),
-    ],
-)
-def test_bad_value_ends_in_the_first_step(service: Service, kind: str, pool: object, checks: dict, words: str) -> None:
-    service.start(kind, service.ips[:4])
-    service.roll_out(pool, HOUR, **checks)
-    assert service.expect("taken-back", words)["step"] == 1
-    assert service.count_reached(pool) <= 1
+@pytest.fixture
+def service(new_service: Callable[[], Service]) -> Service:
+    return new_service()
+
+
+BAD_VALUES = [
+    ("live", 1, 0, {}, "1 of 1 addresses disconnected"),
+    ("lazy", 1, 0, {}, "1 of 1 addresses disconnected"),
+    ("lazy", 2, 0, {}, "watched 2 clients at 1 address"),
+    ("live", 1, "twenty", {}, "1 address rejected the new version"),
+    ("lazy", 1, -1, {"healthPath": "/health"}, "the health path fails on 1 of 1"),
+]
+"""The kind of the applications, their number at each of three addresses, the value, the checks, and the result."""
+
+
+def test_bad_values_end_in_the_first_step(new_service: Callable[[], Service]) -> None:
+    """The rollouts run at the same time, because each waits 10 s before it acts."""
+    services = [new_service() for _ in BAD_VALUES]
+    for service, (kind, count, pool, checks, _) in zip(services, BAD_VALUES, strict=True):
+        service.start(kind, service.ips[:3] * count)
+        service.roll_out(pool, HOUR, **checks)
+    for service, (_, count, pool, _, words) in zip(services, BAD_VALUES, strict=True):
+        assert service.expect("taken-back", words)["step"] == 1
+        assert service.count_reached(pool) <= count
 
 
 def test_one_shared_address_needs_a_person(service: Service) -> None:
@@ -158,12 +170,6 @@ def test_one_shared_address_needs_a_person(service: Service) -> None:
     service.roll_out(0)
     service.expect("waiting", "because they share addresses")
     assert service.count_reached(0) == 0
-
-
-def test_three_shared_addresses_lose_one(service: Service) -> None:
-    service.start("lazy", service.ips[:3] * 2)
-    service.roll_out(0, HOUR)
-    service.expect("taken-back", "watched 2 clients at 1 address")
 
 
 def test_good_value_passes_two_instances(service: Service) -> None:

@@ -187,7 +187,12 @@ class Fleet:
 
     async def status(self) -> dict:
         found = (await self.do("GET", "cs/rollout/list"))[0]
-        check_translated(f"{found['reason']}; {found['evidence']['summary']}")
+        for text in (
+            found["reason"],
+            found["evidence"]["summary"],
+            *(it["reason"] for it in found["evidence"]["checks"]),
+        ):
+            check_translated(text)
         return found
 
     async def until(self, step: int = 99) -> dict:

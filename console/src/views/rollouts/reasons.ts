@@ -41,6 +41,7 @@ const PHRASES: readonly (readonly [RegExp, string])[] = [
   [/(\d+) address(?:es)? read the new version without listening/g, "$1 个地址读取了新版本但未监听"],
   [/clients at (\d+) address(?:es)? keep ending after they have read the new version/g, "$1 个地址上的客户端在读取新版本后反复退出"],
   [/a check is not good before the change, so it cannot judge the new version/g, "有检查在变更前就未通过，无法据此评判新版本"],
+  [/it is good, but no watched client has the new version/g, "检查正常，但被观察的客户端均未获得新版本"],
   [/a check has failed for a while/g, "有检查曾短暂失败"],
   [/it had not passed before the change either/g, "该检查在变更前同样未通过"],
   [/ fails on (\d+) of (\d+) instances/g, "在 $2 个实例中的 $1 个上失败"],

@@ -20,6 +20,7 @@ from nacos_core.features.rollouts.commands import (
     StartCheckedRollout,
     StartRollout,
 )
+from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.state import Phase, Rollout, Rollouts, Tally
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.rollouts.tasks.probes import check_reach
@@ -122,10 +123,16 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     evidence: RolloutEvidence
 
 
+def _describe_check(rollout: Rollout, evidence: Evidence, kind: Kind) -> CheckStatus:
+    verdict, target = evidence.find_verdict(kind), evidence.checks.show(kind)
+    if verdict.state == "good" and not rollout.selected.count:
+        return CheckStatus(kind, target, "unknown", "it is good, but no watched client has the new version")
+    return CheckStatus(kind, target, verdict.state, verdict.text)
+
+
 def _describe_evidence(call: Call, rollout: Rollout, now_ms: int) -> RolloutEvidence:
     rollouts = call.context.state[Rollouts]
     evidence = rollouts.find_evidence(rollout)
-    verdicts = map(evidence.find_verdict, evidence.checks.kinds)
     may_read = evidence.rejection and config_reader(call.context, call.request)(rollout.key)
     return RolloutEvidence(
         summary=rollouts.summarize(rollout, now_ms),
@@ -138,7 +145,7 @@ def _describe_evidence(call: Call, rollout: Rollout, now_ms: int) -> RolloutEvid
         unheard_count=len(evidence.unheard),
         allowed_count=evidence.allowed_count,
         seconds=rollouts.count_watched_seconds(rollout, now_ms),
-        checks=[CheckStatus(each.kind, evidence.checks.show(each.kind), each.state, each.text) for each in verdicts],
+        checks=[_describe_check(rollout, evidence, kind) for kind in evidence.checks.kinds],
     )
 
 

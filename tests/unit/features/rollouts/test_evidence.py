@@ -193,6 +193,14 @@ async def test_check_that_was_bad_before_neither_fails_nor_passes(fleet: Fleet, 
 
 
 @with_networks
+async def test_good_check_without_clients_is_no_pass(fleet: Fleet, answer: Callable) -> None:
+    answer(lambda host: 200)
+    await fleet.start("new", pauseSeconds=1, checkUrl=URL)
+    evidence = (await fleet.until())["evidence"]
+    assert (evidence["summary"], evidence["checks"][0]["state"]) == ("watched no client; the URL: no result", "unknown")
+
+
+@with_networks
 async def test_check_that_cannot_be_read_is_no_pass(fleet: Fleet, answer: Callable) -> None:
     await fleet.add(2)
     answer(lambda host: 0 if fleet.having_seen("new") else 200)
