@@ -175,6 +175,7 @@ def test_copied_message_does_not_hide_a_change_in_a_request(team, server):
     server.advance(seconds=1)
     done(team.ann.publish("threads: 3\n", changeMessage=f"more threads (request {id}, approved by bob)"))
     assert summarize(team.bob)[:2] == [("config", "ann", 1), ("request", "ann", 1)]
+    assert find_change(team.bob, "request")["items"][0]["eventId"] == 2
 
 
 def test_apply_stays_one_row_when_its_record_is_gone(admin, server, monkeypatch):
