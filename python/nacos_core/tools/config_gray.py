@@ -88,15 +88,16 @@ def format_time(stamp: int | str) -> str:
     return datetime.fromtimestamp(stamp / 1000, tz=UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-async def warn_of_releases(admin: "Admin", args: argparse.Namespace, command: str) -> None:
-    """Print a warning after a change of the formal version if gray releases hide it from some clients."""
+async def warn_of_releases(admin: "Admin", args: argparse.Namespace, command: str, own_name: str = "") -> None:
+    """Print a warning if gray releases hide a change from some clients. ``own_name``: the release that carries it."""
     try:
         names = [each["grayName"] for each in await admin.request("GET", f"{_CONFIG}/gray/list", key_of(args))]
     except (NacosCoreError, KeyError, TypeError):  # the change has succeeded; Nacos has no such list
         return
     for name in names:
         text = f"the gray release {name} is running, and its clients do not get this version (see `config gray list`)"
-        remote.print_message(command, text)
+        if name != own_name:
+            remote.print_message(command, text)
 
 
 async def warn_of_namespace(admin: "Admin", namespace: str, command: str) -> None:

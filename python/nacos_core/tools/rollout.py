@@ -11,7 +11,7 @@ from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config.rules import known_type
 from nacos_core.features.rollouts import checks, plan, survey
 from nacos_core.tools import config_content, remote, review_options
-from nacos_core.tools.config_gray import format_time, key_of
+from nacos_core.tools.config_gray import format_time, key_of, warn_of_releases
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table
 
@@ -146,6 +146,7 @@ async def _run(args: argparse.Namespace) -> int:
                 print_json({"request": error.data}, is_line=True) if args.json else print_line(str(error))
                 return NEEDS_PERSON
             await config_content.warn_if_unfilled(admin, args, form["content"], "rollout start", survey.RELEASE)
+            await warn_of_releases(admin, args, "rollout start", survey.RELEASE)
         elif args.command not in ("status", "wait"):
             rollout = await admin.request("POST", f"{_PATH}/{args.command}", form)
         elif found:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 import nacos_core.testing
-from nacos_core.tools import backup, cluster, restore, rollout
+from nacos_core.tools import backup, cluster, config, restore, rollout
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import wait_until
 from support.node_process import COMMAND, NodeProcess
@@ -114,6 +114,16 @@ def test_person_continues_pauses_and_aborts(server: nacos_core.testing.Server, c
     assert run("wait", "a.yaml")[0] == 5
     assert run("abort", "a.yaml") == (1, "nacos-core rollout abort: a.yaml has no active rollout\n")
     assert "a person aborted it" in run("list", "--namespace", "*")[1]
+
+
+def test_start_names_a_release_that_hides_it(server: nacos_core.testing.Server, capsys: pytest.CaptureFixture) -> None:
+    options = ("--server", server.url, "--timeout", "60")
+    assert config.main(["set", "hidden", "1", *options]) == 0
+    assert config.main(["gray", "start", "hidden", "2", "--tag", "t", *options]) == 0
+    capsys.readouterr()
+    assert rollout.main(["start", "hidden", "3", *options]) == 0
+    (warning,) = capsys.readouterr().err.splitlines()
+    assert "the gray release tag_t is running" in warning
 
 
 @pytest.fixture(scope="module")

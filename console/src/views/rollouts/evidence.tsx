@@ -6,7 +6,8 @@ import { WithCode } from "../../components/with_code";
 import { translateReason } from "./reasons";
 import { t } from "./texts";
 
-const TONES = { good: "good", bad: "bad", unknown: "warn" };
+const TONES = { "good": "good", "bad": "bad", "unknown": "warn" };
+const LABELS = { health: "health", prometheus: "prometheus", url: "url" } as const;
 
 export function Evidence({ of }: { of: Data<"/nacos/v3/console/cs/rollout/list">[number]["evidence"] }) {
   return (
@@ -19,7 +20,7 @@ export function Evidence({ of }: { of: Data<"/nacos/v3/console/cs/rollout/list">
       )}
       {of.checks.map(({ kind, target, state, reason }) => (
         <Fragment key={kind}>
-          <dt>{t(kind)}</dt>
+          <dt>{t(LABELS[kind])}</dt>
           <dd class="rollout-line">
             <code>{target}</code>
             <span class={`tag ${TONES[state]}`}>{t(state)}</span>

@@ -12,11 +12,19 @@ import { useUnsaved } from "../../components/unsaved";
 import { languageOf } from "../configs/comparison";
 import { Encryption, findPastedMask, findSyntaxError, findUnfilled, PublishButton, SyntaxNotice } from "../configs/notices";
 import { Hidden, mayReveal } from "../configs/secrets";
+import { findGrayReleases, GrayNotice, type GrayReleases } from "../gray/notice";
 import { TemplateEditor } from "../values/template_editor";
 import { t } from "./texts";
 
 const NO_CHECKS = { healthPath: "", healthService: "", prometheusUrl: "", prometheusQuery: "", checkUrl: "" };
 type Checks = typeof NO_CHECKS;
+const CHECK_FIELDS = [
+  ["healthPath", "healthPathHelp"],
+  ["healthService", "healthServiceHelp"],
+  ["prometheusUrl", "prometheusUrlHelp"],
+  ["prometheusQuery", "prometheusQueryHelp"],
+  ["checkUrl", "checkUrlHelp"],
+] as const;
 
 export function NewRollout({ onEnd }: { onEnd: () => void }) {
   const [groupName, setGroupName] = useState(queryValue("group", "DEFAULT_GROUP"));
@@ -58,7 +66,8 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
   const [changeMessage, setChangeMessage] = useState("");
   const [checks, setChecks] = useState(NO_CHECKS);
   const hasChecks = Object.values(checks).some(Boolean);
-  const [isReviewing, setIsReviewing] = useState(false);
+  const [releases, setReleases] = useState<GrayReleases>();
+  const isReviewing = releases !== undefined;
   const isChanged = content !== formal.content || hasValues !== isTemplate(formal);
   const markSaved = useUnsaved(isChanged);
   const type = languageOf(formal);
@@ -74,7 +83,8 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
     markSaved();
     onEnd();
   };
-  const close = () => setIsReviewing(false);
+  const review = async () => setReleases(await findGrayReleases([name]));
+  const close = () => setReleases(undefined);
   return (
     <>
       <div class="form">
@@ -101,7 +111,7 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
       <div class="rollout-line">
         <span class="space" />
         <ActionButton text={t("cancel")} onClick={onEnd} />
-        <ActionButton text={t("review")} kind="primary" isDisabled={!isChanged || !content} onClick={() => setIsReviewing(true)} />
+        <ActionButton text={t("review")} kind="primary" isDisabled={!isChanged || !content} onClick={review} />
       </div>
       {isReviewing && (
         <Dialog
@@ -121,6 +131,7 @@ function Change({ name, formal, onEnd }: { name: ConfigKey; formal: ConfigVersio
         >
           <p>{t("plan", { steps, seconds })}</p>
           {!hasChecks && <p class="muted">{t("noChecks")}</p>}
+          <GrayNotice of={releases} />
           <SyntaxNotice error={pastedMask ?? warning} />
           <Difference labels={[t("formal"), t("newVersion")]} before={formal.content} after={content} type={type} />
         </Dialog>
@@ -134,11 +145,11 @@ function CheckFields({ checks, onChange }: { checks: Checks; onChange: (checks: 
     <details class="rollout-checks">
       <summary>{t("checks")}</summary>
       <div class="form">
-        {(Object.keys(NO_CHECKS) as (keyof Checks)[]).map((field) => (
+        {CHECK_FIELDS.map(([field, help]) => (
           <TextField
             key={field}
             label={t(field)}
-            help={t(`${field}Help`)}
+            help={t(help)}
             value={checks[field]}
             onInput={(value) => onChange({ ...checks, [field]: value })}
             isCode
