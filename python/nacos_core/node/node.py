@@ -189,7 +189,7 @@ class Node:
         )
         self._hub = make_hub(settings, routes, compatibility, digest_key, shows_traffic=runtime.traffic is not None)
         self._wall_clock = wall_clock = SteppingClock(
-            runtime.wall_clock, runtime.steady_seconds, self._hub.naming.clock_stepped
+            runtime.wall_clock, runtime.find_steady_seconds(), self._hub.naming.clock_stepped
         )
         self._certificates = load_certificates(settings, self._hub, wall_clock)
         self._state_machine = make_state_machine(self._hub, wall_clock, features, load_fatal_entries(self._storage))

@@ -63,6 +63,11 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     shown: "Callable[[StateMachine], StateMachine]" = lambda state_machine: state_machine
     """May wrap the state machine to observe the applied commands."""
 
+    def find_steady_seconds(self) -> Callable[[], float]:
+        """Return ``steady_seconds``. The method of trio's clock takes a third of the time of ``trio.current_time``."""
+        is_trios = self.steady_seconds is trio.current_time
+        return trio.lowlevel.current_clock().current_time if is_trios else self.steady_seconds
+
     def find_uptime(self) -> Uptime:
         """Return the clock that shows whether the wall clock was set. That of the system also counts across starts."""
         if self.wall_clock is system_wall_clock:
