@@ -2,7 +2,7 @@
 
 A write wakes a member two to six times, and a pass of trio's scheduler costs as much as the work of such a wake-up. So
 after a sync of the log, one task lingers: it waits for all these descriptors itself, and calls their handlers. It gives
-way as soon as another task can run. But it cannot see trio's other sockets and timers, and delays them by up to 3 ms.
+way as soon as another task can run. But it cannot see trio's other sockets and timers, and delays them by up to 4 ms.
 Therefore only a node that has the event loop to itself lingers.
 """
 
@@ -14,6 +14,8 @@ from typing import Final
 import trio
 
 from nacos_core.system.clock import monotonic_seconds
+from nacos_core.system.processors import usable_processors
+from nacos_core.system.spinning import Spinner
 
 _IDLE_MS: Final = 1
 """Lingering ends after this time without an event."""
@@ -36,6 +38,7 @@ class _Lingering(trio.abc.Instrument):
     def __init__(self) -> None:
         self._readers: dict[int, _Reader] = {}
         self._poll = select.poll()
+        self._wait = Spinner(self._poll.poll).wait if usable_processors() > 1 else self._poll.poll
         self._runnable: set[trio.lowlevel.Task] = set()
 
     def task_scheduled(self, task: trio.lowlevel.Task) -> None:
@@ -68,7 +71,7 @@ class _Lingering(trio.abc.Instrument):
         runnable, ends_at = self._runnable, monotonic_seconds() + _TURN_SECONDS
         if runnable:
             return False
-        while events := self._poll.poll(_IDLE_MS):
+        while events := self._wait(_IDLE_MS):
             for descriptor, _ in events:
                 reader = self._readers[descriptor]
                 try:
