@@ -22,13 +22,12 @@ from java_build import TOOLCHAIN, build_spring_pool
 from nacos_core.features.rollouts.survey import position_of
 from spring_application import SpringApplication
 from support.cluster_process import ClusterProcess, ask, wait_until
+from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.rollout_reasons import check_translated
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
-
-    from support.node_process import NodeProcess
 
 APPLICATIONS = Path(__file__).parents[1] / "support" / "pool_applications.py"
 SPRING = ClientKind(name="spring-actuator", toolchain=TOOLCHAIN, build=build_spring_pool)
@@ -49,15 +48,15 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterProcess
 class Service:
     """A configuration with `pool: 10`, its applications, and the person who changes it."""
 
-    def __init__(self, cluster: ClusterProcess, folder: Path, stack: ExitStack) -> None:
+    def __init__(self, node: NodeProcess, servers: str, folder: Path, stack: ExitStack) -> None:
         number = next(_numbers)
-        self.data_id, self.node = f"pool{number}.yaml", cluster.followers()[0]
+        self.data_id, self.node = f"pool{number}.yaml", node
         ips = [f"127.0.{number}.{each}" for each in range(1, 21)]
         self.ips = sorted(ips, key=lambda ip: position_of(GROUP, self.data_id, ip))
         """Addresses for applications, in the order in which they get a new version."""
         self._printed, self._names = folder / f"printed{number}", map(str, itertools.count())
         self.send("POST", "config", content="pool: 10", type="yaml")
-        command = [sys.executable, str(APPLICATIONS), cluster.members, self.data_id]
+        command = [sys.executable, str(APPLICATIONS), servers, self.data_id]
         output = stack.enter_context(self._printed.open("w"))
         self._manager = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=output, bufsize=0))
         stack.callback(
@@ -136,7 +135,7 @@ class Service:
 @pytest.fixture
 def new_service(cluster: ClusterProcess, tmp_path: Path) -> Iterator[Callable[[], Service]]:
     with ExitStack() as stack:
-        yield lambda: Service(cluster, tmp_path, stack)
+        yield lambda: Service(cluster.followers()[0], cluster.members, tmp_path, stack)
 
 
 @pytest.fixture
@@ -226,6 +225,21 @@ def test_good_value_passes_a_paused_member(cluster: ClusterProcess, service: Ser
     paused: NodeProcess = (
         cluster.leader() if is_leader else next(it for it in cluster.followers() if it != service.node)
     )
+    pause_during_last_step(service, paused)
+    cluster.leader()
+    service.send("POST", "rollout/continue")
+    service.expect("finished", "watched 6 clients at 6 addresses", formal=20)
+
+
+def test_good_value_passes_a_paused_single_node(tmp_path: Path) -> None:
+    with NodeProcess(tmp_path / "node") as node, ExitStack() as stack:
+        service = Service(node, f"127.0.0.1:{node.port}", tmp_path, stack)
+        pause_during_last_step(service, node)
+        service.send("POST", "rollout/continue")
+        service.expect("finished", "watched 6 clients at 6 addresses", formal=20)
+
+
+def pause_during_last_step(service: Service, paused: NodeProcess) -> None:
     service.start("live", service.ips[:6])
     service.roll_out(20, 5, steps="100")
     service.hold_in_step(1)
@@ -235,9 +249,6 @@ def test_good_value_passes_a_paused_member(cluster: ClusterProcess, service: Ser
     finally:
         paused.process.send_signal(signal.SIGCONT)
     service.wait(lambda: (it := ask(service.node, "GET", "/nacos/v3/console/cs/rollout/list")) and it.status == 200)
-    cluster.leader()
-    service.send("POST", "rollout/continue")
-    service.expect("finished", "watched 6 clients at 6 addresses", formal=20)
 
 
 def test_spring_boot_with_actuator(
