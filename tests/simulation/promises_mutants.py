@@ -226,7 +226,7 @@ MUTANTS = [
     Mutant(mutants.ignore_who_is_alive, "wrong-removal", ("Majority Survives",)),
     Mutant(trust_last_heartbeats, "hasty-removal", ("Majority Survives",)),
     Mutant(leave_listed_members_without_vote, "longer-list", (MEMBERS,)),
-    Mutant(be_ready_without_vote, "empty-folders", (MEMBERS,)),
+    Mutant(be_ready_without_vote, "empty-folders", (MEMBERS,), seeds_count=60),
     Mutant(dial_only_stored_addresses, "new-addresses", (MEMBERS,)),
     # Disks and links
     Mutant(mutants.trust_old_acknowledgements, "old-folder", ("Heals", READY)),
