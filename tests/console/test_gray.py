@@ -40,7 +40,7 @@ def test_gray_release_is_created_widened_and_promoted(node: NodeProcess, open_vi
         expect(page.get_by_text("1 of 2 connected clients get it")).to_be_visible()
         assert published_content(node, name) == "port: 1\n"
 
-        page.get_by_role("link", name="Change").click()
+        page.get_by_role("link", name="Change", exact=True).click()
         page.get_by_label("IP addresses").fill("10.9.0.1, 10.9.0.2")
         page.get_by_role("button", name="Review and publish").click()
         page.get_by_role("button", name="Publish", exact=True).click()

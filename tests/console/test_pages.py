@@ -114,6 +114,7 @@ def test_session_without_authentication_has_all_rights(node: NodeProcess) -> Non
         "config": "rw",
         "naming": "rw",
         "value": "rw",
+        "mayOverride": True,
     }
 
 

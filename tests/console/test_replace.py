@@ -66,7 +66,7 @@ def test_replacements_are_published_all_or_nothing(node: NodeProcess, open_view:
 
     page.get_by_role("link", name="Show or take back").click()
     confirm(page, "Take back")
-    expect(page.get_by_text("Taken back by")).to_be_visible()
+    expect(page.get_by_role("link", name="an earlier change")).to_be_visible()
     assert contents() == [before, "host: db-1\n", before]
 
 

@@ -25,11 +25,11 @@ def test_tagv2_release_is_shown_and_changed(node: NodeProcess, open_view: OpenVi
     assert call_http(node.port, "POST", GRAY, form=key | release).status == 200
     page = open_view(f"releases?group=G&name={name}")
     expect(page.get_by_text("zone=a && env=test").first).to_be_visible()
-    page.get_by_role("link", name="Change").click()
+    page.get_by_role("link", name="Change", exact=True).click()
     page.get_by_placeholder("zone=a,b").fill("zone=a || zone=b")
     expect(page.get_by_text("would get it")).to_be_visible()
     page.get_by_role("button", name="Review and publish").click()
     page.get_by_role("button", name="Publish", exact=True).click()
-    expect(page.get_by_role("link", name="Change")).to_be_visible()
+    expect(page.get_by_role("link", name="Change", exact=True)).to_be_visible()
     rule = call_http(node.port, "GET", GRAY, key).json["data"]["grayRule"]
     assert rule == '{"type":"tagv2","version":"1.1.0","expr":"zone=a || zone=b","priority":4}'
