@@ -64,7 +64,7 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     """May wrap the state machine to observe the applied commands."""
 
     def find_steady_seconds(self) -> Callable[[], float]:
-        """Return ``steady_seconds``. The method of trio's clock takes a third of the time of ``trio.current_time``."""
+        """Return ``steady_seconds``. The method of trio's clock takes fewer calls than ``trio.current_time``."""
         is_trios = self.steady_seconds is trio.current_time
         return trio.lowlevel.current_clock().current_time if is_trios else self.steady_seconds
 

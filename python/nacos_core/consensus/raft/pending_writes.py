@@ -54,7 +54,7 @@ def deliver_at_once(writes: Sequence[PendingWrite], results: Sequence[Outcome | 
 class PendingWrites:
     """The pending writes of this node, in order of their sequence numbers.
 
-    The methods for several writes loop with ``map``, which takes a fifth of the time of a loop in Python.
+    The methods for several writes loop with ``map``, which runs no Python code for each write.
     """
 
     def __init__(self, deliver: Deliver = deliver_at_once) -> None:
