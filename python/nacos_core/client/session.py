@@ -12,7 +12,7 @@ import anyio
 import msgspec
 from anyio.abc import ByteStream, TaskGroup, TaskStatus
 
-from nacos_core import _core, limits
+from nacos_core import __version__, limits
 from nacos_core.client.connection import Connection, ConnectionLost, PushHandler
 from nacos_core.client.errors import AccessDenied, ClientError, ServerRefused, Unreachable
 from nacos_core.client.login import Login, explain_denial
@@ -468,7 +468,7 @@ class Session:
             with anyio.fail_after(self._setup_seconds):
                 await self._check(connection, "ServerCheckRequest")
                 setup = {
-                    "clientVersion": f"Nacos-Python-Client:nacos-core-{_core.__version__}",
+                    "clientVersion": f"Nacos-Python-Client:nacos-core-{__version__}",
                     "tenant": self._namespace,
                     # Nacos accepts registrations and subscriptions only with exactly this value. It ignores the label
                     # for configurations.
