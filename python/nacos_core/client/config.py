@@ -12,10 +12,11 @@ import msgspec
 from anyio.abc import TaskGroup
 
 from nacos_core import limits
+from nacos_core.client.building import Builder, Layers
 from nacos_core.client.cache import Cache
 from nacos_core.client.documents import Format
 from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused, Unreachable
-from nacos_core.client.live import Layers, LiveSettings
+from nacos_core.client.live import LiveSettings
 from nacos_core.client.model import Config as Config
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.reasons import explain_failure
@@ -253,6 +254,8 @@ class ConfigClient:
         optional: bool | Collection[str] = False,
         section: str = "",
         format: Format | None = None,
+        spring: bool = False,
+        profiles: str | Sequence[str] | None = None,
         on_change: Callable[[Value], object] | None = None,
         on_error: Callable[[InvalidSettings], object] | None = None,
     ) -> LiveSettings[Value]:
@@ -267,6 +270,10 @@ class ConfigClient:
             optional: the data ids that need not exist; True: all.
             section: use only the part below this dotted name.
             format: None: by the extension of each data id, or else by its type.
+            spring: follow Spring Boot also where it differs from plain YAML: resolve ``${NAME:default}``, and take a
+                bare number for a duration as milliseconds. False: a warning names each such value.
+            profiles: the active profiles, which choose among the documents of a content. None: those of
+                ``SPRING_PROFILES_ACTIVE``, or else of ``spring.profiles.active`` in the content.
             on_change, on_error: called with each later value, and with the error of each invalid change.
 
         Raises:
@@ -275,16 +282,10 @@ class ConfigClient:
             Unreachable, ServerRefused: as ``get``.
             SettingsError: an argument is invalid.
         """
-        settings = LiveSettings(
-            data_ids,
-            schema,
-            group=group,
-            optional=optional,
-            section=section,
-            format=format,
-            on_change=on_change,
-            on_error=on_error,
+        builder = Builder(
+            data_ids, schema, optional=optional, section=section, format=format, spring=spring, profiles=profiles
         )
+        settings = LiveSettings(builder, group=group, on_change=on_change, on_error=on_error)
         settings._calls_in_thread = self._calls_in_thread
         await settings._load(self, self._cache, self._namespace)
         self._reload(settings)

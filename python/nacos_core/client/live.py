@@ -2,27 +2,25 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
-from functools import partial, reduce
+from functools import partial
 from inspect import isawaitable
-from typing import Final, Generic, NamedTuple, Protocol, TypeVar
+from typing import Final, Generic, Protocol, TypeVar
 
 import anyio
 from anyio.abc import TaskGroup
 
-from nacos_core.client import documents, reasons, threads
+from nacos_core.client import reasons, threads
+from nacos_core.client.building import Builder, Layers, Refusal
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
 from nacos_core.client.model import Config
 from nacos_core.client.reports import Reporter, Verdict
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
-from nacos_core.common.spelling import most_similar
-from nacos_core.errors import SettingsError
 
 Value = TypeVar("Value")
-Layers = tuple[Config | None, ...]
 
 _CACHE: Final = "live"
 
@@ -42,17 +40,6 @@ class Source(Protocol):
     ) -> AbstractContextManager[LatestValue[Layers]]: ...
 
 
-class _Refusal(NamedTuple):
-    """Why versions are not valid."""
-
-    error: InvalidSettings
-    """For the program and its log."""
-    reason: str
-    """For the server."""
-    layer: int | None = None
-    """The configuration that is invalid by itself."""
-
-
 class LiveSettings(Generic[Value]):
     """Settings that reload. ``client.config.live`` returns them. Any thread may use them."""
 
@@ -63,30 +50,15 @@ class LiveSettings(Generic[Value]):
 
     def __init__(
         self,
-        data_ids: str | Sequence[str],
-        schema: type[Value],
+        builder: Builder[Value],
         *,
         group: str,
-        optional: bool | Collection[str],
-        section: str,
-        format: str | None,
         on_change: Callable[[Value], object] | None,
         on_error: Callable[[InvalidSettings], object] | None,
     ) -> None:
-        self._names = [data_ids] if isinstance(data_ids, str) else list(data_ids)
-        if not self._names or not all(isinstance(each, str) and each for each in self._names):
-            raise SettingsError(f"settings need a data id, or a list of them, got {data_ids!r}")
-        if isinstance(optional, bool):
-            optional = self._names if optional else ()
-        self._optional = {optional} if isinstance(optional, str) else set(optional)
-        if unknown := self._optional.difference(self._names):
-            raise SettingsError(f"optional names {min(unknown)!r}, which is not among the data ids")
-        if format is not None and format not in documents.FORMATS:
-            raise SettingsError(f"format must be one of {', '.join(documents.FORMATS)}, got {format!r}")
+        self._builder, self._names = builder, builder.names
         # No data id contains a slash.
         self._keys = [(each.rpartition("/")[0] or group, each.rpartition("/")[2]) for each in self._names]
-        self._validate = documents.make_validator(schema)
-        self._schema, self._section, self._format = schema, section, format
         self._on_change, self._on_error = on_change, on_error
         self.error = None
         self._seen: Layers = ()
@@ -114,7 +86,7 @@ class LiveSettings(Generic[Value]):
         try:
             self._seen = tuple([await source.get(data_id, group=group) for group, data_id in self._keys])
             for name, config in zip(self._names, self._seen, strict=True):
-                if config is None and name not in self._optional and not await self._recall(cache, namespace):
+                if config is None and name not in self._builder.optional and not await self._recall(cache, namespace):
                     raise NotFound(f"there is no configuration {name} in the namespace {namespace}", 404)
         except Unreachable as error:
             failure = error
@@ -127,7 +99,7 @@ class LiveSettings(Generic[Value]):
                 return
             failure = refusal.error
         good = await self._recall(cache, namespace)
-        if good is not None and not isinstance(value := await self._create(good), _Refusal):  # the class may be new
+        if good is not None and not isinstance(value := await self._create(good), Refusal):  # the class may be new
             self.value, self._good = value, good
         if refusal is not None:
             await self._reject(source, refusal)
@@ -179,15 +151,15 @@ class LiveSettings(Generic[Value]):
         else:
             self._judge(source, _find_changed(earlier, layers), self._callback_failure)
 
-    async def _accept(self, layers: Layers, cache: Cache, namespace: str) -> _Refusal | None:
+    async def _accept(self, layers: Layers, cache: Cache, namespace: str) -> Refusal | None:
         value = await self._create(layers)
-        if isinstance(value, _Refusal):
+        if isinstance(value, Refusal):
             return value
         await cache.save(_CACHE, self._cache_key(namespace), layers)
         self.value, self.error, self._good, self._seen = value, None, layers, layers
         return None
 
-    async def _reject(self, source: Source, refusal: _Refusal) -> None:
+    async def _reject(self, source: Source, refusal: Refusal) -> None:
         """Report the versions that cause a refusal. A valid change beside an invalid one gets no report."""
         good, seen = self._good, self._seen
         changed = _find_changed(good, seen)
@@ -195,7 +167,7 @@ class LiveSettings(Generic[Value]):
         if good and len(changed) > 1:
             for index in changed:
                 trial = await self._create((*good[:index], seen[index], *good[index + 1 :]))
-                if isinstance(trial, _Refusal):
+                if isinstance(trial, Refusal):
                     causes[index] = trial.reason
         present = [index for index in changed if good or seen[index] is not None]
         for index, reason in (causes or dict.fromkeys(present, refusal.reason)).items():
@@ -219,49 +191,12 @@ class LiveSettings(Generic[Value]):
         return await cache.load(_CACHE, self._cache_key(namespace), Layers)
 
     def _cache_key(self, namespace: str) -> Key:
-        """Programs that share a folder may judge the same configurations differently."""
         names = " ".join(f"{group}/{data_id}" for group, data_id in self._keys)
-        return namespace, f"{getattr(self._schema, '__qualname__', '')} {self._section}", names
+        return namespace, self._builder.cache_name, names
 
-    async def _create(self, layers: Layers) -> Value | _Refusal:
+    async def _create(self, layers: Layers) -> Value | Refusal:
         # In a thread: a large content or a slow validator must not delay the connection.
-        return await anyio.to_thread.run_sync(self._build, layers, abandon_on_cancel=True)
-
-    def _build(self, layers: Layers) -> Value | _Refusal:
-        parsed, place = [], ""
-        layer: int | None = None
-        reason: str | Callable[[InvalidSettings], str] = ""
-        """Of a failure in the present stage."""
-        try:
-            for layer, config in enumerate(layers):
-                place = self._names[layer]
-                if config is not None:
-                    reason = "its format is unknown"
-                    format = self._format or documents.choose_format(config.data_id, config.type)
-                    reason = partial(reasons.explain_syntax, format=format)
-                    parsed.append(documents.parse(config.text, format))
-                    if format == "properties":
-                        documents.split_lists(parsed[-1], self._section, self._schema)
-                elif place not in self._optional:
-                    reason = "the application needs this configuration"
-                    raise InvalidSettings("it was removed")
-            place, layer = ", ".join(self._names), None
-            reason = f"there is no section {self._section}"
-            document = documents.select(reduce(documents.merge, parsed), self._section) if parsed else {}
-            reason = partial(reasons.explain_mismatch, schema=self._schema)
-            value = self._validate(document)
-        except InvalidSettings as error:
-            failure = InvalidSettings(f"invalid settings in {place}: {error}")
-            return _Refusal(failure, reason if isinstance(reason, str) else reason(error), layer)
-        except Exception as error:  # of the class's own checks
-            failure = InvalidSettings(f"invalid settings in {place}: its class raises {type(error).__name__}")
-            failure.__cause__ = error
-            return _Refusal(failure, reasons.explain_failure("the class of the settings", error), layer)
-        known = documents.list_names(self._schema)
-        for name in sorted(map(str, document.keys() - known)):
-            if similar := most_similar(name, {*known} - document.keys(), 0.8):
-                _logger.warning("ignoring %r in %s; did you mean %s?", name, place, similar)
-        return value
+        return await anyio.to_thread.run_sync(self._builder.build, layers, abandon_on_cancel=True)
 
     async def _announce(self, error: InvalidSettings) -> None:
         self.error = error

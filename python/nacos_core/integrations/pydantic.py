@@ -52,6 +52,8 @@ class ConfigSource(PydanticBaseSettingsSource):
         optional: bool | Collection[str] = False,
         section: str = "",
         format: Format | None = None,
+        spring: bool = False,
+        profiles: str | Sequence[str] | None = None,
         on_change: Callable[[Any], object] | None = None,
         on_error: Callable[[InvalidSettings], object] | None = None,
     ) -> None:
@@ -65,6 +67,8 @@ class ConfigSource(PydanticBaseSettingsSource):
             optional=optional,
             section=section,
             format=format,
+            spring=spring,
+            profiles=profiles,
             on_change=None if on_change is None else lambda checked: on_change(checked.settings),
             on_error=on_error,
         )

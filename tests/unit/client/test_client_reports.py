@@ -15,8 +15,8 @@ import nacos_core
 import nacos_core.testing
 from nacos_core import InvalidSettings, SettingsError, cli
 from nacos_core.client import reports
+from nacos_core.client.building import Builder
 from nacos_core.client.errors import ServerRefused
-from nacos_core.client.live import LiveSettings
 from nacos_core.client.model import Config
 from nacos_core.client.session import Session
 from support.cluster_process import wait_until
@@ -209,8 +209,7 @@ class Model(pydantic.BaseModel, extra="forbid"):
     ],
 )
 def test_reason_quotes_nothing_of_the_content(schema: type, name: str, content: str, reason: str) -> None:
-    options = {"optional": False, "section": "", "format": None, "on_change": None, "on_error": None}
     config = Config(
         namespace="public", group="G", data_id=name, content=content, type="text", md5="", last_modified_ms=0
     )
-    assert LiveSettings(name, schema, group="G", **options)._build((config,)).reason == reason
+    assert Builder(name, schema).build((config,)).reason == reason
