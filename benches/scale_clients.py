@@ -12,7 +12,7 @@ import time
 from typing import Any, Self
 from urllib.parse import urlencode
 
-from nacos_core._core import ClientMessage, GrpcClient
+from nacos_core.client.grpc_engine import GrpcEngine, Message
 
 HEARTBEAT_INTERVAL_SECONDS = 0.001
 GRPC_SILENCE_SECONDS = 10.0
@@ -57,7 +57,7 @@ class Grpc:
     def _connect(self) -> None:
         self._socket = socket.create_connection(("127.0.0.1", self._port + 1000))
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self._engine = GrpcClient(f"127.0.0.1:{self._port + 1000}")
+        self._engine = GrpcEngine(f"127.0.0.1:{self._port + 1000}")
         self._last_request_at = time.monotonic()
         self.ask("ServerCheckRequest")
         stream = self._engine.open_stream()
@@ -80,7 +80,7 @@ class Grpc:
             if not received:
                 raise RuntimeError("the node closed the connection")
             for event in self._engine.feed(received):
-                if isinstance(event, ClientMessage) and event.call == call:
+                if isinstance(event, Message) and event.call == call:
                     return dict(json.loads(event.body))
 
 

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import trio
 
 from nacos_core import _core
+from nacos_core.client.grpc_engine import GrpcEngine, Message
 from nacos_core.features.naming.switches import Switches
 from nacos_core.server.push.driver import Pushes
 from wire import phrases
@@ -20,7 +21,7 @@ class Client:
     """A gRPC client. It acknowledges nothing by itself, and reads only while `reads` is set."""
 
     def __init__(self, world: World, ip: str) -> None:
-        self._world, self._engine = world, _core.GrpcClient("node:9848")
+        self._world, self._engine = world, GrpcEngine("node:9848")
         self.id = world.hub.connections.open(ip, 1, grpc=True, now_ms=world.now_ms())
         self.reads = True
         self.pushes: list[dict] = []
@@ -69,9 +70,9 @@ class Client:
             if not sent and not received:
                 return
             for message in self._engine.feed(received):
-                if isinstance(message, _core.ClientMessage) and message.call == self._stream:
+                if isinstance(message, Message) and message.call == self._stream:
                     self.pushes.append(json.loads(message.body) | {"at": self._world.now_ms() / 1000})
-                elif isinstance(message, _core.ClientMessage):
+                elif isinstance(message, Message):
                     self.answers[message.call] = json.loads(message.body)
                     self.last_answer_type = message.type
 

@@ -15,7 +15,7 @@ from urllib.parse import urlencode
 import trio
 import trio.testing
 
-from nacos_core import _core
+from nacos_core.client.grpc_engine import GrpcEngine, Message
 from support.distro_nodes import NAMES, Nodes, play
 from support.rollout_reasons import check_translated
 
@@ -102,7 +102,7 @@ class Application:
             await trio.sleep(0.5 if self.seen[-1] == "deaf" else 0)
 
     async def _listen(self, stream) -> None:
-        engine = _core.GrpcClient("node:9848")
+        engine = GrpcEngine("node:9848")
         pushes = engine.open_stream()
         engine.send(pushes, "ConnectionSetupRequest", {}, b"{}")
 
@@ -118,7 +118,7 @@ class Application:
             if output := engine.take_output():
                 await stream.send_all(output)
             for message in engine.feed(await _receive(stream)):
-                if not isinstance(message, _core.ClientMessage):
+                if not isinstance(message, Message):
                     continue
                 body = json.loads(message.body)
                 if message.call == pushes:

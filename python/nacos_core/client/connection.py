@@ -12,8 +12,9 @@ import msgspec
 from anyio.abc import ByteStream, SocketAttribute
 from anyio.streams.tls import TLSStream
 
-from nacos_core._core import ClientClosed, ClientEnded, ClientGoingAway, ClientMessage, GrpcClient
 from nacos_core.client.errors import ClientError, ServerRefused
+from nacos_core.client.grpc_engine import Closed, Ended, Event, GoingAway, GrpcEngine, Message
+from nacos_core.client.grpc_messages import Status
 from nacos_core.client.remedies import explain_greeting
 
 _logger = logging.getLogger(__name__)
@@ -23,8 +24,6 @@ _READ_BYTES: Final = 64 * 1024
 _NEVER_ACKNOWLEDGED: Final = frozenset({"SetupAckRequest"})
 _BETTER_MEMBER: Final = "better-member.invalid"
 """The target with which a member of nacos-core reports that it is out of date, and that others may be better."""
-_RESOURCE_EXHAUSTED: Final = 8
-"""gRPC status if a message is too large or there are too many calls. The server has not processed the request."""
 
 to_json = msgspec.json.Encoder().encode
 
@@ -71,7 +70,7 @@ class Connection:
 
     def __init__(self, stream: ByteStream, authority: str, on_push: PushHandler) -> None:
         self._stream = stream
-        self._engine = GrpcClient(authority, is_encrypted=isinstance(stream, TLSStream))
+        self._engine = GrpcEngine(authority, is_encrypted=isinstance(stream, TLSStream))
         self._on_push = on_push
         self._calls: dict[int, _PendingCall] = {}
         self._push_stream: int | None = None
@@ -189,35 +188,32 @@ class Connection:
                 return
             except (anyio.EndOfStream, anyio.BrokenResourceError, anyio.ClosedResourceError):
                 events = self._engine.closed_by_peer()
-            except ValueError as error:  # a message that is not a Payload
-                self.reason = str(error)
-                return
             for event in events:
                 self._handle(event)
             self._has_output.set()
             if self._is_draining and not self._calls:
                 self._end(self.reason)
 
-    def _handle(self, event: ClientMessage | ClientEnded | ClientGoingAway | ClientClosed) -> None:
+    def _handle(self, event: Event) -> None:
         match event:
-            case ClientMessage() if event.call == self._push_stream:
+            case Message() if event.call == self._push_stream:
                 self._push(event.type, event.body)
-            case ClientMessage():
+            case Message():
                 if pending := self._calls.get(event.call):
                     pending.response = event.body
-            case ClientEnded() if event.call == self._push_stream:
+            case Ended() if event.call == self._push_stream:
                 self._end(f"the server closed the push stream: {event.message or event.status}")
-            case ClientEnded():
+            case Ended():
                 if pending := self._calls.pop(event.call, None):
-                    if event.status == 0:
+                    if event.status == Status.OK:
                         pending.done.set()
-                    elif event.status == _RESOURCE_EXHAUSTED:
+                    elif event.status == Status.RESOURCE_EXHAUSTED:
                         pending.fail(ServerRefused(event.message))
                     else:
                         pending.fail(ConnectionLost(f"{event.message} (gRPC status {event.status})", was_sent=True))
-            case ClientGoingAway():
+            case GoingAway():
                 self.drain(f"the server is shutting down {event.reason}".rstrip())
-            case ClientClosed():
+            case Closed():
                 self._end(event.reason or "the server closed the connection")
 
     def _push(self, type: str, body: bytes) -> None:

@@ -15,6 +15,7 @@ import trio.testing
 import nacos_core
 from nacos_core import _core, limits, testing
 from nacos_core.client import ServerRefused
+from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.login import CLIENT_TOKEN_FRESH_SECONDS
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.naming.model import Instance
@@ -467,7 +468,7 @@ async def test_delayed_push_needs_no_other_event(mock_clock: trio.testing.MockCl
     ):
         ours, theirs = trio.testing.memory_stream_pair()
         nursery.start_soon(partial(node.serve_stream, theirs, grpc=True))
-        client = _core.GrpcClient("node")
+        client = GrpcEngine("node")
         client.send(client.open_stream() or 0, "ConnectionSetupRequest", {}, b"{}")
         client.call("SubscribeServiceRequest", {}, json.dumps(phrases.subscribe("orders")).encode())
         await ours.send_all(client.take_output())

@@ -1,0 +1,328 @@
+"""The client side of one gRPC connection, without I/O: calls and received bytes in, messages and bytes out.
+
+The library ``h2`` speaks HTTP/2. This module adds the rules of gRPC, and the queues that flow control needs.
+"""
+
+import struct
+from collections import deque
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Final
+from urllib.parse import unquote_to_bytes
+
+from h2 import events as h2_events
+from h2.config import H2Configuration
+from h2.connection import H2Connection
+from h2.errors import ErrorCodes
+from h2.exceptions import ProtocolError, StreamClosedError
+from h2.settings import SettingCodes, Settings
+
+import nacos_core
+from nacos_core.client.grpc_messages import (
+    InvalidPayload,
+    MessageReader,
+    Status,
+    UnreadableMessage,
+    decode_payload,
+    encode_message,
+)
+
+_CALL_PATH: Final = b"/Request/request"
+_STREAM_PATH: Final = b"/BiRequestStream/requestBiStream"
+_STREAM_WINDOW_BYTES: Final = 256 * 1024
+_CONNECTION_WINDOW_BYTES: Final = 1024 * 1024
+_OPEN_CALLS_COUNT_MAX: Final = 1024
+"""Further calls wait, even if the server has no limit: ``h2`` scans all open calls whenever it opens one."""
+_STATUS_MESSAGE_BYTES_MAX: Final = 1024
+
+_FRAME_HEAD_BYTES: Final = 9
+_SETTINGS_FRAME, _GOAWAY_FRAME = 4, 7
+_GOAWAY_NUMBERS: Final = struct.Struct(">II")
+"""The last accepted call, and an error code."""
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    """A message from the server: the response to a call, or a push on the stream."""
+
+    call: int
+    type: str
+    body: bytes
+    """JSON."""
+
+
+@dataclass(frozen=True, slots=True)
+class Ended:
+    """The end of a call, after its last message. Cancelled calls have none."""
+
+    call: int
+    status: int
+    message: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class GoingAway:
+    """The server accepts no new calls on this connection. Accepted calls continue."""
+
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class Closed:
+    """The end of the connection and of all its calls. This is the last event."""
+
+    reason: str | None
+    """The error; None after a normal end."""
+
+
+Event = Message | Ended | GoingAway | Closed
+
+
+@dataclass(slots=True)
+class _Call:
+    path: bytes
+    unsent: deque[memoryview] = field(default_factory=deque)
+    reader: MessageReader = field(default_factory=MessageReader)
+    last_headers: dict[bytes, bytes] = field(default_factory=dict)
+
+
+class _Http2(H2Connection):
+    MAX_CLOSED_STREAMS = 4 * _OPEN_CALLS_COUNT_MAX
+    """Ended calls whose late frames are recognized. With the default, a client would grow by megabytes."""
+
+
+class GrpcEngine:
+    """One connection to the server at ``authority``, which is ``host:port``. ``is_encrypted``: the socket uses TLS.
+
+    After each method call, send the result of ``take_output``.
+    """
+
+    def __init__(self, authority: str, *, is_encrypted: bool = False) -> None:
+        self._headers = [
+            (b":method", b"POST"),
+            (b":scheme", b"https" if is_encrypted else b"http"),
+            (b":authority", authority.encode()),
+            (b"content-type", b"application/grpc"),
+            (b"te", b"trailers"),
+            (b"user-agent", f"nacos-core/{nacos_core.__version__}".encode()),
+        ]
+        self._http2 = _start_http2()
+        self._input = bytearray()
+        self._events: list[Event] = []
+        self._next_call = 1
+        self._waiting: dict[int, _Call] = {}
+        """Calls above the limit of open calls, in the order of their numbers."""
+        self._open: dict[int, _Call] = {}
+        self._has_server_settings = False
+        self._is_going_away = False
+        self._is_closed = False
+
+    def call(self, type: str, headers: Mapping[str, str], body: bytes) -> int | None:
+        """Start a call with one request. Return its number, or None if the connection accepts no more calls."""
+        return self._start(_Call(_CALL_PATH, deque([memoryview(encode_message(type, headers, body))])))
+
+    def open_stream(self) -> int | None:
+        """Open the stream for pushes. Return its number, or None if the connection accepts no more calls."""
+        return self._start(_Call(_STREAM_PATH))
+
+    def send(self, stream: int, type: str, headers: Mapping[str, str], body: bytes) -> None:
+        """Send a message on the stream. It is dropped if the stream has ended."""
+        if call := self._open.get(stream) or self._waiting.get(stream):
+            call.unsent.append(memoryview(encode_message(type, headers, body)))
+            if stream in self._open:
+                self._send_data(stream, call)
+
+    def cancel(self, call: int) -> None:
+        """Cancel a call and drop its response."""
+        self._waiting.pop(call, None)
+        if self._open.pop(call, None):
+            with suppress(StreamClosedError):  # both sides have ended it
+                self._http2.reset_stream(call, ErrorCodes.CANCEL)
+            self._open_waiting_calls()
+
+    def feed(self, data: bytes) -> list[Event]:
+        """Process received bytes and return the events."""
+        if not self._is_closed:
+            self._input += data
+            try:
+                while frame := self._take_frame():
+                    self._receive_frame(frame)
+            except ProtocolError as error:
+                self._close(f"the server violates HTTP/2: {error}" if self._has_server_settings else str(error))
+            except InvalidPayload as error:
+                self._close(f"the server sent an invalid message: {error}")
+        return self._take_events()
+
+    def closed_by_peer(self) -> list[Event]:
+        """Handle the end of the server's output and return the last events."""
+        if self._input:
+            self._close("the connection ended inside a frame")
+        elif not self._has_server_settings:
+            self._close("the server closed the connection without sending anything")
+        else:
+            self._close(None)
+        return self._take_events()
+
+    def take_output(self) -> bytes:
+        """Return the bytes to send."""
+        return self._http2.data_to_send()
+
+    def _start(self, call: _Call) -> int | None:
+        number = self._next_call
+        if self._is_closed or self._is_going_away or number > _Http2.HIGHEST_ALLOWED_STREAM_ID:
+            return None
+        self._next_call += 2
+        self._waiting[number] = call
+        self._open_waiting_calls()
+        return number
+
+    def _open_waiting_calls(self) -> None:
+        limit = min(self._http2.remote_settings.max_concurrent_streams, _OPEN_CALLS_COUNT_MAX)
+        while self._waiting and len(self._open) < limit and not self._is_going_away:
+            number = next(iter(self._waiting))
+            call = self._open[number] = self._waiting.pop(number)
+            self._http2.send_headers(number, [(b":path", call.path), *self._headers])
+            self._send_data(number, call)
+
+    def _send_data(self, number: int, call: _Call) -> None:
+        """Send the messages of a call as far as the server's windows allow."""
+        while call.unsent:
+            size = min(self._http2.local_flow_control_window(number), self._http2.max_outbound_frame_size)
+            if size <= 0:
+                return
+            message = call.unsent.popleft()
+            if len(message) > size:
+                call.unsent.appendleft(message[size:])
+            is_last = call.path == _CALL_PATH and not call.unsent
+            self._http2.send_data(number, bytes(message[:size]), end_stream=is_last)
+
+    def _take_frame(self) -> bytes | None:
+        """Remove the next frame from the input. Return None if it is incomplete."""
+        if len(self._input) < _FRAME_HEAD_BYTES:
+            return None
+        if not self._has_server_settings and self._input[3] != _SETTINGS_FRAME:
+            raise ProtocolError("the server does not speak HTTP/2")
+        length = int.from_bytes(self._input[:3])
+        if length > self._http2.max_inbound_frame_size:
+            raise ProtocolError("a frame is larger than the limit")
+        end = _FRAME_HEAD_BYTES + length
+        if len(self._input) < end:
+            return None
+        frame = bytes(self._input[:end])
+        del self._input[:end]
+        self._has_server_settings = True
+        return frame
+
+    def _receive_frame(self, frame: bytes) -> None:
+        # After GOAWAY, h2 refuses all frames, also the responses to accepted calls. So it never gets that frame.
+        if frame[3] == _GOAWAY_FRAME:
+            self._go_away(frame[_FRAME_HEAD_BYTES:])
+            return
+        for event in self._http2.receive_data(frame):
+            match event:
+                case h2_events.DataReceived():
+                    self._http2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
+                    self._receive_data(event.stream_id, event.data)
+                case h2_events.ResponseReceived() | h2_events.TrailersReceived():
+                    is_first = isinstance(event, h2_events.ResponseReceived)
+                    self._receive_headers(event.stream_id, dict(event.headers), is_first=is_first)
+                case h2_events.StreamEnded() if call := self._open.get(event.stream_id):
+                    self._end(event.stream_id, *_final_status(call))
+                case h2_events.StreamReset() if event.error_code == ErrorCodes.REFUSED_STREAM:
+                    self._end(event.stream_id, Status.UNAVAILABLE, "the server refused the call")
+                case h2_events.StreamReset():
+                    reason = f"the server reset the call with HTTP/2 error code {event.error_code:d}"
+                    self._end(event.stream_id, Status.INTERNAL, reason)
+                case h2_events.WindowUpdated() | h2_events.RemoteSettingsChanged():
+                    for number, call in self._open.items():
+                        self._send_data(number, call)
+                    self._open_waiting_calls()
+                case h2_events.RequestReceived():
+                    raise ProtocolError("received a frame for a call that was never opened")
+
+    def _receive_headers(self, number: int, headers: dict[bytes, bytes], *, is_first: bool) -> None:
+        if is_first and (refusal := _explain_refusal(headers)):
+            self._end(number, Status.UNAVAILABLE, refusal)
+        elif call := self._open.get(number):
+            call.last_headers = headers
+
+    def _receive_data(self, number: int, data: bytes) -> None:
+        if call := self._open.get(number):
+            call.last_headers = {}  # a status counts only after the last message
+            try:
+                for message in call.reader.feed(data):
+                    self._events.append(Message(number, *decode_payload(message)))
+            except UnreadableMessage as error:
+                self._end(number, error.status, str(error))
+
+    def _go_away(self, payload: bytes) -> None:
+        if len(payload) < _GOAWAY_NUMBERS.size:
+            raise ProtocolError("a GOAWAY frame is too short")
+        last_accepted = _GOAWAY_NUMBERS.unpack_from(payload)[0] & _Http2.HIGHEST_ALLOWED_STREAM_ID
+        is_first, self._is_going_away = not self._is_going_away, True
+        for number in [*(number for number in self._open if number > last_accepted), *self._waiting]:
+            self._end(number, Status.UNAVAILABLE, "the server is going away")
+        if is_first:
+            self._events.append(GoingAway(payload[_GOAWAY_NUMBERS.size :].decode(errors="replace")))
+
+    def _end(self, number: int, status: int, message: str) -> None:
+        if number in self._open or number in self._waiting:
+            self._events.append(Ended(number, status, message))
+            self.cancel(number)
+
+    def _close(self, reason: str | None) -> None:
+        if not self._is_closed:
+            self._is_closed = True
+            self._input.clear()
+            self._open.clear()
+            self._waiting.clear()
+            self._events.append(Closed(reason))
+
+    def _take_events(self) -> list[Event]:
+        events, self._events = self._events, []
+        return events
+
+
+def _start_http2() -> H2Connection:
+    # The headers of requests are constants, and ``_explain_refusal`` checks those of responses.
+    config = H2Configuration(
+        validate_outbound_headers=False,
+        normalize_outbound_headers=False,
+        validate_inbound_headers=False,
+        normalize_inbound_headers=False,
+    )
+    http2 = _Http2(config)
+    settings = {SettingCodes.ENABLE_PUSH: 0, SettingCodes.INITIAL_WINDOW_SIZE: _STREAM_WINDOW_BYTES}
+    settings[SettingCodes.MAX_HEADER_LIST_SIZE] = _Http2.DEFAULT_MAX_HEADER_LIST_SIZE
+    window_increment = _CONNECTION_WINDOW_BYTES - http2.inbound_flow_control_window
+    http2.local_settings = Settings(client=True, initial_values=settings)
+    http2.initiate_connection()
+    http2.increment_flow_control_window(window_increment)
+    return http2
+
+
+def _explain_refusal(headers: dict[bytes, bytes]) -> str:
+    """Return why these headers do not begin a gRPC response; empty if they do."""
+    http_status = headers.get(b":status", b"")
+    if not http_status.isdigit():
+        return "the response has no HTTP status"
+    if http_status != b"200":
+        return f"the server responded with HTTP status {http_status.decode()}"
+    if b"grpc-status" not in headers and not headers.get(b"content-type", b"").startswith(b"application/grpc"):
+        return "the response is not gRPC"
+    return ""
+
+
+def _final_status(call: _Call) -> tuple[int, str]:
+    """Return code and text of the status of a call whose response has ended."""
+    code = call.last_headers.get(b"grpc-status")
+    if code is None:
+        return Status.INTERNAL, "the response ended without a status"
+    status = int(code) if code.isdigit() and len(code) <= 3 else Status.UNKNOWN
+    if status != Status.OK:
+        text = call.last_headers.get(b"grpc-message", b"")[:_STATUS_MESSAGE_BYTES_MAX]
+        return status, unquote_to_bytes(text).decode(errors="replace")
+    if call.reader.is_inside_message:
+        return Status.INTERNAL, "the response ended inside a message"
+    return Status.OK, ""
