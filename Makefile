@@ -6,7 +6,7 @@ SHELL := /bin/sh
 .NOTPARALLEL:
 .DEFAULT_GOAL := build
 .PHONY: build test-build optimized serve verify fix bench compare threads cluster-bench scale load notices api clean
-.PHONY: generator tls-bench encryption-bench restart-bench site-bench
+.PHONY: generator tls-bench encryption-bench restart-bench site-bench client-bench
 
 # The first suitable interpreter on PATH: new enough, with TLS for downloads and with venv.
 PYTHON ?= $(shell IFS=:; for folder in $$PATH; do \
@@ -233,6 +233,10 @@ tls-bench: build generator .venv/.test-tools
 ## restart-bench: measure the start, and a restart after a crash with 250,000 configurations
 restart-bench: build
 	$(BIN)/python benches/restart.py $(ARGS)
+
+## client-bench: measure the Python client beside another version and nacos-sdk-python
+client-bench: build
+	$(BIN)/python benches/client.py $(ARGS)
 
 ## cluster-bench: measure leader failures, writes and recovery of a three-node cluster
 cluster-bench: build generator
