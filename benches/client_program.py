@@ -13,7 +13,7 @@ import time
 from typing import Any
 
 DATA_ID, GROUP, SERVICE = "app.txt", "DEFAULT_GROUP", "orders"
-READS_COUNT = 500
+READS_COUNT = 300
 PUSHES_COUNT = 8
 
 

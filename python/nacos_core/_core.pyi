@@ -24,10 +24,6 @@ __all__ = [
     "THREADS_COUNT_MAX",
     "Access",
     "Appended",
-    "ClientClosed",
-    "ClientEnded",
-    "ClientGoingAway",
-    "ClientMessage",
     "ConfigSearch",
     "ConfigView",
     "Configs",
@@ -47,7 +43,6 @@ __all__ = [
     "Frozen",
     "FuzzyWatched",
     "GrayView",
-    "GrpcClient",
     "GrpcRequest",
     "HistoryEvent",
     "HttpRequest",
@@ -1896,74 +1891,6 @@ class SimulatedDisk:
 
 def unpack(packed: bytes) -> list[tuple[int, bytes]]:
     """Return term and payload of each entry in a blob of `Log.pack`. Raise ValueError if it is malformed."""
-
-# --- the client's side -------------------------------------------------------------------------------------------
-
-@final
-class ClientMessage:
-    """A message from the server: the response to a call, or a push on the stream."""
-
-    @property
-    def call(self) -> int: ...
-    @property
-    def type(self) -> str:
-        """Type name of the body, which is the simple class name in the Java server."""
-    @property
-    def body(self) -> bytes:
-        """JSON."""
-
-@final
-class ClientEnded:
-    """A call has ended, after its last message."""
-
-    @property
-    def call(self) -> int: ...
-    @property
-    def status(self) -> int:
-        """gRPC status code; 0 is success."""
-    @property
-    def message(self) -> str: ...
-
-@final
-class ClientGoingAway:
-    """The server accepts no new calls on this connection. Accepted calls continue."""
-
-    @property
-    def reason(self) -> str: ...
-
-@final
-class ClientClosed:
-    """The connection has ended, with all its calls. This is the last event."""
-
-    @property
-    def reason(self) -> str | None:
-        """The error; None after a normal end."""
-
-@final
-class GrpcClient:
-    """One gRPC connection to a server, without its socket: calls and received bytes in, messages and bytes out.
-
-    After each method call, send the result of `take_output()`.
-    """
-
-    def __new__(cls, authority: str, *, is_encrypted: bool = False) -> GrpcClient:
-        """Create a connection. `authority` is `host:port` of the server. `is_encrypted`: the socket uses TLS."""
-    def call(self, type: str, headers: Mapping[str, str], body: bytes) -> int | None:
-        """Start a unary call with a Nacos payload. Return its number, or None if no more calls are accepted."""
-    def open_stream(self) -> int | None:
-        """Open the stream for pushes and acknowledgements. Return its number, or None if the connection accepts no more
-        calls.
-        """
-    def send(self, stream: int, type: str, headers: Mapping[str, str], body: bytes) -> None:
-        """Send a Nacos payload on the stream. It is dropped if the stream has ended."""
-    def cancel(self, call: int) -> None:
-        """Cancel a call and drop its response."""
-    def feed(self, data: bytes) -> list[ClientMessage | ClientEnded | ClientGoingAway | ClientClosed]:
-        """Process received bytes and return the events. Raise ValueError if the server sent an invalid message."""
-    def closed_by_peer(self) -> list[ClientMessage | ClientEnded | ClientGoingAway | ClientClosed]:
-        """Handle the end of the server's output and return the last events."""
-    def take_output(self) -> bytes:
-        """Return the bytes to send."""
 
 # --- TLS -----------------------------------------------------------------------------------------------------------
 

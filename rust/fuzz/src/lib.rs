@@ -5,8 +5,6 @@ use nacos_core::serve::{Hub, HubSettings, Owner};
 pub const NOW_MS: u64 = 1_000_000;
 /// The first bytes of an HTTP/2 client: the preface and empty settings.
 pub const CLIENT_OPENING: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
-/// The first bytes of an HTTP/2 server: empty settings.
-pub const SERVER_OPENING: &[u8] = b"\0\0\0\x04\0\0\0\0\0";
 
 /// Return a hub that is ready and needs no tokens.
 pub fn hub() -> Hub {

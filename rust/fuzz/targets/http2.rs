@@ -1,9 +1,8 @@
-//! Frames of HTTP/2, for the server, its router and the client. The same bytes in any pieces give the same events.
+//! Frames of HTTP/2, for the server and its router. The same bytes in any pieces give the same events.
 #![no_main]
 
-use nacos_core::grpc::client::GrpcClient;
 use nacos_core::grpc::{Grpc, GrpcEvent};
-use nacos_fuzz::{CLIENT_OPENING, SERVER_OPENING, pieces};
+use nacos_fuzz::{CLIENT_OPENING, pieces};
 
 fn server_events<'a>(pieces: impl Iterator<Item = &'a [u8]>) -> Vec<GrpcEvent> {
     let (mut server, mut events) = (Grpc::new(), Vec::new());
@@ -17,12 +16,4 @@ libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     assert_eq!(server_events([input].into_iter()), server_events(pieces(input)));
     let (start, rest) = input.split_at(input.len() / 2);
     nacos_fuzz::serve(&[CLIENT_OPENING, start, rest]);
-
-    let mut client = GrpcClient::new("host", false);
-    client.open_stream();
-    client.call(vec![0; 100].into());
-    client.feed(SERVER_OPENING);
-    pieces(input).for_each(|piece| client.feed(piece));
-    client.closed_by_peer();
-    client.poll(&mut Vec::new());
 });

@@ -12,7 +12,6 @@ mod events;
 mod finished;
 mod frozen;
 mod grays;
-mod grpc_client;
 mod hub;
 mod log;
 mod metrics;
@@ -52,8 +51,6 @@ mod _core {
     use super::frozen::{Frozen, Pieces};
     #[pymodule_export]
     use super::grays::{GrayView, check_gray_rule};
-    #[pymodule_export]
-    use super::grpc_client::{ClientClosed, ClientEnded, ClientGoingAway, ClientMessage, GrpcClient};
     #[pymodule_export]
     use super::hub::{
         Access, Configs, Connections, Distro, Hub, Naming, find_key_error, has_more_values, parse_metadata, read_flag,

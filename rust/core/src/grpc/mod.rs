@@ -5,7 +5,6 @@
 //! the `Payload` message that wraps all of them.
 
 mod call;
-pub mod client;
 mod engine;
 mod flow;
 mod frame;
@@ -19,7 +18,7 @@ mod send;
 mod shared;
 mod status;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 pub use engine::Grpc;
 pub use shared::SharedMessage;
@@ -45,13 +44,6 @@ impl Method {
             b"/Request/request" => Some(Self::Request),
             b"/BiRequestStream/requestBiStream" => Some(Self::BiRequestStream),
             _ => None,
-        }
-    }
-
-    fn path(self) -> &'static str {
-        match self {
-            Self::Request => "/Request/request",
-            Self::BiRequestStream => "/BiRequestStream/requestBiStream",
         }
     }
 }

@@ -178,7 +178,12 @@ pub fn encode_parts(kind: &str, body: &[&[u8]]) -> Bytes {
 }
 
 /// Encode a request with headers.
-pub fn encode_request<'a>(kind: &str, headers: impl IntoIterator<Item = (&'a str, &'a str)>, body: &[u8]) -> Bytes {
+#[cfg(test)]
+pub(crate) fn encode_request<'a>(
+    kind: &str,
+    headers: impl IntoIterator<Item = (&'a str, &'a str)>,
+    body: &[u8],
+) -> Bytes {
     let mut metadata = Vec::with_capacity(field_len(kind.len()));
     put_field(&mut metadata, 3, kind.as_bytes());
     for (name, value) in headers {
@@ -232,6 +237,7 @@ fn varint_len(value: usize) -> usize {
     (usize::BITS - (value | 1).leading_zeros()).div_ceil(7) as usize
 }
 
+#[cfg(test)]
 fn put_field(out: &mut impl BufMut, number: u8, content: &[u8]) {
     put_key(out, number, content.len());
     out.put_slice(content);

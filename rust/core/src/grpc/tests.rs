@@ -1,11 +1,12 @@
 //! Tests the server with the client of the `h2` crate, in memory. Input arrives complete or in pieces.
 
+pub(crate) mod caller;
 mod client;
 mod flow;
 mod limits;
 mod payload;
 mod random;
-pub(in crate::grpc) mod raw;
+mod raw;
 
 use super::{Grpc, GrpcEvent, Method, Status};
 use crate::limits::GRPC_MESSAGE_BYTES_MAX;

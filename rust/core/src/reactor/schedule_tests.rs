@@ -14,8 +14,8 @@ use shuttle::{Runner, thread};
 use super::threads_tests::{NOW_MS, settings};
 use super::{Hubs, Reactor};
 use crate::configs::{Config, KeyParts};
-use crate::grpc::client::GrpcClient;
 use crate::grpc::payload;
+use crate::grpc::tests::caller::Caller;
 use crate::limits;
 use crate::registry::Registry;
 use crate::serve::{Budgets, ConnectionId, Event, Hub, HubSettings, Owner};
@@ -264,11 +264,9 @@ fn revoked_token_never_allows_pushes_again() {
     explore_with(HubSettings { require_tokens: true, ..settings() }, |hubs, _| {
         hubs.lock().set_user("ann", None);
         hubs.lock().allow_token("token", "ann", u64::MAX);
-        let mut client = GrpcClient::new("h", false);
-        let stream = client.open_stream().expect("a stream");
-        client.send(stream, payload::encode("ConnectionSetupRequest", b"{}"));
+        let mut client = Caller::new(&payload::encode("ConnectionSetupRequest", b"{}"));
         let setup = client.take_output();
-        client.call(payload::encode_request("ServiceListRequest", [("accessToken", "token")], b"{}"));
+        client.call(&payload::encode_request("ServiceListRequest", [("accessToken", "token")], b"{}"));
         let (request, own) = (client.take_output(), Arc::clone(hubs));
         let thread = thread::spawn(move || {
             let id = own.with_own_hub(1, |hub| hub.open(Owner::Reactor(0), ("10.0.0.9", 1), true, NOW_MS));

@@ -1,5 +1,4 @@
-//! Receiving side of HPACK (RFC 7541), reduced to the headers that this server uses. The client's part is in
-//! `response`.
+//! Receiving side of HPACK (RFC 7541), reduced to the headers that this server uses.
 //!
 //! Every header must be decoded, because it may enter the table that later requests refer to. But only a few headers
 //! are used, so the table stores the meaning of each entry instead of its text. An entry takes twelve bytes and no
@@ -7,14 +6,12 @@
 
 mod field;
 mod huffman;
-mod response;
 #[cfg(test)]
 mod tests;
 
 use crate::grpc::Method;
 use crate::limits::GRPC_HEADER_TABLE_BYTES_MAX;
 use field::{Entry, Field, Name, STATIC, STATIC_COUNT};
-pub(super) use response::ResponseHead;
 use std::collections::VecDeque;
 
 /// The header block cannot be decoded. This ends the connection, because the tables of both sides may now differ.

@@ -218,12 +218,10 @@ mod tests {
 
     #[test]
     fn large_push_follows_output_that_filled_the_session() {
-        use crate::grpc::{SharedMessage, client::GrpcClient, payload};
+        use crate::grpc::{SharedMessage, payload, tests::caller::Caller};
         let mut setting = Setting::new(false, false);
         let (mut tls, id) = (setting.client(false, b"h2"), open(&mut setting.hub));
-        let mut client = GrpcClient::new("h:1", true);
-        let stream = client.open_stream().expect("a stream");
-        client.send(stream, payload::encode("ConnectionSetupRequest", b"{}"));
+        let mut client = Caller::new(&payload::encode("ConnectionSetupRequest", b"{}"));
         setting.talk(id, &mut tls);
         tls.writer().write_all(&client.take_output()).expect("memory");
         let mut bytes = Vec::new();

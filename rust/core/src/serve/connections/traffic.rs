@@ -147,8 +147,8 @@ impl Hub {
 mod tests {
     use super::*;
     use crate::configs::Config;
-    use crate::grpc::client::{ClientEvent, GrpcClient};
     use crate::grpc::payload;
+    use crate::grpc::tests::caller::Caller;
     use crate::serve::tests::{INSTANCE, body, exchange, hub, open, post, status, text};
 
     const FORM: &str = "serviceName=orders&ip=10.1.1.1&port=80";
@@ -286,21 +286,20 @@ mod tests {
     /// A gRPC client that is connected to a hub.
     struct Connected {
         id: ConnectionId,
-        engine: GrpcClient,
+        engine: Caller,
     }
 
     impl Connected {
         fn new(hub: &mut Hub) -> Self {
-            let mut client = Self { id: open(hub), engine: GrpcClient::new("h:1", false) };
-            let stream = client.engine.open_stream().expect("a stream");
-            client.engine.send(stream, payload::encode("ConnectionSetupRequest", b"{}"));
+            let engine = Caller::new(&payload::encode("ConnectionSetupRequest", b"{}"));
+            let mut client = Self { id: open(hub), engine };
             client.exchange(hub);
             assert!(matches!(hub.take_events().as_slice(), [Event::ConnectionReady(_)]), "the setup is not held back");
             client
         }
 
         fn call(&mut self, hub: &mut Hub, kind: &str, body: &str) -> CallId {
-            self.engine.call(payload::encode(kind, body.as_bytes())).expect("a call");
+            self.engine.call(&payload::encode(kind, body.as_bytes()));
             self.exchange(hub);
             let (id, call, shown_kind) = shown(hub);
             assert_eq!((id, shown_kind.as_str()), (self.id, kind));
@@ -310,15 +309,10 @@ mod tests {
         /// Pass on all bytes, and return the calls of the received messages with their JSON.
         fn exchange(&mut self, hub: &mut Hub) -> Vec<(CallId, String)> {
             hub.feed(self.id, &self.engine.take_output(), 2_000);
-            self.engine.feed(&std::mem::take(hub.output(self.id).expect("open")));
-            let mut events = Vec::new();
-            self.engine.poll(&mut events);
-            let messages = events.into_iter().filter_map(|event| match event {
-                ClientEvent::Message { call, message } => {
-                    let payload = payload::Payload::decode(&message).expect("a payload");
-                    Some((call, String::from_utf8(payload.body.to_vec()).expect("text")))
-                }
-                _ => None,
+            let messages = self.engine.feed(&std::mem::take(hub.output(self.id).expect("open")));
+            let messages = messages.into_iter().map(|(call, message)| {
+                let payload = payload::Payload::decode(&message).expect("a payload");
+                (call, String::from_utf8(payload.body.to_vec()).expect("text"))
             });
             messages.collect()
         }
@@ -351,11 +345,7 @@ mod tests {
         hub.route_shown(client.id, call, 2_000);
         assert_eq!(client.exchange(&mut hub), []);
         assert!(hub.wants_close(client.id));
-        client.engine.closed_by_peer();
-        let mut events = Vec::new();
-        client.engine.poll(&mut events);
-        let [ClientEvent::Closed { reason: Some(reason) }] = events.as_slice() else { panic!("{events:?}") };
-        assert!(reason.contains("inside a frame"), "{reason}");
+        assert!(client.engine.is_inside_frame());
     }
 
     #[test]
