@@ -38,6 +38,7 @@ class Registration:
             the address at which the server listens.
         group, cluster, weight, metadata: as for ``naming.register``.
         drain_seconds: time between the removal of the instance and the stop of the server, after SIGTERM.
+        secure: mark the instance as one that uses TLS, so that Python and Spring call it with ``https://``.
     """
 
     def __init__(
@@ -53,9 +54,12 @@ class Registration:
         weight: float = 1.0,
         metadata: Mapping[str, str] | None = None,
         drain_seconds: float = DRAIN_SECONDS,
+        secure: bool = False,
     ) -> None:
         self.app = app
-        self._presence = partial(Presence, service, client, ip, port, group, cluster, weight, metadata, drain_seconds)
+        self._presence = partial(
+            Presence, service, client, ip, port, group, cluster, weight, metadata, drain_seconds, secure
+        )
         self._service = service
         self._expects_lifespan = True
 

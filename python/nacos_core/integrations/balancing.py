@@ -1,6 +1,5 @@
 """Calls by service name, for any HTTP library: which hosts are services, which instance is next, when to retry."""
 
-import ipaddress
 import os
 import random
 import re
@@ -14,15 +13,14 @@ import anyio.to_thread
 from nacos_core.client import Client, ClientError, Instance, ServiceName, threads
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.errors import SettingsError
+from nacos_core.integrations.targets import Address, Target, address_of, is_ip, list_targets
 from nacos_core.system.clock import monotonic_seconds
 
 _AVOID_SECONDS: Final = 10.0
 """Time for which an instance that has failed gets calls only if there is no other."""
-_AVOIDED_COUNT_MAX: Final = 1000
+_REMEMBERED_COUNT_MAX: Final = 1000
 _IDEMPOTENT: Final = frozenset({"GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"})
 _UNAVAILABLE: Final = frozenset({502, 503, 504})
-
-Address = tuple[str, int]
 
 
 class NoInstance(ClientError):
@@ -33,6 +31,8 @@ class Failure(Enum):
     """The ways in which an attempt fails."""
 
     NOT_SENT = auto()
+    CERTIFICATE = auto()
+    """The certificate of the instance was refused, so nothing was sent."""
     BROKEN = auto()
     """The connection ended without a response."""
     UNAVAILABLE = auto()
@@ -71,6 +71,8 @@ class Balancer:
             if self._services.setdefault(host.lower(), service) != service:
                 raise SettingsError(f"two services have the host {host.lower()!r}: use services={{'HOST': {text!r}}}")
         self._avoided: dict[Address, float] = {}
+        self._misnamed: dict[Target, None] = {}
+        """Targets whose certificate was refused. The other name of their instance is tried first."""
         self._lock = threads.new_lock()
         self._rng = random.Random()
         self._process_id = os.getpid()
@@ -84,14 +86,14 @@ class Balancer:
                     self._rng.seed()  # or all workers would choose the same instances
                     self._process_id = os.getpid()
 
-    def start_call(self, host: str, port: int | None, method: str, *, can_resend: bool) -> "Call | None":
+    def start_call(self, scheme: str, host: str, port: int | None, method: str, *, can_resend: bool) -> "Call | None":
         """Return a call of the service that a host names; None if the host is an address.
 
         Raises:
             SettingsError: the host may be a service as well as a name in DNS.
         """
         service = self._services.get(host)
-        if service is None and _is_address(host):
+        if service is None and (host == "localhost" or is_ip(host)):
             return None
         if service is None and "." in host:
             raise SettingsError(
@@ -99,16 +101,17 @@ class Balancer:
             )
         if port is not None:
             raise SettingsError(f"a service has no port, got {host}:{port}: remove it, or mount a plain transport")
-        return Call(self, service or ServiceName(self._group, host), can_resend and method.upper() in _IDEMPOTENT)
+        is_repeatable = can_resend and method.upper() in _IDEMPOTENT
+        return Call(self, service or ServiceName(self._group, host), scheme, host, is_repeatable)
 
-    def choose(self, instances: Sequence[Instance]) -> Address:
+    def choose(self, instances: Sequence[Instance]) -> Instance:
         """Choose by weight: among instances that have not just failed, and of these among the preferred cluster."""
         if self._avoided:
             now = monotonic_seconds()
-            instances = [each for each in instances if self._avoided.get(_address(each), 0) <= now] or instances
+            instances = [each for each in instances if self._avoided.get(address_of(each), 0) <= now] or instances
         if self._cluster is not None:
             instances = [each for each in instances if each.cluster == self._cluster] or instances
-        return _address(self._rng.choices(instances, [each.weight for each in instances])[0])
+        return self._rng.choices(instances, [each.weight for each in instances])[0]
 
     def report(self, address: Address, *, has_failed: bool) -> None:
         """Note the result of an attempt."""
@@ -116,18 +119,29 @@ class Balancer:
             self._avoided.pop(address, None)
             if has_failed:
                 self._avoided[address] = monotonic_seconds() + _AVOID_SECONDS
-                if len(self._avoided) > _AVOIDED_COUNT_MAX:
+                if len(self._avoided) > _REMEMBERED_COUNT_MAX:
                     del self._avoided[next(iter(self._avoided))]
+
+    def report_name(self, refused: Target, other: Target) -> None:
+        """Note that the certificate of an instance may have its other name. That saves later calls a handshake."""
+        with self._lock:
+            self._misnamed.pop(other, None)
+            self._misnamed[refused] = None
+            if len(self._misnamed) > _REMEMBERED_COUNT_MAX:
+                del self._misnamed[next(iter(self._misnamed))]
 
 
 class Call:
     """The attempts of one request. ``find`` or ``find_async`` comes first."""
 
-    address: Address
-    """The instance for the next attempt."""
+    target: Target
+    """The destination of the next attempt."""
 
-    def __init__(self, balancer: Balancer, service: ServiceName, is_repeatable: bool) -> None:
+    def __init__(self, balancer: Balancer, service: ServiceName, scheme: str, host: str, is_repeatable: bool) -> None:
         self._balancer, self._service, self._is_repeatable = balancer, service, is_repeatable
+        self._scheme, self._host = scheme, host
+        self._targets: list[Target] = []
+        """The ways to reach the chosen instance."""
         self._instances: Sequence[Instance] = ()
         self._tried: list[Address] = []
 
@@ -137,7 +151,7 @@ class Call:
         if not isinstance(client, BlockingClient):
             raise SettingsError("blocking calls need a client of nacos_core.connect")
         if not (found := self._peek()):
-            with self._explain():
+            with self._explain_lookup():
                 loop, naming = client.naming._find()
                 found = loop.wait_for(naming._find_usable(self._service.name, self._service.group))
         self._start(found)
@@ -150,26 +164,49 @@ class Call:
         elif isinstance(client, BlockingClient):
             await anyio.to_thread.run_sync(self.find, abandon_on_cancel=True)
         else:
-            with self._explain():
+            with self._explain_lookup():
                 found = await client.naming._find_usable(self._service.name, self._service.group)
             self._start(found)
 
+    def refuse_address(self) -> NoInstance:
+        """Return the error for an instance to which no connection can be made."""
+        return self._balancer.error_type(f"{self._describe()} has an invalid address: {self.target.authority!r}")
+
+    def restore_location(self, location: str) -> str:
+        """Return the target of a redirect as the caller would name it."""
+        if not self.target.is_addressed:
+            return location
+        return self.target.restore_location(location, f"{self._scheme}://{self._host}")
+
+    def explain(self, error: Exception) -> None:
+        """Add a note to the last error if the call used TLS although its URL does not say so."""
+        if self.target.scheme != self._scheme:
+            error.add_note(
+                f"The instance {self.target.authority} of {self._describe()} is marked secure. It must use TLS, with a"
+                f" trusted certificate for {self._host} or {self.target.address[0]}."
+            )
+
     def retry_after_status(self, status: int) -> bool:
-        """Note a response. Return whether to send the request again, to the new ``address``."""
+        """Note a response. Return whether to send the request again, to the new ``target``."""
         if status in _UNAVAILABLE:
             return self.retry_after(Failure.UNAVAILABLE)
-        self._balancer.report(self.address, has_failed=False)
+        self._balancer.report(self.target.address, has_failed=False)
         return False
 
     def retry_after(self, failure: Failure) -> bool:
-        """Note a failure. Return whether to send the request again, to the new ``address``."""
-        self._balancer.report(self.address, has_failed=True)
-        self._tried.append(self.address)
-        is_safe = failure is Failure.NOT_SENT or (self._is_repeatable and failure is not Failure.SLOW)
+        """Note a failure. Return whether to send the request again, to the new ``target``."""
+        if failure is Failure.CERTIFICATE and self.target is not self._targets[-1]:
+            self._balancer.report_name(self.target, self._targets[-1])
+            self.target = self._targets[-1]
+            return True
+        self._balancer.report(self.target.address, has_failed=True)
+        self._tried.append(self.target.address)
+        is_unsent = failure in (Failure.NOT_SENT, Failure.CERTIFICATE)
+        is_safe = is_unsent or (self._is_repeatable and failure is not Failure.SLOW)
         if not is_safe or len(self._tried) >= self._balancer.attempts:
             return False
-        if others := [each for each in self._peek() or self._instances if _address(each) not in self._tried]:
-            self.address = self._balancer.choose(others)
+        if others := [each for each in self._peek() or self._instances if address_of(each) not in self._tried]:
+            self._choose(others)
             return True
         return failure is Failure.BROKEN  # the instance may only have closed an idle connection
 
@@ -184,10 +221,15 @@ class Call:
         if not self._instances:
             hint = "" if self._service in self._balancer._services.values() else _HINT
             raise self._balancer.error_type(f"{self._describe()} has no healthy, enabled instance with a weight{hint}")
-        self.address = self._balancer.choose(self._instances)
+        self._choose(self._instances)
+
+    def _choose(self, instances: Sequence[Instance]) -> None:
+        targets = list_targets(self._balancer.choose(instances), self._scheme, self._host)
+        self._targets = sorted(targets, key=lambda each: each in self._balancer._misnamed)
+        self.target = self._targets[0]
 
     @contextmanager
-    def _explain(self) -> Iterator[None]:
+    def _explain_lookup(self) -> Iterator[None]:
         try:
             yield
         except ClientError as error:
@@ -199,17 +241,3 @@ class Call:
 
 
 _HINT: Final = "; if its name has capitals, list it in services=[...]"
-
-
-def _address(instance: Instance) -> Address:
-    return instance.ip.strip("[]"), instance.port  # Spring registers IPv6 addresses in brackets
-
-
-def _is_address(host: str) -> bool:
-    if not (host[-1:].isdigit() or ":" in host):
-        return host == "localhost"
-    try:
-        ipaddress.ip_address(host)
-    except ValueError:
-        return False
-    return True

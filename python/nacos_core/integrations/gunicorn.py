@@ -29,6 +29,7 @@ def register(
     weight: float = 1.0,
     metadata: Mapping[str, str] | None = None,
     drain_seconds: float = DRAIN_SECONDS,
+    secure: bool = False,
 ) -> Callable[[Any], None]:
     """Return a hook for ``when_ready`` in ``gunicorn.conf.py``. The arguments are those of ``Registration``.
 
@@ -44,6 +45,7 @@ def register(
         weight=weight,
         metadata=metadata,
         drain_seconds=drain_seconds,
+        secure=secure,
     )
 
     def when_ready(master: Any) -> None:

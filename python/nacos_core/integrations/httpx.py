@@ -1,12 +1,15 @@
 """Calls by service name with httpx (docs/python.md)."""
 
-from collections.abc import Iterable, Mapping
+import ssl
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Final
 
 import httpx
 
 from nacos_core.client import Client
 from nacos_core.client.blocking import BlockingClient
+from nacos_core.client.errors import reason_of
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 from nacos_core.integrations import balancing
@@ -18,6 +21,45 @@ _LIMITS: Final = httpx.Limits(max_connections=100, max_keepalive_connections=20,
 
 class NoInstance(balancing.NoInstance, httpx.ConnectError):
     """A service has no usable instance, or its instances are not known. Nothing was sent."""
+
+
+class InvalidCall(SettingsError, httpx.TransportError):
+    """The host may be a service or a web site, or the transport does not fit the call. Nothing was sent."""
+
+
+class _TlsError(httpx.ReadError, ssl.SSLError):
+    """An error of TLS after the handshake, which the asynchronous transport of httpx does not translate."""
+
+    __str__ = Exception.__str__
+
+
+class _NamedHost(bytes):
+    """The host of an instance, with the name for which its certificate is checked.
+
+    httpcore checks a certificate only when it connects, and reuses a connection if scheme, host and port are equal.
+    These hosts are equal only if the names are, so each name has its own connections, also in the user's transport.
+    """
+
+    name: str
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _NamedHost) and self.name == other.name and super().__eq__(other)
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    __hash__ = bytes.__hash__
+
+
+class _NamedUrl(httpx.URL):
+    def __init__(self, url: httpx.URL, name: str) -> None:
+        super().__init__(url)
+        self._named_host = _NamedHost(url.raw_host)
+        self._named_host.name = name
+
+    @property
+    def raw_host(self) -> bytes:
+        return self._named_host
 
 
 class ServiceTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
@@ -55,38 +97,44 @@ class ServiceTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
     def handle_request(self, request: httpx.Request) -> httpx.Response:
         """Send a request of ``httpx.Client``."""
         if not isinstance(self._blocking, httpx.BaseTransport):
-            raise SettingsError("httpx.Client needs a blocking transport, such as httpx.HTTPTransport")
+            raise InvalidCall("httpx.Client needs a blocking transport, such as httpx.HTTPTransport")
         self._balancer.notice_fork(self.close)
-        if (call := self._start_call(request)) is None:
-            return self._blocking.handle_request(request)
-        call.find()
+        with _translate_errors():
+            if (call := self._start_call(request)) is None:
+                return self._blocking.handle_request(request)
+            call.find()
         while True:
             try:
-                response = self._blocking.handle_request(_direct(request, call))
+                with _translate_errors():
+                    response = self._blocking.handle_request(_direct(request, call))
             except httpx.TransportError as error:
                 if not _retry_after(error, call):
+                    call.explain(error)
                     raise
             else:
                 if not call.retry_after_status(response.status_code):
-                    return response
+                    return _restore(response, call)
                 response.close()
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         """Send a request of ``httpx.AsyncClient``."""
         if not isinstance(self._asynchronous, httpx.AsyncBaseTransport):
-            raise SettingsError("httpx.AsyncClient needs an asynchronous transport, such as httpx.AsyncHTTPTransport")
-        if (call := self._start_call(request)) is None:
-            return await self._asynchronous.handle_async_request(request)
-        await call.find_async()
+            raise InvalidCall("httpx.AsyncClient needs an asynchronous transport, such as httpx.AsyncHTTPTransport")
+        with _translate_errors():
+            if (call := self._start_call(request)) is None:
+                return await self._asynchronous.handle_async_request(request)
+            await call.find_async()
         while True:
             try:
-                response = await self._asynchronous.handle_async_request(_direct(request, call))
+                with _translate_errors():
+                    response = await self._asynchronous.handle_async_request(_direct(request, call))
             except httpx.TransportError as error:
                 if not _retry_after(error, call):
+                    call.explain(error)
                     raise
             else:
                 if not call.retry_after_status(response.status_code):
-                    return response
+                    return _restore(response, call)
                 await response.aclose()
 
     def close(self) -> None:
@@ -100,24 +148,59 @@ class ServiceTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
             await self._asynchronous.aclose()
 
     def _start_call(self, request: httpx.Request) -> Call | None:
-        can_resend = isinstance(request.stream, httpx.ByteStream)
-        return self._balancer.start_call(request.url.host, request.url.port, request.method, can_resend=can_resend)
+        url, can_resend = request.url, isinstance(request.stream, httpx.ByteStream)
+        return self._balancer.start_call(url.scheme, url.host, url.port, request.method, can_resend=can_resend)
+
+
+@contextmanager
+def _translate_errors() -> Iterator[None]:
+    try:
+        yield
+    except SettingsError as error:
+        raise InvalidCall(str(error)) from None
+    except ssl.SSLError as error:
+        raise _TlsError(str(error)) from error
+    except httpx.ConnectError as error:
+        error.args = (reason_of(error),)  # on trio, a failed handshake has no text
+        raise
 
 
 def _direct(request: httpx.Request, call: Call) -> httpx.Request:
-    """Return a copy for the chosen instance. The Host header and the name for TLS remain those of the service."""
-    host, port = call.address
-    return httpx.Request(
-        request.method,
-        request.url.copy_with(host=host, port=port),
-        headers=request.headers,
-        stream=request.stream,
-        extensions={"sni_hostname": request.url.host, **request.extensions},
-    )
+    """Return a copy for the chosen instance."""
+    target = call.target
+    if not target.is_valid:
+        raise call.refuse_address()
+    try:
+        url = request.url.copy_with(scheme=target.scheme, host=target.address[0], port=target.address[1])
+    except httpx.InvalidURL as error:
+        raise call.refuse_address() from error
+    extensions = {"sni_hostname": target.name, **request.extensions}
+    copy = httpx.Request(request.method, url, headers=request.headers, stream=request.stream, extensions=extensions)
+    if target.is_addressed and copy.headers.get("Host") == request.url.netloc.decode():
+        copy.headers["Host"] = url.netloc.decode()
+    if target.scheme in ("https", "wss"):
+        copy.url = _NamedUrl(url, extensions["sni_hostname"])
+    return copy
+
+
+def _restore(response: httpx.Response, call: Call) -> httpx.Response:
+    if response.has_redirect_location:
+        location = response.headers["Location"]
+        if (restored := call.restore_location(location)) != location:
+            response.headers["Location"] = restored
+    return response
+
+
+def _is_about_certificate(error: BaseException | None) -> bool:
+    while error is not None and not isinstance(error, ssl.SSLCertVerificationError):
+        error = error.__cause__ or error.__context__
+    return error is not None
 
 
 def _retry_after(error: httpx.TransportError, call: Call) -> bool:
     match error:
+        case httpx.ConnectError() if _is_about_certificate(error):
+            return call.retry_after(Failure.CERTIFICATE)
         case httpx.ConnectError() | httpx.ConnectTimeout():
             return call.retry_after(Failure.NOT_SENT)
         case httpx.NetworkError() | httpx.RemoteProtocolError():

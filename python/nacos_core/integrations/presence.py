@@ -12,6 +12,7 @@ from nacos_core.client import ClientError, Instance, environment
 from nacos_core.client.blocking import BlockingClient, connect
 from nacos_core.client.naming import check_types
 from nacos_core.errors import SettingsError
+from nacos_core.integrations.targets import SECURE_KEY
 
 DRAIN_SECONDS: Final = 2.0
 """Time for callers to learn that an instance has left. Nacos needs 1 s between members and 0.5 s for a push."""
@@ -36,6 +37,7 @@ class Presence:
         weight: float,
         metadata: Mapping[str, str] | None,
         drain_seconds: float,
+        secure: bool = False,
     ) -> None:
         if not isinstance(service, str) or not service:
             raise SettingsError(f"service must be a name, got {service!r}")
@@ -47,7 +49,9 @@ class Presence:
             if not text.isdecimal():
                 raise SettingsError(f"NACOS_CORE_INSTANCE_PORT must be a number, got {text!r}")
             port = int(text)
-        self._metadata = dict(metadata or {})
+        if not isinstance(secure, bool):
+            raise SettingsError(f"secure must be True or False, got {secure!r}")
+        self._metadata = dict(metadata or {}) | ({SECURE_KEY: "true"} if secure else {})
         self._ip = ip or environment.read("INSTANCE_IP")
         check_types(Instance(ip=self._ip or "", port=port or 0, weight=weight, metadata=self._metadata))
         if port is not None and not 0 < port < 65536:

@@ -1,32 +1,41 @@
 """Calls by service name with requests (docs/python.md)."""
 
+import ssl
 from collections.abc import Iterable, Mapping
 from typing import Any
 from urllib.parse import urlsplit
 
 import requests
 from requests.adapters import DEFAULT_POOLSIZE, HTTPAdapter
-from urllib3.exceptions import ConnectTimeoutError
+from urllib3.exceptions import ConnectTimeoutError, SSLError
+from urllib3.util.ssl_match_hostname import CertificateError
 
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.errors import SettingsError
 from nacos_core.integrations import balancing
 from nacos_core.integrations.balancing import Balancer, Call, Failure
+from nacos_core.integrations.targets import DEFAULT_PORTS
 
 
 class NoInstance(balancing.NoInstance, requests.ConnectionError):
     """A service has no usable instance, or its instances are not known. Nothing was sent."""
 
 
+class InvalidCall(SettingsError, requests.RequestException):
+    """The host may be a service or a web site, or the client does not fit the call. Nothing was sent."""
+
+
 class _ForInstance(requests.PreparedRequest):
-    """A copy of a request for the chosen instance. The Host header remains that of the service."""
+    """A copy of a request for the chosen instance."""
 
     def __init__(self, request: requests.PreparedRequest, call: Call) -> None:
+        self.target = target = call.target
+        if not target.is_valid:
+            raise call.refuse_address()
         vars(self).update(vars(request.copy()))
-        url, (host, port) = urlsplit(request.url or ""), call.address
-        self.service_host = url.hostname or ""
-        self.url = url._replace(netloc=f"[{host}]:{port}" if ":" in host else f"{host}:{port}").geturl()
-        self.headers.setdefault("Host", self.service_host)
+        self.url = urlsplit(request.url or "")._replace(scheme=target.scheme, netloc=target.authority).geturl()
+        self.headers.setdefault("Host", target.authority if target.is_addressed else target.name)
         self.headers.pop("Proxy-Authorization", None)  # requests adds it after a redirect
 
 
@@ -71,36 +80,53 @@ class ServiceAdapter(HTTPAdapter):
     ) -> requests.Response:
         """Send a request of a session."""
         self._balancer.notice_fork(self.close)
-        url = urlsplit(request.url or "")
-        port = None if url.port == {"http": 80, "https": 443}.get(url.scheme) else url.port
-        can_resend = isinstance(request.body, bytes | str | None)
-        call = self._balancer.start_call(url.hostname or "", port, request.method or "", can_resend=can_resend)
+        try:
+            call = self._start_call(request)
+        except SettingsError as error:
+            raise InvalidCall(str(error), request=request) from None
+        except NoInstance as error:
+            error.request = request
+            raise
         if call is None:
             return super().send(request, stream, timeout, verify, cert, proxies)
-        call.find()
         while True:
             try:
                 response = super().send(_ForInstance(request, call), stream, timeout, verify, cert, proxies={})
             except (requests.ConnectionError, requests.Timeout) as error:
                 if not call.retry_after(_classify(error)):
+                    call.explain(error)
                     raise
             else:
                 if not call.retry_after_status(response.status_code):
                     response.request, response.url = request, request.url or ""  # for redirects and cookies
+                    if response.is_redirect:
+                        response.headers["Location"] = call.restore_location(response.headers["Location"])
                     return response
                 response.close()
 
     def build_connection_pool_key_attributes(
         self, request: requests.PreparedRequest, verify: Any, cert: Any = None
     ) -> Any:
-        """Check the certificate of an instance against the name of its service."""
+        """Check the certificate of an instance against the name of the call. Each name has its own pool."""
         host, options = super().build_connection_pool_key_attributes(request, verify, cert)
         if isinstance(request, _ForInstance) and host["scheme"] == "https":
-            return host, {**options, "server_hostname": request.service_host}
+            return host, {**options, "server_hostname": request.target.name}
         return host, options
+
+    def _start_call(self, request: requests.PreparedRequest) -> Call | None:
+        url = urlsplit(request.url or "")
+        port = None if url.port == DEFAULT_PORTS.get(url.scheme) else url.port
+        can_resend = isinstance(request.body, bytes | str | None)
+        host, method = url.hostname or "", request.method or ""
+        if call := self._balancer.start_call(url.scheme, host, port, method, can_resend=can_resend):
+            call.find()
+        return call
 
 
 def _classify(error: requests.RequestException) -> Failure:
-    if isinstance(getattr(error.args[0], "reason", None), ConnectTimeoutError):  # a refused connection is one, too
+    reason = getattr(error.args[0], "reason", None)
+    if isinstance(reason, SSLError) and isinstance(reason.args[0], ssl.SSLCertVerificationError | CertificateError):
+        return Failure.CERTIFICATE
+    if isinstance(error, NoInstance) or isinstance(reason, ConnectTimeoutError):  # a refused connection is one, too
         return Failure.NOT_SENT
     return Failure.SLOW if isinstance(error, requests.Timeout) else Failure.BROKEN

@@ -52,7 +52,9 @@ def test_instance_exists_only_while_the_server_listens(backend: str, nacos_clien
     listeners: list[Any] = []
     scans: list[None] = []
     monkeypatch.setattr(asgi, "_list_listeners", lambda: scans.append(None) or listeners)
-    app = Registration(without_lifespan, "orders", client=nacos_client, group="G", weight=2, metadata={"a": "b"})
+    app = Registration(
+        without_lifespan, "orders", client=nacos_client, group="G", weight=2, metadata={"a": "b"}, secure=True
+    )
     seen = []
 
     def listed() -> Any:
@@ -78,7 +80,11 @@ def test_instance_exists_only_while_the_server_listens(backend: str, nacos_clien
         seen.append((message["type"], listed()))
 
     run(backend, app, {"type": "lifespan"}, receive, send)
-    assert seen == [("lifespan.startup.complete", []), [(81, 2, {"a": "b"})], ("lifespan.shutdown.complete", [])]
+    assert seen == [
+        ("lifespan.startup.complete", []),
+        [(81, 2, {"a": "b", "secure": "true"})],
+        ("lifespan.shutdown.complete", []),
+    ]
 
 
 def test_listening_sockets_are_found() -> None:

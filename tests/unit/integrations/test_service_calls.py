@@ -137,11 +137,11 @@ FIRST = {"cluster": "near"}
 
 def test_calls_need_no_request_and_ignore_proxies(shop: Shop, nacos_server: Any, monkeypatch: Any) -> None:
     monkeypatch.setenv("http_proxy", f"http://{closed_address()}")
-    provider = shop.add("order_service")
+    provider = shop.add("order-service")
     for _ in range(5):
-        response = shop.call("POST", "http://order_service/a%20b?c=1", b"body")
-    assert (response.status_code, str(response.url)) == (200, "http://order_service/a%20b?c=1")
-    assert provider.seen == [("order_service", "/a%20b?c=1", b"body")] * 5
+        response = shop.call("POST", "http://order-service/a%20b?c=1", b"body")
+    assert (response.status_code, str(response.url)) == (200, "http://order-service/a%20b?c=1")
+    assert provider.seen == [("order-service", "/a%20b?c=1", b"body")] * 5
     assert [each.kind for each in nacos_server.requests if each.name] == ["naming.register", "naming.subscribe"]
 
 
@@ -227,8 +227,10 @@ def test_hosts_that_are_no_services(shop: Shop, monkeypatch: pytest.MonkeyPatch)
     provider = shop.add()
     assert shop.call(url=f"http://127.0.0.1:{provider.server_port}/").status_code == 200
     for url in ("https://shop.invalid/", "http://payments:8080/", "http://payments/to/http://shop.invalid/"):
-        with pytest.raises(SettingsError, match="plain transport"):
+        with pytest.raises(SettingsError, match="plain transport") as caught:
             shop.call(url=url)
+        assert isinstance(caught.value, httpx.HTTPError | requests.RequestException)
+        assert caught.value.request.url in (url, "http://shop.invalid/")
 
 
 def test_mounted_transports_get_their_hosts(nacos_client: nacos_core.BlockingClient) -> None:
@@ -292,8 +294,9 @@ def test_asynchronous_client_serves_calls(backend: str, node: NodeThread) -> Non
             transport = ServiceTransport(client, transport=ECHO)
             async with httpx.AsyncClient(transport=transport) as http:
                 assert (await http.get("http://payments/")).json() == 81
-            with pytest.raises(SettingsError, match="connect"):
+            with pytest.raises(SettingsError, match="connect") as caught:
                 httpx.Client(transport=transport).get("http://payments/")
+            assert isinstance(caught.value, httpx.HTTPError)
 
     run(backend, work)
 
