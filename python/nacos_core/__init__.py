@@ -21,6 +21,7 @@ Errors; NacosCoreError is the base class of all:
     CasMismatch         a configuration has changed since it was read
     ClientClosed        the client was closed before the response
     CommandRefused      a node refused a write when it was applied; nothing was changed
+    CoreMissing         this is the wheel for any platform, which has no node
     InvalidParameter    a node refused a name or a value
     InvalidSettings     a configuration does not fit the class of live settings
     LockLost            a lock has ended before the end of its block
@@ -37,11 +38,13 @@ Errors; NacosCoreError is the base class of all:
 """
 
 from importlib import import_module
+from importlib.machinery import PathFinder, SourceFileLoader
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from nacos_core import client, testing
-    from nacos_core._core import __version__
+    from nacos_core import errors as errors
+    from nacos_core import integrations as integrations
     from nacos_core.client import (
         AccessDenied,
         Client,
@@ -64,6 +67,7 @@ if TYPE_CHECKING:
         AlreadyExists,
         CasMismatch,
         CommandRefused,
+        CoreMissing,
         InvalidParameter,
         MembershipRefused,
         NacosCoreError,
@@ -77,6 +81,8 @@ if TYPE_CHECKING:
     from nacos_core.node.embedded_cluster import EmbeddedCluster, open_cluster
     from nacos_core.settings import Settings
 
+__version__: str = "0.3.0"
+
 __all__ = [
     "AccessDenied",
     "AlreadyExists",
@@ -86,6 +92,7 @@ __all__ = [
     "ClientClosed",
     "CommandRefused",
     "Config",
+    "CoreMissing",
     "EmbeddedCluster",
     "HeldLock",
     "Instance",
@@ -125,7 +132,6 @@ _MODULES: Final = {
     **dict.fromkeys(("Instance", "Service"), "features.naming.model"),
     **dict.fromkeys(("Node", "open_node"), "node"),
     "Settings": "settings",
-    "__version__": "_core",
     "client": "",
     "testing": "",
 }
@@ -138,9 +144,9 @@ def __dir__() -> list[str]:
     return sorted({*(name for name in globals() if name.startswith("__")), *__all__})
 
 
-def __getattr__(name: str) -> object:
+def _load(name: str) -> object:
     """Import public names on first use: commands for a running server then load no node, and a node loads no client."""
-    if name in __all__ and (module := _MODULES.get(name, "errors")):
+    if (name in _MODULES or name in __all__) and (module := _MODULES.get(name, "errors")):
         value = getattr(import_module(f"nacos_core.{module}"), name)
         globals()[name] = value
         return value
@@ -151,3 +157,16 @@ def __getattr__(name: str) -> object:
             if error.name != f"nacos_core.{name}":
                 raise
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+def _has_core() -> bool:
+    """Look for the extension without loading it."""
+    spec = PathFinder.find_spec("_core", __path__)
+    return spec is not None and not isinstance(spec.loader, SourceFileLoader)
+
+
+if not TYPE_CHECKING:  # a type checker that sees ``__getattr__`` accepts every misspelled name
+    __getattr__ = _load
+    if not _has_core():  # ``import *`` and ``help`` load all listed names
+        _NEEDING_CORE = ("EmbeddedCluster", "Node", "Settings", "open_cluster", "open_node", "testing")
+        __all__ = [name for name in __all__ if name not in _NEEDING_CORE]

@@ -21,6 +21,19 @@ class StartError(NacosCoreError):
     """The node cannot start. An address may be in use, or a file in the data folder unusable."""
 
 
+class CoreMissing(NacosCoreError, ImportError):
+    """This installation is the wheel for any platform, which has no Rust core and therefore no node."""
+
+    @classmethod
+    def of(cls, subject: str) -> "CoreMissing":
+        """Build the error for something that needs the core, such as "a node"."""
+        return cls(
+            f"{subject} needs the Rust core, but this installation of nacos-core has only the client and the commands "
+            "for a running server: use a native wheel on Linux or macOS, or the container image",
+            name="nacos_core._core",
+        )
+
+
 class WrongAddress(SettingsError, ValueError):
     """The address of a member, or the list of members, is invalid. The message says why."""
 

@@ -5,8 +5,6 @@ A limit with one user stands beside it. The limits of the core are in limits.rs.
 
 from typing import Final
 
-from nacos_core import _core
-
 # Requests
 LISTEN_BACKLOG_COUNT: Final = 65_535
 """The system lowers this to its own limit (net.core.somaxconn)."""
@@ -18,8 +16,6 @@ GRPC_PORT_OFFSET: Final = 1000
 # Configuration (protocol/semantics.md section 4)
 CONTENT_CHARACTERS_MAX: Final = 10 * 1024 * 1024
 CONFIG_TAG_CHARACTERS_MAX: Final = 64
-HISTORY_KEEP_COUNT: Final = _core.HISTORY_KEEP_COUNT
-HISTORY_EVENTS_PER_KEY_MAX: Final = _core.HISTORY_EVENTS_PER_KEY_MAX
 HISTORY_DAYS: Final = 30
 HISTORY_PAGE_SIZE_MAX: Final = 500
 CONFIG_PAGE_SIZE_MAX: Final = 1000
@@ -99,11 +95,6 @@ DISTRO_CONNECTION_GRACE_SECONDS: Final = 15.0
 DISTRO_ADDRESS_GRACE_SECONDS: Final = 30.0
 DISTRO_BATCH_BYTES_MAX: Final = 1024 * 1024
 """Size of the records in one message. A single record may be larger."""
-DISTRO_NODES_COUNT: Final = _core.DISTRO_NODES_COUNT
-"""Number of digests below the root, and below each of these."""
-DISTRO_LEAVES_COUNT: Final = DISTRO_NODES_COUNT * DISTRO_NODES_COUNT
-DISTRO_BEAT_DELETE_SECONDS: Final = _core.DELETE_TIMEOUT_MS_DEFAULT / 1000
-"""Default time without heartbeats after which the core removes an instance (protocol/semantics.md section 2)."""
 
 # The client
 CLIENT_CONNECT_SECONDS: Final = 3.0

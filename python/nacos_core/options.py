@@ -10,12 +10,7 @@ from enum import Enum
 from pathlib import Path
 from typing import Any, Final, Literal, TypeAlias, TypeVar
 
-from nacos_core import _core
 from nacos_core.system.networks import parse_networks
-
-THREADS_COUNT_MAX: Final = _core.THREADS_COUNT_MAX
-"""Threads that serve clients."""
-
 
 _logger = logging.getLogger(__name__)
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from nacos_core import limits, options
+from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT, THREADS_COUNT_MAX
 from nacos_core.common.spelling import most_similar
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
@@ -101,7 +102,7 @@ class Settings:
     )
     threads: int = _SERVER.option(
         1,
-        number(1, options.THREADS_COUNT_MAX),
+        number(1, THREADS_COUNT_MAX),
         "N",
         "threads that serve clients",
         shown="processors, at most 8",
@@ -318,8 +319,8 @@ class Settings:
         more="The leader's value applies",
     )
     config_history_count: int = _CONFIGS.option(
-        limits.HISTORY_KEEP_COUNT,
-        number(1, limits.HISTORY_EVENTS_PER_KEY_MAX),
+        HISTORY_KEEP_COUNT,
+        number(1, HISTORY_EVENTS_PER_KEY_MAX),
         "COUNT",
         "events per configuration that do not expire with age, at most 100",
         more="If the whole history exceeds 32 MiB, only 10 are sure to stay",
@@ -591,10 +592,10 @@ def check(settings: Settings, addresses: list[str]) -> None:
     if settings.tls_cert is None and settings.tls_client_ca is not None:
         raise SettingsError("--tls-client-ca has no effect without --tls-cert and --tls-key")
     _check_external(settings)
-    if settings.config_history_count > limits.HISTORY_EVENTS_PER_KEY_MAX:
+    if settings.config_history_count > HISTORY_EVENTS_PER_KEY_MAX:
         raise SettingsError(
             f"--config-history-count {settings.config_history_count} is above the limit of "
-            f"{limits.HISTORY_EVENTS_PER_KEY_MAX} events per configuration"
+            f"{HISTORY_EVENTS_PER_KEY_MAX} events per configuration"
         )
     if settings.heartbeat_ms * 2 > settings.election_timeout_ms:
         raise SettingsError(

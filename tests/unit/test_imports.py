@@ -23,7 +23,7 @@ LAYERS = (
     "consensus",
     "server",
     "features",
-    "node",
+    "node seeds",
     "client",
     "migration simulation integrations",
     "testing",

@@ -26,9 +26,8 @@ from nacos_core.client.values import require_values
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
-from nacos_core.features.config.contents import read_content
+from nacos_core.features.config.contents import NO_CONTENT_MD5, read_content
 from nacos_core.features.config.reports import REASON_CHARACTERS_MAX
-from nacos_core.features.config.rules import NO_CONTENT_MD5
 
 _logger = logging.getLogger(__name__)
 

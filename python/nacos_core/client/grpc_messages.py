@@ -84,7 +84,7 @@ def _check_size(length: int) -> None:
 
 
 def _decompress(message: memoryview) -> memoryview:
-    if message[: len(_GZIP_START)] != _GZIP_START:
+    if bytes(message[: len(_GZIP_START)]) != _GZIP_START:
         raise UnreadableMessage(Status.UNIMPLEMENTED, "only gzip compression is supported")
     damaged = UnreadableMessage(Status.INTERNAL, "the message cannot be decompressed")
     decompressor = zlib.decompressobj(_GZIP_FORMAT)

@@ -1,10 +1,18 @@
 """Parts for other libraries and frameworks (docs/python.md). Each module imports its library only when it is used."""
 
 from importlib import import_module
+from typing import TYPE_CHECKING
 
+if TYPE_CHECKING:  # a type checker that sees ``__getattr__`` accepts every misspelled name
+    from nacos_core.integrations import asgi as asgi
+    from nacos_core.integrations import gunicorn as gunicorn
+    from nacos_core.integrations import httpx as httpx
+    from nacos_core.integrations import pydantic as pydantic
+    from nacos_core.integrations import requests as requests
+else:
 
-def __getattr__(name: str) -> object:
-    """Import a module on first use, so that ``import nacos_core`` is enough."""
-    if name in ("asgi", "gunicorn", "httpx", "pydantic", "requests"):
-        return import_module(f"{__name__}.{name}")
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    def __getattr__(name: str) -> object:
+        """Import a module on first use, so that ``import nacos_core`` is enough."""
+        if name in ("asgi", "gunicorn", "httpx", "pydantic", "requests"):
+            return import_module(f"{__name__}.{name}")
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -14,6 +14,7 @@ from nacos_core.features.ai.state import Resources
 from nacos_core.features.backup import file_format
 from nacos_core.features.backup.copies import find_paused
 from nacos_core.features.backup.file_format import BackupRefused
+from nacos_core.features.backup.kinds import KINDS
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.state import Locks
 from nacos_core.features.namespaces.state import Namespaces
@@ -24,12 +25,6 @@ from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
 
-KINDS: Final = (
-    *("configurations", "gray-releases", "values", "namespaces", "quotas"),
-    *("services", "persistent-instances", "mcp-servers", "ai-resources"),
-    *("users", "roles", "permissions", "access-tokens", "locks"),
-)
-"""Kinds of data that have names."""
 _SCANNED_COUNT: Final = 10_000
 
 

@@ -2,7 +2,6 @@
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
-from ipaddress import ip_address
 from math import isfinite
 from typing import TYPE_CHECKING, Final
 
@@ -22,6 +21,7 @@ from nacos_core.features.naming.model import (
     Instance,
     Service,
     ServicePage,
+    check_address,
     read_service,
     write_instances,
 )
@@ -332,13 +332,3 @@ class LockService:
     def holder(self, key: str) -> "Lock | None":
         """Return the current lock as this node knows it, or None if it is free or has expired."""
         return self._locks.holder(key, self._wall_clock())
-
-
-def check_address(ip: str, port: int) -> None:
-    """Raise InvalidParameter unless the values are an IP address and a port."""
-    try:
-        ip_address(ip if isinstance(ip, str) else "")
-    except ValueError:
-        raise InvalidParameter(f"ip must be an IPv4 or IPv6 address as str, such as '10.0.0.7', got {ip!r}") from None
-    if isinstance(port, bool) or not isinstance(port, int) or not 0 <= port <= 65535:
-        raise InvalidParameter(f"port must be an int from 0 to 65535, got {port!r}")

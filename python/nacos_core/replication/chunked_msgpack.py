@@ -10,7 +10,6 @@ from typing import Any, Final, Literal, get_origin
 
 import msgspec
 
-from nacos_core._core import find_whole_values
 from nacos_core.replication.stream import PIECE_BYTES, Stream
 
 _ARRAY, _MAP, _ARRAY_LENGTH_MAX = 0x90, 0x80, 15
@@ -63,6 +62,8 @@ def read_value(data: Stream, kind: Any = msgspec.Raw) -> Any:
 
 def _read_whole(data: Stream, count_max: int) -> tuple[int, bytes]:
     """Return the number and the bytes of the next values: at least one, and about one piece."""
+    from nacos_core._core import find_whole_values  # commands load this module without the core
+
     found = b""
     while data.left:
         found += data.read_exactly(min(data.left, max(PIECE_BYTES, len(found) // 4)))

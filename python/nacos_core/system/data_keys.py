@@ -10,17 +10,22 @@ import stat
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
 
-from nacos_core._core import DataKeys
+from nacos_core.common.optional_core import require_core
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError, StartError
+
+if TYPE_CHECKING:
+    from nacos_core._core import DataKeys
 
 DATA_KEYS_COUNT_MAX: Final = 64
 DATA_KEY_FILE_BYTES_MAX: Final = 64 * 1024
 
 
 KEY_BYTES: Final = 32
+_NONBLOCKING: Final[int] = getattr(os, "O_NONBLOCK", 0)
+"""Opening a named pipe would wait for a writer. Windows has no such flag."""
 
 StoredKeys: TypeAlias = list[tuple[str, str | None]]
 """Names of files, each with the id of a key that it needs, or with None for plain text."""
@@ -51,15 +56,23 @@ def open_keyring(file: Path | None) -> Keyring | None:
     return None if file is None else Keyring(file)
 
 
-def load_keys(file: Path) -> DataKeys:
+def load_keys(file: Path) -> "DataKeys":
     """Return the keys of a file. Raise SettingsError if it cannot be used."""
-    return DataKeys(read_secrets(file))
+    return build_keys(read_secrets(file))
+
+
+def build_keys(secrets: list[bytes]) -> "DataKeys":
+    """Return the keys with these bytes. Raise CoreMissing without the core, which derives their ids."""
+    require_core("a key file")
+    from nacos_core._core import DataKeys
+
+    return DataKeys(secrets)
 
 
 def read_secrets(file: Path) -> list[bytes]:
     """Return the bytes of the keys in a file. Raise SettingsError if it cannot be used."""
     try:
-        with open(file, "rb", opener=lambda path, flags: os.open(path, flags | os.O_NONBLOCK)) as opened:
+        with open(file, "rb", opener=lambda path, flags: os.open(path, flags | _NONBLOCKING)) as opened:
             if not stat.S_ISREG(os.fstat(opened.fileno()).st_mode):
                 raise SettingsError(f"the key file {file} is not a regular file")
             data = opened.read(DATA_KEY_FILE_BYTES_MAX + 1)
@@ -96,7 +109,7 @@ def _parse(line: str, number: int, file: str) -> bytes:
 
 def format_secrets(secrets: Iterable[bytes]) -> bytes:
     """Return the content of a key file."""
-    lines = [f"{base64.b64encode(each).decode()} # id {DataKeys([each]).ids[0]}\n" for each in secrets]
+    lines = [f"{base64.b64encode(each).decode()} # id {build_keys([each]).ids[0]}\n" for each in secrets]
     return "".join(
         ["# Data keys of nacos-core. The first one encrypts. Keep a copy in a safe place.\n", *lines]
     ).encode()
@@ -106,7 +119,7 @@ def make_durable(file: Path) -> None:
     """Sync a key file and its name. Otherwise a power failure could keep the data and lose its new key."""
     for path in (file, file.resolve().parent):
         with suppress(OSError):  # mounted secrets cannot be synced, and need not be
-            descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
+            descriptor = os.open(path, os.O_RDONLY | _NONBLOCKING)
             try:
                 os.fsync(descriptor)
             finally:

@@ -3,6 +3,7 @@
 ``with nacos_core.testing.server() as server:`` runs a server that any client can use at ``server.address``.
 """
 
+from nacos_core import _core  # noqa: F401 - first, so that its absence is reported before a missing library
 from nacos_core.testing.cluster import Cluster, cluster
 from nacos_core.testing.faults import Fault, Faults
 from nacos_core.testing.parts import ServerConfig, ServerLocks, ServerNaming

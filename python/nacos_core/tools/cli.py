@@ -11,22 +11,31 @@ from io import TextIOWrapper
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 
-from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.common.optional_core import HAS_CORE, require_core
+from nacos_core.errors import CoreMissing, NacosCoreError, SettingsError
 from nacos_core.system.logs import OneLine as OneLine
 from nacos_core.system.logs import log_to_stderr as log_to_stderr
 from nacos_core.tools import SUMMARIES, TOOLS
 
 if TYPE_CHECKING:
     import argparse
+    from collections.abc import Sequence
 
     from nacos_core.node import Node
-    from nacos_core.settings import Settings
+    from nacos_core.settings import Option, Settings
 
 
 _logger = logging.getLogger("nacos_core")
 
 INTERRUPTED: Final = 130
 """Exit code after Ctrl-C, by the convention of shells: 128 plus the signal number."""
+_EPILOG: Final = """\
+Each option of serve can also be set by NACOS_CORE_<OPTION> in the environment and in the TOML file
+of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; without it, the first start
+generates a password and prints it."""
+_EPILOG_WITHOUT_CORE: Final = """\
+This installation has no Rust core. These commands need it: serve, dev, simulate, restore,
+cluster recover, cluster set-aside, value extract, and those that read or write a key file."""
 
 
 class Companion(Protocol):
@@ -55,7 +64,6 @@ def build_parser(*, shows_all: bool = True) -> "argparse.ArgumentParser":
     """
     import argparse
 
-    from nacos_core.settings import OPTIONS
     from nacos_core.tools.parser import Parser
 
     summaries = "\n".join(f"  {name:<12}{summary}" for name, summary in SUMMARIES.items())
@@ -64,15 +72,13 @@ def build_parser(*, shows_all: bool = True) -> "argparse.ArgumentParser":
         usage="%(prog)s [COMMAND] [OPTIONS]",
         description="Service discovery and configuration server for Nacos clients.\n\n"
         f"commands (each has its own --help):\n{summaries}",
-        epilog="Each option of serve can also be set by NACOS_CORE_<OPTION> in the environment and in the TOML file\n"
-        "of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; without it, the first start\n"
-        "generates a password and prints it.",
+        epilog=_EPILOG if HAS_CORE else _EPILOG_WITHOUT_CORE,
         formatter_class=argparse.RawDescriptionHelpFormatter,
         allow_abbrev=False,
         add_help=False,
     )
     parser.add_argument("command", nargs="?", choices=list(SUMMARIES), default="serve", help=argparse.SUPPRESS)
-    for heading, options in groupby(OPTIONS, lambda option: option.group.title):
+    for heading, options in groupby(_list_options(), lambda option: option.group.title):
         group = parser.add_argument_group(heading)
         for option in options:
             text = option.help if shows_all or option.is_common else argparse.SUPPRESS
@@ -88,18 +94,32 @@ def build_parser(*, shows_all: bool = True) -> "argparse.ArgumentParser":
     return parser
 
 
+def _list_options() -> "Sequence[Option]":
+    if not HAS_CORE:  # it decides some of their limits
+        return ()
+    from nacos_core.settings import OPTIONS
+
+    return OPTIONS
+
+
 def main(arguments: list[str] | None = None, companion: Companion | None = None) -> int:
     """Run the command line until it ends, SIGTERM or Ctrl-C. ``companion`` works beside the node of ``serve``.
 
     Returns:
-        0: success; 1: the node failed; 2: invalid settings. Commands have their own exit codes (``tools.remote``).
+        0: success; 1: the node failed, or the core is missing; 2: invalid settings. Commands have their own exit
+        codes (``tools.remote``).
     """
     arguments = sys.argv[1:] if arguments is None else arguments
-    if arguments and arguments[0] in TOOLS:
-        return _use(arguments[0], arguments[1:])
-    from nacos_core import limits, settings
-    from nacos_core.system.memory import return_large_buffers
+    try:
+        if arguments and arguments[0] in TOOLS:
+            return _use(arguments[0], arguments[1:])
+        return _start(arguments, companion)
+    except CoreMissing as error:
+        _report_failure(str(error), "text")
+        return 1
 
+
+def _start(arguments: list[str], companion: Companion | None) -> int:
     parser = build_parser(shows_all="--help-all" in arguments)
     _check_command(parser, arguments)
     _check_flags(parser, arguments)
@@ -109,6 +129,9 @@ def main(arguments: list[str] | None = None, companion: Companion | None = None)
 
         print(f"nacos-core {__version__}")
         return 0
+    from nacos_core import limits, settings
+    from nacos_core.system.memory import return_large_buffers
+
     log_format = "text"
     try:
         chosen = settings.load(flags, os.environ)
@@ -139,13 +162,12 @@ def _check_command(parser: "argparse.ArgumentParser", arguments: list[str]) -> N
 
 def _check_flags(parser: "argparse.ArgumentParser", arguments: list[str]) -> None:
     """Report an unknown option. argparse would take its value for the command and report that instead."""
-    from nacos_core import settings
-
-    known = ["--config", "--help", "--help-all", "--version", "-h", *(option.flag for option in settings.OPTIONS)]
+    known = ["--config", "--help", "--help-all", "--version", "-h", *(option.flag for option in _list_options())]
     for name in (argument.partition("=")[0] for argument in arguments):
         if re.match(r"--?[A-Za-z]", name) and name not in known:
             from nacos_core.common.spelling import guess_of
 
+            require_core("a node")  # without the core, its options are unknown
             parser.error(f"unknown option {name}{guess_of(name, known)}")
 
 

@@ -2,10 +2,9 @@
 
 import argparse
 from collections.abc import Iterator
-from importlib import import_module
 from typing import Final
 
-from nacos_core.tools.parser import Parser
+from nacos_core.tools.parser import Parser, load_parsers
 
 _SHELLS: Final = {"bash": "~/.bashrc", "zsh": "~/.zshrc"}
 _ZSH_HEAD: Final = "autoload -U +X compinit && compinit\nautoload -U +X bashcompinit && bashcompinit\n"
@@ -59,17 +58,12 @@ def main(arguments: list[str]) -> int:
 
 def _paths() -> Iterator[tuple[str, argparse.ArgumentParser]]:
     """Yield each command with its parser, as `` config get``. The empty command is the program itself."""
-    from nacos_core.tools import TOOLS
     from nacos_core.tools.cli import build_parser
 
     root = build_parser()
     yield "", root
     yield " serve", root
-    for name, module_name in TOOLS.items():
-        module = import_module(module_name)
-        if not hasattr(module, "build_parser"):
-            continue
-        parser: Parser = module.build_parser()
+    for name, parser in load_parsers().items():
         yield f" {name}", parser
         for below, parser_below in parser.subcommands().items():
             yield f" {name} {below}", parser_below

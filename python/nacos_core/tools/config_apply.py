@@ -19,7 +19,7 @@ from nacos_core.features.config.rules import read_message
 from nacos_core.migration import configs
 from nacos_core.migration.model import Namespace
 from nacos_core.migration.server import Server, open_server
-from nacos_core.testing.seed_folder import BLANK_REMEDY, SeedFolder
+from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder
 from nacos_core.tools import config_checkout, config_drift, config_gray, config_plan, remote, review_options
 from nacos_core.tools.config_drift import Drift
 from nacos_core.tools.config_gray import format_time

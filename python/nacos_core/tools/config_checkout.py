@@ -9,7 +9,7 @@ from typing import Final
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.errors import SettingsError
 from nacos_core.features.config.archive import METADATA_V2
-from nacos_core.testing.seed_folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
+from nacos_core.seeds.folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
 from nacos_core.tools.git_ignore import Ignored
 
 _GIT_SECONDS: Final = 60

@@ -14,9 +14,9 @@ from nacos_core.features.config import archive, hiding, metadata_yaml
 from nacos_core.features.config.attributes import by_api_name
 from nacos_core.migration.model import Config
 from nacos_core.migration.server import Server, open_server
-from nacos_core.testing.seed_folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
-from nacos_core.testing.seed_values import SeedValue, write_values
-from nacos_core.testing.seeds import check_config, check_namespace
+from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
+from nacos_core.seeds.reading import check_config, check_namespace
+from nacos_core.seeds.values import SeedValue, write_values
 from nacos_core.tools import config_checkout, config_plan, remote
 from nacos_core.tools.config_plan import Current
 from nacos_core.tools.config_values import find_secret_texts, name_some, to_seed
@@ -107,7 +107,7 @@ def _is_valid(key: Key, config: Config) -> bool:
     """Return whether a folder can have a configuration. Old servers accepted names such as ``..``."""
     try:
         if key[0] != DEFAULT_NAMESPACE:
-            check_namespace(key[0])
+            _check_namespace(key[0])
         check_config(key, archive.ArchivedConfig(**{name: getattr(config, name) for name in config.__struct_fields__}))
     except InvalidParameter as error:
         remote.print_message(_NAME, f"{'/'.join(key)} is not written: {getattr(error, 'detail', '') or error}")
@@ -115,9 +115,16 @@ def _is_valid(key: Key, config: Config) -> bool:
     return True
 
 
+def _check_namespace(namespace: str) -> None:
+    """The id becomes a path. Only the core knows which ids a node accepts, and it may be absent."""
+    check_namespace(namespace)
+    if not is_file_name(namespace) or Path(namespace).name != namespace:
+        raise InvalidParameter(f"the namespace {namespace!r} cannot be the name of a folder")
+
+
 def _write_namespace(folder: SeedFolder, namespace: str, configs: dict[Key, Config], *, prunes: bool) -> None:
     if namespace != DEFAULT_NAMESPACE:
-        check_namespace(namespace)  # it becomes a path
+        _check_namespace(namespace)
     base = locate_configs(folder.path, namespace)
     own = {key: each for key, each in configs.items() if folder.bases.get(key, base) == base}
     is_described = namespace in folder.value_paths or any(namespace in each for each in folder.common.values())

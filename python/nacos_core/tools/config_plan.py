@@ -8,13 +8,13 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-import anyio.to_thread
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.content_types import type_of_name
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
+from nacos_core.common.optional_core import HAS_CORE
 from nacos_core.errors import SettingsError
 from nacos_core.features.ai import index, prompts, rules
 from nacos_core.features.config import hiding, schema
@@ -25,8 +25,9 @@ from nacos_core.features.config.rules import read_values
 from nacos_core.migration import configs
 from nacos_core.migration.model import Config, DecryptedConfig, split_tags, stored_type
 from nacos_core.migration.server import Server, run_all
-from nacos_core.testing.seed_folder import SeedFolder, locate_configs
+from nacos_core.seeds.folder import SeedFolder, locate_configs
 from nacos_core.tools import config_checkout, config_values
+from nacos_core.tools.config_validation import find_invalid
 from nacos_core.tools.config_values import ValuePlan
 
 APPLY_PATH: Final = "/nacos/v3/admin/cs/apply"
@@ -232,8 +233,26 @@ async def make_plan(server: Server, folder: SeedFolder, namespaces: list[str], g
             plan.counts[namespace] = count
         else:
             plan.unmanaged += others
+    if not HAS_CORE:
+        await _check_names(server, folder, [each.key for each in plan.steps if each.old is None])
     await _add_values(server, folder, plan, namespaces, group, prunes=prunes)
     return plan
+
+
+async def _check_names(server: Server, folder: SeedFolder, keys: list[Key]) -> None:
+    """Let the server check the names of new configurations: it refuses to read those that it would not store."""
+
+    async def find_mistake(key: Key) -> str:
+        try:
+            await configs.get_config(server, key[0], key[1:])
+        except AccessDenied:
+            raise
+        except ServerRefused as error:
+            return f"{folder.paths[key]}: {error}"
+        return ""
+
+    if mistakes := list(filter(None, await run_all(find_mistake, keys))):
+        raise SettingsError("\n  ".join(mistakes))
 
 
 async def _add_values(
@@ -301,8 +320,6 @@ def complete(server: Server, folder: SeedFolder, key: Key, old: Config | None) -
 
 async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
     """Check the new contents against their types and schemas. Return the errors, and what could not be checked."""
-    import trio  # the validation process is driven by it
-
     errors, warnings, subjects = [], [], []
     refilled = [Step(key, each, each.config) for key, each in plan.unchanged.items() if key in plan.values.finished]
     for key, old, new, _ in (*plan.steps, *refilled):
@@ -326,7 +343,7 @@ async def find_mistakes(plan: Plan) -> tuple[list[str], list[str]]:
             warnings.append(f"{'/'.join(key)} is too long to be checked as {type}")
         elif type or text:
             subjects.append(subject)
-    for subject, verdict, why in await anyio.to_thread.run_sync(trio.run, _check, subjects):
+    for subject, verdict, why in await find_invalid(subjects):
         found = warnings if verdict is schema.ValidationResult.UNKNOWN else errors
         found.append(f"{subject.namespace}: {schema.build_refusal(subject, verdict, why)}")
     return errors, warnings
@@ -362,16 +379,3 @@ def find_losses(plan: Plan, folder: SeedFolder) -> Iterator[str]:
             yield f"{'/'.join(key)} is encrypted, and the folder has no encryptedDataKey for it"
         elif old and new and hiding.writes_mask(old.config.content, new.content, new.type, key[2]):
             yield f"{'/'.join(key)} {_MASKED}"
-
-
-async def _check(subjects: list[schema.Subject]) -> list[tuple[schema.Subject, schema.ValidationResult, str]]:
-    import trio
-
-    from nacos_core.features.config.tasks.schemas import SchemaProcess
-
-    process = SchemaProcess(trio.lowlevel.open_process)
-    try:
-        results = [(each, *await process.check(each)) for each in subjects]
-    finally:
-        await process.close()
-    return [each for each in results if each[1] is not schema.ValidationResult.FITS]

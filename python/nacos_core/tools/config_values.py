@@ -14,8 +14,8 @@ from nacos_core.common.names import Key
 from nacos_core.features.config import hiding
 from nacos_core.migration.model import Config
 from nacos_core.migration.server import run_all
-from nacos_core.testing.seed_folder import SeedFolder, locate_values
-from nacos_core.testing.seed_values import SeedValue, ValueKey
+from nacos_core.seeds.folder import SeedFolder, locate_values
+from nacos_core.seeds.values import SeedValue, ValueKey
 from nacos_core.tools.config_gray import describe_hidden
 from nacos_core.tools.value_input import describe_setting
 

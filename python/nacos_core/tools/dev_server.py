@@ -14,6 +14,8 @@ import trio
 
 from nacos_core import limits
 from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.seeds.folder import SeedFolder
+from nacos_core.seeds.reading import Seeds
 from nacos_core.settings import Settings
 from nacos_core.system.clock import elapsed_seconds
 from nacos_core.system.logs import log_to_stderr
@@ -22,8 +24,7 @@ from nacos_core.system.resources import raise_descriptor_limit
 from nacos_core.system.supervision import only_error
 from nacos_core.testing.clock import MovableClock
 from nacos_core.testing.control import ControlledTraffic
-from nacos_core.testing.seed_folder import SeedFolder
-from nacos_core.testing.seeds import Seeds, plan_changes
+from nacos_core.testing.planting import plan_changes
 from nacos_core.testing.server import RunningNode, open_running_node
 from nacos_core.tools.cli import say
 from nacos_core.tools.dev_options import PASSWORD, print_error

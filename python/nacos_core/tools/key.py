@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, Final
 import anyio
 import msgspec
 
-from nacos_core._core import DataKeys
 from nacos_core.client.errors import NotFound
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.encryption.status import EncryptionStatus
@@ -21,6 +20,7 @@ from nacos_core.system.data_keys import (
     DATA_KEY_FILE_BYTES_MAX,
     DATA_KEYS_COUNT_MAX,
     KEY_BYTES,
+    build_keys,
     format_secrets,
     make_durable,
     parse_secrets,
@@ -94,7 +94,7 @@ def main(arguments: list[str]) -> int:
 
 async def _add(args: argparse.Namespace) -> int:
     secret = os.urandom(KEY_BYTES)
-    (key_id,) = DataKeys([secret]).ids
+    (key_id,) = build_keys([secret]).ids
     if args.command == "new":
         _create(args.file, [secret])
         advice = "Keep a copy in a safe place: without it, the data and its backups cannot be read"
@@ -145,7 +145,7 @@ def _describe_evidence(members: list[_Member], expected: str | None) -> str:
 def _read_id(text: str) -> str:
     if re.fullmatch("[0-9a-f]{16}", text):
         return text
-    return DataKeys(_read(streams.parse_file(text))).ids[0]
+    return build_keys(_read(streams.parse_file(text))).ids[0]
 
 
 def _row(member: _Member) -> tuple[str, ...]:
@@ -161,7 +161,7 @@ async def _retire(admin: "Admin", args: argparse.Namespace) -> int:
     if (args.file is None) != (args.archive is None):
         raise SettingsError("give FILE and ARCHIVE, or only - for standard input and output")
     secrets = _read(args.file)
-    current, *old = DataKeys(secrets).ids
+    current, *old = build_keys(secrets).ids
     if not old:
         raise NacosCoreError(f"{_name(args.file)} has no old key")
     members = msgspec.convert((await _load(admin))["members"], list[_Member])

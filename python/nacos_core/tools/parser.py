@@ -3,10 +3,13 @@
 import argparse
 import re
 from collections.abc import Sequence
+from importlib import import_module
 from typing import Any, Final, NoReturn
 
+from nacos_core.common.optional_core import HAS_CORE
 from nacos_core.common.spelling import guess_of
 from nacos_core.errors import SettingsError
+from nacos_core.tools import SUMMARIES, TOOLS
 
 _QUOTED: Final = re.compile(r""":? ['"].*['"]""", re.DOTALL)
 
@@ -65,20 +68,18 @@ class Parser(argparse.ArgumentParser):
         return [option for action in self._actions for option in action.option_strings]
 
 
+def load_parsers() -> dict[str, Parser]:
+    """Return the parsers of the commands for users, by name. The options of ``dev`` are those of a node."""
+    omitted = ("simulate",) if HAS_CORE else ("simulate", "dev")
+    return {name: import_module(module).build_parser() for name, module in TOOLS.items() if name not in omitted}
+
+
 def guess_command(words: Sequence[str]) -> str:
     """Return a question that suggests a command similar to ``words``; empty if there is none."""
-    from importlib import import_module
-
-    from nacos_core.tools import SUMMARIES, TOOLS
-
     options = {"help": "--help", "version": "--version", "start": "serve", "run": "serve"}
     if words[0] in options:
         return f"; did you mean nacos-core {options[words[0]]}?"
-    below = []
-    for name, module in TOOLS.items():
-        build_parser = getattr(import_module(module), "build_parser", None)
-        if build_parser is not None:
-            below += [f"nacos-core {name} {each}" for each in build_parser().subcommands()]
+    below = [f"nacos-core {name} {each}" for name, parser in load_parsers().items() for each in parser.subcommands()]
     exact = [text for text in below if text.endswith(f" {words[0]}")]
     if exact:
         return f"; did you mean {' or '.join(exact)}?"

@@ -8,6 +8,7 @@ from contextlib import closing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.optional_core import require_core
 from nacos_core.errors import MembershipRefused, NacosCoreError
 from nacos_core.tools import key_options
 from nacos_core.tools.remote import DONE, REFUSED, print_json, print_line, print_message
@@ -38,6 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def recover(args: argparse.Namespace) -> int:
     """Run the command. Return 0, or 1 with a message if it is refused."""
+    require_core("the data folder of a node")
     from nacos_core.features.backup.restoration import check_folder, restore
     from nacos_core.node.survivor import read_survivor
     from nacos_core.system.data_keys import open_keyring
@@ -93,6 +95,7 @@ def recover(args: argparse.Namespace) -> int:
 
 def set_aside(args: argparse.Namespace) -> int:
     """Run ``cluster set-aside``. Return 0, or 1 with a message if it is refused."""
+    require_core("the data folder of a node")
     from nacos_core.tools.in_place import describe_old, write_folder
 
     try:

@@ -11,6 +11,7 @@ import msgspec
 from nacos_core.client import values
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, ServerRefused
 from nacos_core.common.names import namespace_of
+from nacos_core.common.optional_core import require_core
 from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.features.values.changes import check_name
 from nacos_core.tools import remote, review_options, value_input
@@ -164,6 +165,7 @@ async def _remove(admin: "Admin", args: argparse.Namespace) -> int:
 
 
 async def _extract(admin: "Admin", args: argparse.Namespace) -> int:
+    require_core("building templates")
     from nacos_core.tools.value_extract import extract  # it takes long to import
 
     return await extract(admin, args)

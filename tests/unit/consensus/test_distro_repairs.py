@@ -8,6 +8,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.consensus.distro.events import Received
+from nacos_core.consensus.distro.limits import DISTRO_LEAVES_COUNT
 from nacos_core.consensus.distro.messages import (
     MESSAGES,
     Changes,
@@ -154,7 +155,7 @@ def test_repair_restarts_after_lost_messages() -> None:
 def test_unrequested_responses_are_ignored() -> None:
     """An old response without records would otherwise remove all records."""
     cluster = full_cluster(100)
-    leaves = tuple(range(limits.DISTRO_LEAVES_COUNT))
+    leaves = tuple(range(DISTRO_LEAVES_COUNT))
     nothing = msgspec.msgpack.encode([])
     for sender in "ac":
         cluster["b"].take(Received(sender, Versions(1, leaves, nothing)))

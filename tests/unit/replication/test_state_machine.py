@@ -17,7 +17,8 @@ from nacos_core.features.accounts.commands import SetAdministrator
 from nacos_core.features.accounts.state import Accounts, Administrator
 from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.rules import VERSIONS_GROUP
-from nacos_core.features.config.commands import Omitted, PublishConfig, RemoveConfig, RollbackConfig
+from nacos_core.features.config.attributes import Omitted
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RollbackConfig
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent

@@ -6,7 +6,7 @@ import pytest
 import trio
 import trio.testing
 
-from nacos_core import limits
+from nacos_core.consensus.distro.limits import DISTRO_BEAT_DELETE_SECONDS
 from nacos_core.node import run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
@@ -74,7 +74,7 @@ def test_wall_clock_step_affects_no_instance_or_connection(step_ms: int) -> None
             (host,) = node.naming.list("orders").hosts
             assert host.healthy
             assert not hub.connections.wants_close(client)
-            await trio.sleep(limits.DISTRO_BEAT_DELETE_SECONDS)
+            await trio.sleep(DISTRO_BEAT_DELETE_SECONDS)
             assert node.naming.list("orders").hosts == (), "it has missed its beats by now"
 
     trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0.01))

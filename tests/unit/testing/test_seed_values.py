@@ -8,8 +8,8 @@ import pytest
 
 import nacos_core.testing
 from nacos_core.errors import SettingsError
-from nacos_core.testing.seed_folder import SeedFolder
-from nacos_core.testing.seeds import plan_changes
+from nacos_core.seeds.folder import SeedFolder
+from nacos_core.testing.planting import plan_changes
 from unit.testing.test_seeds import write
 
 if TYPE_CHECKING:

@@ -17,8 +17,9 @@ import nacos_core
 from nacos_core.errors import SettingsError
 from nacos_core.features.config import archive
 from nacos_core.features.naming.model import Instance
-from nacos_core.testing.seed_folder import SeedFolder
-from nacos_core.testing.seeds import Seeds, plan_changes, plant
+from nacos_core.seeds.folder import SeedFolder
+from nacos_core.seeds.reading import Seeds
+from nacos_core.testing.planting import plan_changes, plant
 from nacos_core.testing.sources import read_seeds
 
 if TYPE_CHECKING:

@@ -12,10 +12,10 @@ from typing import Final
 import msgspec
 
 from nacos_core.consensus.distro.effects import Effect, ListsChanged, OwnerDeparted, OwnerForgotten
+from nacos_core.consensus.distro.limits import DISTRO_BEAT_DELETE_SECONDS
 from nacos_core.consensus.distro.members import Liveness, Members
 from nacos_core.consensus.distro.records import Owner, Records
 from nacos_core.consensus.distro.timing import Timing
-from nacos_core.limits import DISTRO_BEAT_DELETE_SECONDS
 
 SILENT_GRACE_PERIODS_COUNT: Final = 2
 """The Java client needs more than one grace period to give up a member that is paused or has lost its power."""

@@ -7,18 +7,18 @@ from typing import Annotated, Final, Literal, TypeAlias, get_args
 
 import msgspec
 
-from nacos_core import limits
+from nacos_core.consensus.distro.limits import DISTRO_LEAVES_COUNT, DISTRO_NODES_COUNT
 from nacos_core.consensus.peers.declarations import Notice
 
 Number: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 """An incarnation, a revision or a count."""
 
-Parent: TypeAlias = Annotated[int, msgspec.Meta(ge=-1, lt=limits.DISTRO_NODES_COUNT)]
+Parent: TypeAlias = Annotated[int, msgspec.Meta(ge=-1, lt=DISTRO_NODES_COUNT)]
 """Parent of a group of digests in the digest tree: -1 is the root, the others are inner nodes."""
 
-Leaf: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=limits.DISTRO_LEAVES_COUNT)]
-Parents: TypeAlias = Annotated[tuple[Parent, ...], msgspec.Meta(max_length=limits.DISTRO_NODES_COUNT)]
-Leaves: TypeAlias = Annotated[tuple[Leaf, ...], msgspec.Meta(max_length=limits.DISTRO_LEAVES_COUNT)]
+Leaf: TypeAlias = Annotated[int, msgspec.Meta(ge=0, lt=DISTRO_LEAVES_COUNT)]
+Parents: TypeAlias = Annotated[tuple[Parent, ...], msgspec.Meta(max_length=DISTRO_NODES_COUNT)]
+Leaves: TypeAlias = Annotated[tuple[Leaf, ...], msgspec.Meta(max_length=DISTRO_LEAVES_COUNT)]
 Digest: TypeAlias = Annotated[bytes, msgspec.Meta(min_length=16, max_length=16)]
 Status: TypeAlias = Literal["starting", "serving"]
 

@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.consensus.distro.effects import Effect, ListsChanged, Send
+from nacos_core.consensus.distro.limits import DISTRO_LEAVES_COUNT, DISTRO_NODES_COUNT
 from nacos_core.consensus.distro.messages import (
     Changes,
     Digests,
@@ -23,7 +24,7 @@ from nacos_core.consensus.distro.messages import (
 )
 from nacos_core.consensus.distro.records import Records
 from nacos_core.consensus.distro.timing import Timing
-from nacos_core.limits import DISTRO_BATCH_BYTES_MAX, DISTRO_LEAVES_COUNT, DISTRO_NODES_COUNT
+from nacos_core.limits import DISTRO_BATCH_BYTES_MAX
 
 DISTRO_LEAVES_AT_ONCE: Final = 256
 """Leaves whose records are compared at once. This limits the size of responses."""

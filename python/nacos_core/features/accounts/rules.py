@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from nacos_core import _core, limits
+from nacos_core import limits
 from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.accounts.identity import ADMINISTRATOR
@@ -74,10 +74,12 @@ def check_new_token(name: str, role: str, expires_ms: int, now_ms: int) -> None:
 
 def check_permission(resource: str, action: str) -> None:
     """Raise ``AccountRefused`` for a permission that the core cannot parse."""
+    from nacos_core._core import check_grant  # commands load this module without the core
+
     if len(resource) > PERMISSION_CHARACTERS_MAX:
         raise AccountRefused(f"the resource is too long, over {PERMISSION_CHARACTERS_MAX} characters")
     try:
-        _core.check_grant(action, resource)
+        check_grant(action, resource)
     except ValueError as error:
         raise AccountRefused(str(error)) from None
 

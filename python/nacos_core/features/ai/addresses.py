@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
-from nacos_core import _core
 from nacos_core.features.ai.documents import ServiceRef, Specification
 from nacos_core.features.ai.release import Endpoint
 from nacos_core.features.ai.rules import ENDPOINTS_GROUP, Reason, Refused, endpoints_service_name
@@ -68,10 +67,12 @@ class Addresses:
             yield ChangeMetadata(namespace, ENDPOINTS_GROUP, own, write_change(DeleteService()))
         if now is None or now.address is None:
             return
+        from nacos_core._core import Naming  # commands load this module without the core
+
         key, address = (namespace, now.group, now.service), now.address
         instance = write_instances(Instance(ip=address[0], port=address[1], ephemeral=False))
         try:
-            _core.Naming.check_persistent(*key, instance)
+            Naming.check_persistent(*key, instance)
         except ValueError as error:
             raise Refused(Reason.INVALID, str(error)) from None
         others = self._list_others(namespace, now.service, address)

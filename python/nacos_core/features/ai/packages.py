@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from nacos_core import _core
+from nacos_core.common.optional_core import find_size_error
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import archives
@@ -133,8 +133,8 @@ AGENT_SPEC: Final = AgentSpecKind()
 def _read_object(path: str, content: bytes) -> dict[str, Any]:
     if len(content) > MANIFEST_BYTES_MAX:
         raise Refused(Reason.INVALID, f"{path} has {len(content)} bytes, over the limit of {MANIFEST_BYTES_MAX}")
-    if _core.has_more_values(content, _core.JSON_VALUES_COUNT_MAX):
-        raise Refused(Reason.INVALID, f"{path} has more than {_core.JSON_VALUES_COUNT_MAX} JSON values")
+    if excess := find_size_error(content):
+        raise Refused(Reason.INVALID, f"{path} has {excess}")
     try:
         return msgspec.json.decode(content.removeprefix(b"\xef\xbb\xbf").strip() or b"{}", type=dict[str, Any])
     except DECODING_ERRORS as error:

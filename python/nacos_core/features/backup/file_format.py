@@ -14,13 +14,15 @@ import os
 import zlib
 from collections.abc import Iterable, Iterator
 from datetime import datetime
-from typing import IO, Final
+from typing import IO, TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core._core import DataKeys
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError
 from nacos_core.replication.stream import Stream
+
+if TYPE_CHECKING:
+    from nacos_core._core import DataKeys
 
 BACKUP_PIECE_BYTES: Final = 1024 * 1024
 """Bytes that are compressed or checked at once."""
@@ -65,7 +67,7 @@ class _Format(msgspec.Struct):
     version: str
 
 
-def pack(description: Description, state: bytes | Stream, keys: DataKeys | None = None) -> Iterator[bytes]:
+def pack(description: Description, state: bytes | Stream, keys: "DataKeys | None" = None) -> Iterator[bytes]:
     """Yield the parts of a backup. Each takes a few milliseconds and runs mostly without the GIL."""
     compressor = zlib.compressobj(_COMPRESSION_LEVEL)
     data = state if isinstance(state, Stream) else Stream.of(state)
@@ -78,7 +80,7 @@ def pack(description: Description, state: bytes | Stream, keys: DataKeys | None 
     return _frame(description, filter(None, pieces()), keys)
 
 
-def encrypt(file: IO[bytes], keys: DataKeys) -> Iterator[bytes]:
+def encrypt(file: IO[bytes], keys: "DataKeys") -> Iterator[bytes]:
     """Yield the parts of the same backup, encrypted with the first key.
 
     Raises:
@@ -88,7 +90,7 @@ def encrypt(file: IO[bytes], keys: DataKeys) -> Iterator[bytes]:
     return _frame(description, _read_pieces(file, description, keys), keys)
 
 
-def _frame(description: Description, pieces: Iterable[bytes], keys: DataKeys | None) -> Iterator[bytes]:
+def _frame(description: Description, pieces: Iterable[bytes], keys: "DataKeys | None") -> Iterator[bytes]:
     if keys is not None:
         description = msgspec.structs.replace(description, format=ENCRYPTED_FORMAT, key_id=keys.ids[0])
     head = MAGIC + msgspec.json.encode(description) + b"\n"
@@ -104,7 +106,7 @@ def _frame(description: Description, pieces: Iterable[bytes], keys: DataKeys | N
     yield checksum.digest()
 
 
-def _read_pieces(file: IO[bytes], description: Description, keys: DataKeys | None) -> Iterator[bytes]:
+def _read_pieces(file: IO[bytes], description: Description, keys: "DataKeys | None") -> Iterator[bytes]:
     """Yield the compressed state of a file that ``verify`` has checked."""
     start, end = file.tell(), _end_of_state(file)
     if description.key_id is msgspec.UNSET:
@@ -124,7 +126,7 @@ def _read_pieces(file: IO[bytes], description: Description, keys: DataKeys | Non
         number += 1
 
 
-def check_key(description: Description, keys: DataKeys | None) -> None:
+def check_key(description: Description, keys: "DataKeys | None") -> None:
     """Raise BackupRefused if the backup needs a key that is not one of ``keys``."""
     if description.key_id is not msgspec.UNSET and (keys is None or description.key_id not in keys.ids):
         raise BackupRefused(f"it is encrypted with the key {description.key_id}: give --data-key-file with this key")
@@ -156,7 +158,7 @@ def verify(file: IO[bytes]) -> Description:
     return _describe(file.readline())
 
 
-def read(file: IO[bytes], keys: DataKeys | None = None) -> tuple[Description, bytes]:
+def read(file: IO[bytes], keys: "DataKeys | None" = None) -> tuple[Description, bytes]:
     """Check a backup, and return its description and its state.
 
     Raises:

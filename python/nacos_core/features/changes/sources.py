@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Final, cast
 
-from nacos_core import limits
+from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX
 from nacos_core.common.names import Key
 from nacos_core.features.changes.model import Change, Item, State, operation_of
 from nacos_core.features.config.bulk_writes import BulkWrite
@@ -32,7 +32,7 @@ def _read_event(event: "HistoryEvent") -> Item:
 
 
 def _read_history(configs: "Configs", key: Key) -> "list[HistoryEvent]":
-    return configs.history(*key, 0, limits.HISTORY_EVENTS_PER_KEY_MAX)[1]
+    return configs.history(*key, 0, HISTORY_EVENTS_PER_KEY_MAX)[1]
 
 
 def _read_state(name: str) -> State:

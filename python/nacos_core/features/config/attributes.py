@@ -5,13 +5,25 @@ The log and the store have lists of their own: ``PublishConfig``, and ``ATTRIBUT
 """
 
 from collections.abc import Mapping
+from enum import IntEnum
 from typing import Annotated, Final, Literal
 
 import msgspec
 
 from nacos_core import limits
-from nacos_core.features.config.commands import Omitted
 from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
+
+IS_TEMPLATE: Final = "true"
+"""The attribute ``values`` of a template."""
+
+
+class Omitted(IntEnum):
+    """Flags of attributes that a publication omits, in addition to those that are None. New attributes need no flag."""
+
+    TYPE = 1
+    DESCRIPTION = 2
+    USE = 4
+    EFFECT = 8
 
 
 class Attribute(msgspec.Struct, frozen=True):

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
-from enum import IntEnum
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
+from nacos_core.features.config.attributes import IS_TEMPLATE, Omitted
 from nacos_core.features.config.quotas import QuotaDefaults, Quotas
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
@@ -39,8 +39,6 @@ if TYPE_CHECKING:
 CONFIGURATION: Final = "configuration"
 """The kind of resource of a configuration with its gray releases and its history."""
 
-IS_TEMPLATE: Final = "true"
-"""The attribute ``values`` of a template."""
 FINISHED_BYTES_MAX: Final = 32 * 1024 * 1024
 """Finished contents of one command. A member does nothing else while it fills them in."""
 
@@ -49,15 +47,6 @@ _KIND_VERSIONS: Final = {"tagv2": 2, "tagv2-multi": 2}
 """The first version that knows a kind of gray rule."""
 _WITHOUT_MESSAGE: Final = b"\xdc\x00\x12"
 """Start of a msgpack array of 18 items: the tag of a publication and its fields before the message."""
-
-
-class Omitted(IntEnum):
-    """Flags of attributes that a publication omits, in addition to those that are None. New attributes need no flag."""
-
-    TYPE = 1
-    DESCRIPTION = 2
-    USE = 4
-    EFFECT = 8
 
 
 class NewVersion(NamedTuple):

@@ -1,6 +1,11 @@
 """Contents that Python programs pass: text, or bytes in UTF-8."""
 
+from typing import Final
+
 from nacos_core.errors import InvalidParameter
+
+NO_CONTENT_MD5: Final = "0" * 32
+"""MD5 that matches no content. As ``casMd5`` it means: only if the configuration does not exist."""
 
 
 def read_content(content: str | bytes) -> str:

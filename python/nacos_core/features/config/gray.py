@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
-from nacos_core import _core
 from nacos_core.common.content_types import DEFAULT_TYPE
+from nacos_core.common.optional_core import check_gray_rule
 from nacos_core.errors import Coded, InvalidParameter
-from nacos_core.features.config.commands import Omitted, PublishConfig, PublishGray, PublishGrayTemplate
+from nacos_core.features.config.attributes import Omitted
+from nacos_core.features.config.commands import PublishConfig, PublishGray, PublishGrayTemplate
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -195,7 +196,7 @@ def rule_text(terms: tuple[str, int, str, str]) -> str:
 
 def _checked(terms: Terms) -> Terms:
     try:
-        _core.check_gray_rule(terms.kind, terms.rule)
+        check_gray_rule(terms.kind, terms.rule)
     except ValueError as error:
         raise GrayRefused(str(error)) from None
     return terms

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core import limits
+from nacos_core._core import HISTORY_KEEP_COUNT
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RollbackConfig, TrimHistory
 
@@ -110,12 +111,12 @@ def free_history(configs: "Configs", missing_bytes: int) -> Iterator[TrimHistory
     wanted_bytes, after_id = configs.history_size()[1] - missing_bytes, 0
     while (size := configs.history_size())[1] > wanted_bytes and size[0]:
         old_count, next_id = configs.count_old_history(
-            _END_OF_TIME_MS, limits.HISTORY_KEEP_COUNT, after_id, HISTORY_LOOK_COUNT
+            _END_OF_TIME_MS, HISTORY_KEEP_COUNT, after_id, HISTORY_LOOK_COUNT
         )
         if old_count:
             average_count = (size[1] - wanted_bytes) * size[0] // size[1]
             scan_count = min(max(1, average_count), HISTORY_LOOK_COUNT)
-            command = TrimHistory(_END_OF_TIME_MS, limits.HISTORY_KEEP_COUNT, after_id, scan_count)
+            command = TrimHistory(_END_OF_TIME_MS, HISTORY_KEEP_COUNT, after_id, scan_count)
             old_count, next_id = configs.count_old_history(command.before_ms, command.keep_count, after_id, scan_count)
             if old_count:
                 yield command
@@ -131,7 +132,7 @@ class Retention:
         keep_count: minimum number of events kept per configuration, regardless of age.
     """
 
-    def __init__(self, days: int = limits.HISTORY_DAYS, keep_count: int = limits.HISTORY_KEEP_COUNT) -> None:
+    def __init__(self, days: int = limits.HISTORY_DAYS, keep_count: int = HISTORY_KEEP_COUNT) -> None:
         self._days = days
         self._keep_count = keep_count
         self._last_ms: int | None = None

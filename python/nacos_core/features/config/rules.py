@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core import _core, limits
+from nacos_core import limits
 from nacos_core.common.content_types import DEFAULT_TYPE, TYPE_ALIASES, TYPES
+from nacos_core.common.optional_core import find_key_error, read_flag
 from nacos_core.errors import ConfigRefused, ParameterRefused
-from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.commands import IS_TEMPLATE
+from nacos_core.features.config.attributes import ATTRIBUTES, IS_TEMPLATE
 from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
 
 if TYPE_CHECKING:
@@ -24,8 +24,6 @@ TYPE_CHARACTERS_MAX: Final = 32
 MESSAGE_CHARACTERS_MAX: Final = 512
 
 
-NO_CONTENT_MD5: Final = "0" * 32
-"""MD5 that matches no content. As ``casMd5`` it means: only if the configuration does not exist."""
 CONTENT_JSON_BYTES_MAX: Final = 10 * 1024 * 1024 - 8 * 1024
 """Size of a content as a JSON string. Clients accept gRPC messages of 10 MiB; the rest is for the other fields."""
 _ESCAPE_BYTES_MAX: Final = len(r"\u0001")
@@ -42,7 +40,7 @@ def check_key(namespace: str, group: str, data_id: str) -> None:
     Raises:
         ParameterRefused: a name is too long or has illegal characters.
     """
-    if refusal := _core.find_key_error(namespace, group, data_id):
+    if refusal := find_key_error(namespace, group, data_id):
         raise ParameterRefused(*refusal)
 
 
@@ -133,7 +131,7 @@ def check_attributes(attributes: "Mapping[str, str | None]") -> None:
 
 def read_values(text: str) -> str:
     """Return the attribute ``values`` as it is stored. Raise ``ConfigRefused`` unless it is a flag or empty."""
-    is_template = _core.read_flag(text) if text else False
+    is_template = read_flag(text) if text else False
     if is_template is None:
         raise ConfigRefused(f"values is {text[:40]!r}: use true for a template, or false for a plain content")
     return IS_TEMPLATE if is_template else ""

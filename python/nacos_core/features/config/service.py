@@ -8,8 +8,8 @@ from nacos_core.common.content_types import type_of_name
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import rules
-from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.commands import IS_TEMPLATE, DescribeConfig, Omitted, PublishConfig, RemoveConfig
+from nacos_core.features.config.attributes import ATTRIBUTES, IS_TEMPLATE, Omitted
+from nacos_core.features.config.commands import DescribeConfig, PublishConfig, RemoveConfig
 from nacos_core.features.values.filling import has_references
 
 if TYPE_CHECKING:

@@ -3,12 +3,10 @@
 import re
 from typing import Final
 
-from nacos_core import _core
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.optional_core import find_key_error
 from nacos_core.errors import Coded, InvalidParameter, ParameterRefused
 
-NAMESPACE_ID_CHARACTERS_MAX: Final = _core.NAMESPACE_CHARACTERS_MAX
-"""A namespace with a longer id would be useless: no configuration could be published in it."""
 NAMESPACE_NAME_CHARACTERS_MAX: Final = 256
 NAMESPACE_DESCRIPTION_CHARACTERS_MAX: Final = 256
 
@@ -51,7 +49,7 @@ def absent(namespace: str) -> NamespaceAbsent:
 
 def filter_names(namespace: str, name: str) -> None:
     """Raise ``ParameterRefused`` for an invalid id or name, as the parameter filter of the console of Nacos does."""
-    if namespace and (refusal := _core.find_key_error(namespace, "", "")):
+    if namespace and (refusal := find_key_error(namespace, "", "")):
         raise ParameterRefused(*refusal)
     if name and not _is_name(name):
         raise ParameterRefused("Param 'namespaceShowName' is illegal, the name must not contain @ # $ % ^ & or *.")
@@ -59,10 +57,13 @@ def filter_names(namespace: str, name: str) -> None:
 
 def check_id(namespace: str) -> None:
     """Raise ``NamespaceRefused`` for an id that is too long or has illegal characters."""
-    if _core.find_key_error(namespace[:NAMESPACE_ID_CHARACTERS_MAX], "", ""):
+    if find_key_error(namespace, "", "") is None:
+        return
+    from nacos_core._core import NAMESPACE_CHARACTERS_MAX  # only the core finds errors
+
+    if find_key_error(namespace[:NAMESPACE_CHARACTERS_MAX], "", ""):
         raise NamespaceRefused(f"namespaceId [{namespace}] mismatch the pattern")
-    if len(namespace) > NAMESPACE_ID_CHARACTERS_MAX:
-        raise NamespaceRefused(f"too long namespaceId, over {NAMESPACE_ID_CHARACTERS_MAX}")
+    raise NamespaceRefused(f"too long namespaceId, over {NAMESPACE_CHARACTERS_MAX}")
 
 
 def check_texts(name: str, description: str | None) -> None:

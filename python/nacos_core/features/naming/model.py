@@ -1,6 +1,10 @@
 """Instances and services, as Python programs see them. The JSON names are those of the protocol."""
 
+from ipaddress import ip_address
+
 import msgspec
+
+from nacos_core.errors import InvalidParameter
 
 DEFAULT_CLUSTER = "DEFAULT"
 
@@ -57,3 +61,13 @@ class ServicePage(msgspec.Struct, frozen=True):
 
 read_service = msgspec.json.Decoder(Service).decode
 write_instances = msgspec.json.Encoder().encode
+
+
+def check_address(ip: str, port: int) -> None:
+    """Raise InvalidParameter unless the values are an IP address and a port."""
+    try:
+        ip_address(ip if isinstance(ip, str) else "")
+    except ValueError:
+        raise InvalidParameter(f"ip must be an IPv4 or IPv6 address as str, such as '10.0.0.7', got {ip!r}") from None
+    if isinstance(port, bool) or not isinstance(port, int) or not 0 <= port <= 65535:
+        raise InvalidParameter(f"port must be an int from 0 to 65535, got {port!r}")

@@ -5,12 +5,14 @@ others are only stored and shown, so that existing scripts keep working.
 """
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
-from nacos_core._core import Hub
 from nacos_core.errors import DECODING_ERRORS
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
 
 HEALTH_INTERVAL_MS_MIN: Final = 100
 HEALTH_INTERVAL_MS_MAX: Final = 3_600_000
@@ -183,7 +185,7 @@ class ClusterSwitches:
 
     saved_type = SavedSwitches
 
-    def __init__(self, hub: Hub) -> None:
+    def __init__(self, hub: "Hub") -> None:
         self._hub = hub
         self.current = Switches()
 

@@ -9,7 +9,7 @@ from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name
+from nacos_core.features.config.attributes import ATTRIBUTES, Omitted, by_api_name
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.releases import find_release, find_unchanged
 from nacos_core.features.values.changes import ValueChange
@@ -213,7 +213,7 @@ def _publish(old: Version | None, command: config.PublishConfig) -> Version:
         if old is None or not (command.omitted & attribute.omitted if attribute.omitted else value is None):
             fields[attribute.name] = value
     keeps_schema = old is not None and "schema" in old.fields and command.schema is None
-    keeps_type = command.omitted & config.Omitted.TYPE and command.values is None
+    keeps_type = command.omitted & Omitted.TYPE and command.values is None
     if old is None or not (keeps_type or (keeps_schema and command.type == DEFAULT_TYPE)):
         fields["type"] = command.type
     return _build(command.content, old, fields)

@@ -4,13 +4,15 @@ Members do this while they apply the log, so a change of the results needs a new
 """
 
 from collections.abc import Iterable
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core import _core
 from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.state import Value, Values, reference_of
+
+if TYPE_CHECKING:
+    from nacos_core._core import Template
 
 TEMPLATE_BYTES_MAX: Final = 1024 * 1024
 """Size of a template. The core limits its finished content."""
@@ -78,12 +80,14 @@ class Filler:
         return f"{'/'.join(key)} refers to a missing value ({names}): {remedy}"
 
 
-def parse(key: Key, content: bytes, type: str) -> "_core.Template":
+def parse(key: Key, content: bytes, type: str) -> "Template":
     """Return a template with the places of its references. Raise ``CommandRefused`` if it is none."""
+    from nacos_core._core import Template  # commands load this module without the core
+
     if len(content) > TEMPLATE_BYTES_MAX:
         raise _refuse(key, f"a template has at most {TEMPLATE_BYTES_MAX} bytes, and this one has {len(content)}")
     try:
-        return _core.Template(content, format_of(key[2], type))
+        return Template(content, format_of(key[2], type))
     except ValueError as error:
         raise _refuse(key, str(error)) from None
 

@@ -9,6 +9,7 @@ from typing import Final, Protocol
 
 from nacos_core import limits
 from nacos_core.consensus.distro.departures import SILENT_GRACE_PERIODS_COUNT
+from nacos_core.consensus.distro.limits import DISTRO_BEAT_DELETE_SECONDS
 from nacos_core.simulation.distro.client_view import LOSS_SECONDS, ClientView, ViewedCluster
 from nacos_core.simulation.distro.facts import Facts, Key, Registration
 from nacos_core.simulation.distro.network import CONNECT_SECONDS
@@ -33,7 +34,7 @@ GONE_SECONDS: Final = (
     + 2 * limits.DISTRO_HEARTBEAT_SECONDS
 )
 """Maximum time for which a removed instance stays listed at a node that sees a majority."""
-GONE_ADDRESS_SECONDS: Final = GONE_SECONDS + limits.DISTRO_BEAT_DELETE_SECONDS
+GONE_ADDRESS_SECONDS: Final = GONE_SECONDS + DISTRO_BEAT_DELETE_SECONDS
 
 VersionKey = tuple[str, str, str, int, str]
 Version = tuple[int, str, int, int]

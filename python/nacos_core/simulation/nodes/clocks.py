@@ -6,11 +6,11 @@ from typing import Final
 
 import trio
 
+from nacos_core._core import HISTORY_KEEP_COUNT
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.clocks.rules import SETTLE_MS, TROUBLE_MS_MIN
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.review.commands import ApproveRequest, SaveRequest
-from nacos_core.limits import HISTORY_KEEP_COUNT
 from nacos_core.node import Node
 from nacos_core.replication.commands import Command, encode
 from nacos_core.simulation.invariants import Violation

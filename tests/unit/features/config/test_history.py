@@ -104,9 +104,9 @@ def test_last_events_of_existing_configurations_are_kept(world: World) -> None:
     world.publish("x", OTHER)
     world.apply(RemoveConfig(*OTHER))
     assert len(world.events(OTHER)) == 2, "a removed configuration keeps its history"
-    assert world.apply(TrimHistory(10, limits.HISTORY_KEEP_COUNT, 0, 1000)) == ""
+    assert world.apply(TrimHistory(10, _core.HISTORY_KEEP_COUNT, 0, 1000)) == ""
     assert [id for id, _, _ in world.events()][-1] == 6, "events before 6 are too old and not among the last ten"
-    world.apply(TrimHistory(DAY_MS, limits.HISTORY_KEEP_COUNT, 0, 1000))
+    world.apply(TrimHistory(DAY_MS, _core.HISTORY_KEEP_COUNT, 0, 1000))
     assert [id for id, _, _ in world.events()] == list(range(15, 5, -1))
     assert world.events(OTHER) == [], "removed configurations keep no old events"
 

@@ -10,7 +10,7 @@ import msgspec
 
 from nacos_core.features.config import gray
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, RemoveGray
-from nacos_core.features.config.rules import NO_CONTENT_MD5
+from nacos_core.features.config.contents import NO_CONTENT_MD5
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import check
 from nacos_core.server.context import Context

@@ -11,9 +11,9 @@ never loads anything from the network.
 """
 
 import base64
+import faulthandler
 import os
 import re
-import resource
 import signal
 import sys
 from collections.abc import Callable, Iterable
@@ -39,6 +39,8 @@ _TOML_KEY_PARTS_MAX: Final = 100
 """Maximum number of names in a dotted key. Parsing time grows faster than the square of this number."""
 _YAML_BYTES_PER_SECOND: Final = 64 * 1024
 """Parsing gets one more second of processor time for this much YAML."""
+_WINDOWS_SECONDS: Final = 15.0
+"""Timeout of a check on Windows, which has no timer for processor time."""
 _PLACES_COUNT_MAX: Final = 3
 """Lines that an error lists for a name that it withholds."""
 
@@ -163,6 +165,8 @@ def _read_yaml(content: bytes) -> "list[yaml.Node]":
     """Extend the timer meanwhile: the parser is written in Python, and needs about a second for the longest YAML."""
     from nacos_core.features.config import yaml_rules
 
+    if sys.platform == "win32":
+        return yaml_rules.read(content.decode())
     left_seconds, _ = signal.getitimer(signal.ITIMER_PROF)
     if left_seconds:
         signal.setitimer(signal.ITIMER_PROF, left_seconds + len(content) / _YAML_BYTES_PER_SECOND)
@@ -288,12 +292,26 @@ def _verdict(type: str, schema: str, content: bytes, mask: str = "") -> tuple[st
 
 
 def _limit(memory_bytes: int) -> None:
+    if sys.platform == "win32":
+        return
+    import resource
+
     os.nice(5)  # the node has priority
     signal.signal(signal.SIGPROF, signal.SIG_DFL)
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGPROF])
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     if sys.platform == "linux":  # other systems ignore or refuse this limit
         resource.setrlimit(resource.RLIMIT_AS, (memory_bytes, memory_bytes))
+
+
+def _set_timer(cpu_seconds: float) -> None:
+    """End the process after this processor time; 0 stops the timer."""
+    if sys.platform != "win32":
+        signal.setitimer(signal.ITIMER_PROF, cpu_seconds)
+    elif cpu_seconds:  # its thread needs no interpreter lock, which a library may hold
+        faulthandler.dump_traceback_later(_WINDOWS_SECONDS, exit=True)
+    else:
+        faulthandler.cancel_dump_traceback_later()
 
 
 def _read(stream: BinaryIO) -> bytes | None:
@@ -306,9 +324,9 @@ def main(cpu_seconds: float, memory_bytes: int) -> None:
     _limit(memory_bytes)
     requests, answers = sys.stdin.buffer, sys.stdout.buffer
     while (request := _read(requests)) is not None:
-        signal.setitimer(signal.ITIMER_PROF, cpu_seconds)
+        _set_timer(cpu_seconds)
         answer = msgspec.msgpack.encode(_verdict(*msgspec.msgpack.decode(request)))
-        signal.setitimer(signal.ITIMER_PROF, 0)
+        _set_timer(0)
         answers.write(len(answer).to_bytes(_LENGTH_BYTES, "big") + answer)
         answers.flush()
 

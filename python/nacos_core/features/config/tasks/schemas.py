@@ -9,8 +9,6 @@ import logging
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from importlib.util import find_spec
-from pathlib import Path
-from signal import Signals
 from subprocess import DEVNULL, PIPE
 from typing import TYPE_CHECKING, Final
 
@@ -22,6 +20,7 @@ from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import ConfigEdit, Refill, find_config_edits
 from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal, plan_check
+from nacos_core.features.config.tasks import schema_protocol as protocol
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.options import Strictness
@@ -32,10 +31,6 @@ if TYPE_CHECKING:
     from nacos_core.server.writes import Request, Write
     from nacos_core.system.services import OpenProcess
 
-SCHEMA_CPU_SECONDS: Final = 1.0
-"""Processor time for one check, plus some for long YAML. The validation process is ended after that."""
-SCHEMA_MEMORY_BYTES: Final = 512 * 1024 * 1024
-"""Address space of the validation process, or a third of the node's memory if that is less. It is in its container."""
 SCHEMA_MEMORY_BYTES_MIN: Final = 96 * 1024 * 1024
 """The libraries need about half of this."""
 SCHEMA_ANSWER_SECONDS: Final = 15.0
@@ -52,11 +47,8 @@ CHECKS_WAITING_BYTES_MAX: Final = 64 * 1024 * 1024
 
 _logger = logging.getLogger(__name__)
 
-_PROGRAM: Final = Path(__file__).with_name("schema_process.py")
-_LENGTH_BYTES: Final = 4
 _STOPPING: Final = "the node is stopping"
 _LIBRARY_MISSING: Final = "this server has no library for schemas: install nacos-core[schema]"
-_read_answer = msgspec.msgpack.Decoder(tuple[ValidationResult, str]).decode
 
 Done = Callable[[NacosCoreError | None], None]
 
@@ -76,10 +68,8 @@ class SchemaProcess:
         """Return the verdict and its reason. Cancellation ends the process."""
         if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
             return ValidationResult.SCHEMA, _LIBRARY_MISSING
-        content = subject.content if subject.type else b""
-        request = msgspec.msgpack.encode((subject.type, subject.schema, content, subject.mask))
         try:
-            return _read_answer(await self._ask(request))
+            return protocol.read_answer(await self._ask(protocol.write_request(subject)))
         except (_NoAnswer, OSError, *DECODING_ERRORS) as error:
             return ValidationResult.UNKNOWN, str(error)
 
@@ -111,9 +101,8 @@ class SchemaProcess:
     async def _start(self) -> trio.Process:
         if not sys.executable or getattr(sys, "frozen", False):
             raise _NoAnswer("there is no Python interpreter to start the validation process")
-        memory_bytes = min(SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, SCHEMA_MEMORY_BYTES_MIN))
-        cost = (f"{SCHEMA_CPU_SECONDS:g}", f"{memory_bytes}")
-        command = [sys.executable, "-P", str(_PROGRAM), *cost]
+        memory_bytes = min(protocol.SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, SCHEMA_MEMORY_BYTES_MIN))
+        command = protocol.build_command(memory_bytes)
         # With its own session, the process does not get signals such as Ctrl+C from the node's terminal.
         return await self._open_process(command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, start_new_session=True)
 
@@ -121,11 +110,11 @@ class SchemaProcess:
 async def _exchange(process: trio.Process, request: bytes) -> bytes:
     assert process.stdin is not None, "both pipes are open"
     try:
-        await process.stdin.send_all(len(request).to_bytes(_LENGTH_BYTES, "big") + request)
-        head = await _receive(process, _LENGTH_BYTES)
+        await process.stdin.send_all(request)
+        head = await _receive(process, protocol.LENGTH_BYTES)
         return await _receive(process, int.from_bytes(head, "big"))
     except trio.BrokenResourceError:
-        raise _NoAnswer(_reason(await process.wait())) from None
+        raise _NoAnswer(protocol.explain_exit(await process.wait())) from None
 
 
 async def _receive(process: trio.Process, count: int) -> bytes:
@@ -137,16 +126,6 @@ async def _receive(process: trio.Process, count: int) -> bytes:
             raise trio.BrokenResourceError
         received += chunk
     return bytes(received)
-
-
-def _reason(code: int) -> str:
-    match -code:
-        case Signals.SIGPROF:
-            return f"it takes more than {SCHEMA_CPU_SECONDS:g} s of processor time"
-        case Signals.SIGSEGV | Signals.SIGBUS | Signals.SIGABRT:
-            return "it is nested too deeply or takes too much memory"
-        case _:
-            return f"the validation process ended with {code}"
 
 
 class _Queue:

@@ -23,8 +23,8 @@ from nacos_core.errors import SettingsError
 from nacos_core.features.config import archive, metadata_yaml
 from nacos_core.features.config.archive import ArchivedConfig
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
-from nacos_core.testing.seed_values import SeedValue, ValueKey, read_namespaces, read_values
-from nacos_core.testing.seeds import Seeds, check_config, check_namespace, describe, located, read_services
+from nacos_core.seeds.reading import Seeds, check_config, check_namespace, describe, located, read_services
+from nacos_core.seeds.values import SeedValue, ValueKey, read_namespaces, read_values
 
 if TYPE_CHECKING:
     import yaml

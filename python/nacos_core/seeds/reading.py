@@ -9,39 +9,30 @@ A dict has this form. Each key is ``NAME`` or ``GROUP/NAME``::
         "namespaces": {"dev": {"configs": {...}, "services": {...}}},
     }
 
-``seed_folder`` describes the layout of a folder.
-
-Seeded instances exist until the test removes them through the server object, or the server ends. They need no beats, so
-they also stay when the test moves the time forward. As in Nacos, clients can only deregister their own instances.
+``folder`` describes the layout of a folder.
 """
 
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from functools import partial
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
-from nacos_core import _core
-from nacos_core.common.content_types import TYPE_ALIASES, TYPES, type_of_name
+from nacos_core.common.content_types import TYPE_ALIASES, TYPES
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
+from nacos_core.common.optional_core import HAS_CORE, read_flag
 from nacos_core.common.spelling import guess_of
-from nacos_core.errors import InvalidParameter, NacosCoreError, SettingsError
-from nacos_core.features.config import rules
+from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config.archive import ArchivedConfig
 from nacos_core.features.config.contents import read_content
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace
 from nacos_core.features.namespaces.rules import check_id
-from nacos_core.features.naming.model import Instance, write_instances
-from nacos_core.node.embedded import check_address
-from nacos_core.testing.seed_values import SeedValue, ValueKey, plant_value, read_values
+from nacos_core.features.naming.model import Instance, check_address, write_instances
+from nacos_core.seeds.values import SeedValue, ValueKey, read_values
 
 if TYPE_CHECKING:
     import os
-
-    from nacos_core.node import Node
 
 Source: TypeAlias = "Mapping[str, Any] | str | os.PathLike[str]"
 """A dict or the path of a folder."""
@@ -74,58 +65,6 @@ class Seeds:
     values: Mapping[ValueKey, SeedValue] = field(default_factory=dict)
 
 
-class Change(NamedTuple):
-    """A step that makes the data of a node match its seeds."""
-
-    done: str
-    """Description of the step, in the past tense."""
-    apply: Callable[["Node"], Awaitable[object]]
-
-
-async def plant(node: "Node", seeds: Seeds) -> None:
-    """Create all start data in a new node.
-
-    Raises:
-        SettingsError: the node refuses something. The message names it.
-    """
-    for change in plan_changes(Seeds(), seeds):
-        try:
-            await change.apply(node)
-        except NacosCoreError as error:
-            raise SettingsError(f"seeds: not {change.done}: {error}") from None
-
-
-def plan_changes(old: Seeds, new: Seeds) -> Iterator[Change]:
-    """Yield the steps from the old seeds to the new ones. Data of other origin stays."""
-    for namespace in new.namespaces:
-        if namespace not in old.namespaces:
-            yield Change(f"created namespace {namespace}", partial(_propose, CreateNamespace(namespace, namespace)))
-    for name, value in new.values.items():
-        if value != old.values.get(name):
-            yield Change(f"set the value {'/'.join(name)}", partial(plant_value, name, value))
-    for key, config in new.configs.items():
-        if config != old.configs.get(key):
-            yield Change(f"published {describe(key)}", partial(_publish, key, config))
-    for key in old.configs.keys() - new.configs.keys():
-        yield Change(f"removed {describe(key)}", partial(_remove, key))
-    for name in sorted(old.values.keys() - new.values.keys()):
-        yield Change(f"removed the value {'/'.join(name)}", partial(plant_value, name, None))
-    for key in sorted(old.services.keys() | new.services.keys()):
-        before = {(*_place(each), each.ephemeral): each for each in old.services.get(key, ())}
-        after = {(*_place(each), each.ephemeral): each for each in new.services.get(key, ())}
-        for place, instance in before.items():
-            if place not in after:
-                done = f"deregistered {_address(instance)} from {describe(key)}"
-                yield Change(done, partial(_deregister, key, instance))
-        for place, instance in after.items():
-            if instance != before.get(place):
-                done = f"registered {_address(instance)} as {describe(key)}"
-                yield Change(done, partial(_register, key, instance))
-    for namespace in old.namespaces:
-        if namespace not in new.namespaces:
-            yield Change(f"removed namespace {namespace}", partial(_propose, RemoveNamespace(namespace)))
-
-
 def describe(key: Key) -> str:
     """Return the name of a configuration or service, with its group and namespace unless they are the default ones."""
     namespace, group, name = key
@@ -133,53 +72,13 @@ def describe(key: Key) -> str:
     return short if namespace == DEFAULT_NAMESPACE else f"{short} in namespace {namespace}"
 
 
-async def _propose(command: CreateNamespace | RemoveNamespace, node: "Node") -> None:
-    await node._proposer.apply(command)
-
-
-async def _publish(key: Key, config: ArchivedConfig, node: "Node") -> None:
-    namespace, group, data_id = key
-    await node.config.publish(
-        data_id,
-        config.content,
-        group=group,
-        namespace=namespace,
-        # An omitted attribute would keep the value that it had in earlier seeds.
-        type=config.type or type_of_name(data_id),
-        encrypted_data_key=config.encrypted_data_key or "",
-        description=config.description,
-        application=config.application,
-        tags=config.tags,
-        schema=config.schema,
-        values=bool(rules.read_values(config.values)),
-    )
-
-
-async def _remove(key: Key, node: "Node") -> None:
-    namespace, group, data_id = key
-    await node.config.remove(data_id, group=group, namespace=namespace)
-
-
-async def _register(key: Key, instance: Instance, node: "Node") -> None:
-    namespace, group, service = key
-    fields = msgspec.structs.asdict(instance)
-    del fields["instance_id"]
-    await node.naming.register(service, namespace=namespace, group=group, **fields)
-
-
-async def _deregister(key: Key, instance: Instance, node: "Node") -> None:
-    namespace, group, service = key
-    ip, port, cluster = _place(instance)
-    await node.naming.deregister(
-        service, ip, port, namespace=namespace, group=group, cluster=cluster, ephemeral=instance.ephemeral
-    )
-
-
-def _place(instance: Instance) -> tuple[str, int, str]:
+def place_of(instance: Instance) -> tuple[str, int, str]:
+    """Return the fields that identify an instance within its service."""
     return instance.ip, instance.port, instance.cluster
 
 
-def _address(instance: Instance) -> str:
+def address_of(instance: Instance) -> str:
+    """Return ``IP:PORT``."""
     return f"[{instance.ip}]:{instance.port}" if ":" in instance.ip else f"{instance.ip}:{instance.port}"
 
 
@@ -300,7 +199,7 @@ def read_services(namespace: str, value: object) -> dict[Key, tuple[Instance, ..
     for name, items in _mapping("services", value).items():
         with located(f"service {name!r}"):
             _, group, service = read_key(namespace, name)
-            key = _core.service_key(namespace, group, service)
+            key = _check_service((namespace, group, service))
             if key in services:
                 raise InvalidParameter("it is there twice, with and without its default group")
             if not isinstance(items, list | tuple | None):
@@ -309,14 +208,25 @@ def read_services(namespace: str, value: object) -> dict[Key, tuple[Instance, ..
     return services
 
 
+def _check_service(key: Key, instance: Instance | None = None) -> Key:
+    """Apply the rules of the core, and return the key as it stores it. Without a core, nothing registers services."""
+    if not HAS_CORE:
+        return key
+    from nacos_core._core import Naming, service_key
+
+    if instance is not None:
+        Naming.check_persistent(*key, write_instances(instance))  # checks the other kind alike
+    return service_key(*key)
+
+
 def _read_instances(key: Key, items: Iterable[object]) -> tuple[Instance, ...]:
     found: dict[tuple[str, int, str], Instance] = {}
     for item in items:
         instance = _read_instance(item)
-        if _place(instance) in found:
-            raise InvalidParameter(f"the instance {_address(instance)} is there twice")
-        _core.Naming.check_persistent(*key, write_instances(instance))  # checks the other kind alike
-        found[_place(instance)] = instance
+        if place_of(instance) in found:
+            raise InvalidParameter(f"the instance {address_of(instance)} is there twice")
+        _check_service(key, instance)
+        found[place_of(instance)] = instance
     if len({each.ephemeral for each in found.values()}) > 1:
         raise InvalidParameter("its instances must be either all ephemeral or all persistent")
     return tuple(found.values())
@@ -337,7 +247,7 @@ def _read_instance(item: object) -> Instance:
             continue
         type, expected = _INSTANCE_FIELDS[name]
         if type is bool and isinstance(value, str):
-            value = _core.read_flag(value)
+            value = read_flag(value)
         try:
             fields[name] = msgspec.convert(value, type, strict=False)
         except msgspec.ValidationError:

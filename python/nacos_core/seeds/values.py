@@ -1,29 +1,16 @@
 """Named values in start data: the entries of ``values.yaml``, and stand-ins for secrets (docs/git.md)."""
 
-import logging
-import os
-import re
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
-
-import msgspec
+from typing import Final, NamedTuple, TypeAlias
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.namespaces.rules import check_id
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
-from nacos_core.features.values.state import Values, reference_of
-
-if TYPE_CHECKING:
-    from nacos_core.node import Node
-
-_logger = logging.getLogger(__name__)
 
 ValueKey: TypeAlias = tuple[str, str]
 """Namespace and name."""
 
-_VARIABLE_START: Final = "NACOS_CORE_STAND_IN_"
 _FIELDS: Final = ("value", "secret", "sharedWith")
 
 
@@ -98,23 +85,3 @@ def write_values(values: Mapping[str, SeedValue]) -> Iterator[str]:
             others = ", ".join(map(quote, value.shared_with))
             entry = f"{'' if value.is_secret else 'value: '}{entry}, sharedWith: [{others}]"
         yield f"{quote(name)}: {{{entry}}}\n" if value.is_secret or value.shared_with else f"{quote(name)}: {entry}\n"
-
-
-async def plant_value(key: ValueKey, value: SeedValue | None, node: "Node") -> None:
-    """Set a value in a node, or remove it. A secret without a text gets a stand-in."""
-    old = node.state_machine[Values].get(reference_of(*key))
-    change = ValueChange(*key, None, old is not None and old.is_secret, (), old.current.revision if old else 0)
-    if value is not None:
-        text = _find_stand_in(key[1]) if value.text is None else value.text
-        change = msgspec.structs.replace(change, text=text, is_secret=value.is_secret, shared_with=value.shared_with)
-        check_limits(change)
-    if value is not None or old is not None:
-        await node._proposer.apply(ApplyWithValues([], "start data", values=[change]))
-
-
-def _find_stand_in(name: str) -> str:
-    variable = _VARIABLE_START + re.sub(r"[.-]", "_", name).upper()
-    if (text := os.environ.get(variable)) is None:
-        text = f"stand-in-for-{name}"
-        _logger.warning("the secret %s has the text %s: set %s for another one", name, text, variable)
-    return text

@@ -1,0 +1,44 @@
+"""Starts and talks to the program ``schema_process.py``, for a node and for ``config plan``."""
+
+import signal
+import sys
+from pathlib import Path
+from typing import Final
+
+import msgspec
+
+from nacos_core.features.config.schema import Subject, ValidationResult
+
+SCHEMA_CPU_SECONDS: Final = 1.0
+"""Processor time for one check, plus some for long YAML. The validation process is ended after that."""
+SCHEMA_MEMORY_BYTES: Final = 512 * 1024 * 1024
+"""Address space of the validation process, or a third of the node's memory if that is less. It is in its container."""
+LENGTH_BYTES: Final = 4
+
+read_answer = msgspec.msgpack.Decoder(tuple[ValidationResult, str]).decode
+
+
+def build_command(memory_bytes: int = SCHEMA_MEMORY_BYTES) -> list[str]:
+    """Return the command line of the process."""
+    program = Path(__file__).with_name("schema_process.py")
+    return [sys.executable, "-P", str(program), f"{SCHEMA_CPU_SECONDS:g}", f"{memory_bytes}"]
+
+
+def write_request(subject: Subject) -> bytes:
+    """Return a request with its length."""
+    content = subject.content if subject.type else b""
+    request = msgspec.msgpack.encode((subject.type, subject.schema, content, subject.mask))
+    return len(request).to_bytes(LENGTH_BYTES, "big") + request
+
+
+def explain_exit(code: int) -> str:
+    """Return the reason why the process has ended during a check."""
+    if sys.platform == "win32":
+        return "it is nested too deeply, or takes too much time or memory"
+    match -code:
+        case signal.SIGPROF:
+            return f"it takes more than {SCHEMA_CPU_SECONDS:g} s of processor time"
+        case signal.SIGSEGV | signal.SIGBUS | signal.SIGABRT:
+            return "it is nested too deeply or takes too much memory"
+        case _:
+            return f"the validation process ended with {code}"

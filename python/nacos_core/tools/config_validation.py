@@ -1,0 +1,35 @@
+"""Validates the contents of a plan with the program that a node uses, so a costly content cannot stop the command."""
+
+import subprocess
+from collections.abc import Sequence
+from io import BytesIO
+
+import anyio
+
+from nacos_core.features.config.schema import Subject, ValidationResult
+from nacos_core.features.config.tasks import schema_protocol as protocol
+
+
+async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, ValidationResult, str]]:
+    """Return the subjects that do not pass, each with verdict and reason."""
+    results: list[tuple[ValidationResult, str]] = []
+    while len(results) < len(subjects):
+        results += await _check(subjects[len(results) :])
+    found = [(subject, *result) for subject, result in zip(subjects, results, strict=True)]
+    return [each for each in found if each[1] is not ValidationResult.FITS]
+
+
+async def _check(subjects: Sequence[Subject]) -> list[tuple[ValidationResult, str]]:
+    """Return the results of one process, up to the subject at which it has ended."""
+    command, requests = protocol.build_command(), b"".join(map(protocol.write_request, subjects))
+    # Unlike ``anyio.run_process``, this keeps the output of a process that ends before it has read all requests.
+    try:
+        done = await anyio.to_thread.run_sync(lambda: subprocess.run(command, input=requests, capture_output=True))
+    except OSError as error:
+        return [(ValidationResult.UNKNOWN, str(error))]
+    results, answers = [], BytesIO(done.stdout)
+    while head := answers.read(protocol.LENGTH_BYTES):
+        results.append(protocol.read_answer(answers.read(int.from_bytes(head, "big"))))
+    if len(results) < len(subjects):
+        results.append((ValidationResult.UNKNOWN, protocol.explain_exit(done.returncode)))
+    return results
