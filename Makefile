@@ -250,7 +250,7 @@ scale: build
 load:
 	cargo run --locked --release --package nacos-load -- $(ARGS)
 
-.PHONY: release sdist wheel docs
+.PHONY: release sdist wheel pure-wheel docs
 STAGE := $(TARGET)/publish
 RELEASE_TOOLS := $(STAGE)/tools/bin
 # The oldest and the newest version of the classifiers in pyproject.toml.
@@ -258,7 +258,7 @@ PYTHONS ?= $(shell sed -n 's/.*Python :: \(3\.[0-9]*\)".*/\1/p' pyproject.toml |
 
 $(STAGE)/tools/installed: build_backend/requirements-release.txt requirements-dev.txt
 	$(PYTHON) -m venv $(@D)
-	$(@D)/bin/python -m pip install --quiet --requirement $< $$(grep ^maturin= requirements-dev.txt)
+	$(@D)/bin/python -m pip install --quiet --requirement $< $$(grep -E '^(maturin|hatchling)=' requirements-dev.txt)
 	@touch $@
 
 # From the last commit, so that no other file of the checkout gets into a package.
@@ -269,16 +269,23 @@ sdist: $(STAGE)/tools/installed
 	tar -xf $(STAGE)/source.tar -C $(STAGE)
 	$(RELEASE_TOOLS)/python -m build --sdist --outdir dist $(STAGE)/source
 
-# Zig links against glibc 2.17, the oldest that Rust supports. `tar -m` gives the files new dates: Cargo would take
-# old ones as compiled.
+# `tar -m` gives the files new dates: Cargo would take old ones as compiled.
+unpack_sdist = rm -rf $(STAGE)/source && mkdir $(STAGE)/source \
+	&& tar -xzmf dist/*.tar.gz --strip-components=1 -C $(STAGE)/source
+
+## pure-wheel: build the sdist and the wheel for any platform, which has no Rust core, into dist/
+pure-wheel: sdist
+	$(unpack_sdist)
+	cd $(STAGE)/source && $(RELEASE_TOOLS)/python -m hatchling build --target wheel --directory $(CURDIR)/dist
+
+# Zig links against glibc 2.17, the oldest that Rust supports.
 wheel: sdist
-	rm -rf $(STAGE)/source && mkdir $(STAGE)/source
-	tar -xzmf dist/*.tar.gz --strip-components=1 -C $(STAGE)/source
+	$(unpack_sdist)
 	cd $(STAGE)/source && env -u VIRTUAL_ENV -u PYO3_PYTHON PATH="$(RELEASE_TOOLS):$$PATH" CARGO_TARGET_DIR=$(STAGE)/cargo \
 		maturin build --release --locked --zig --compatibility manylinux2014 --out $(CURDIR)/dist
 
-## release: build the sdist and a manylinux wheel of the last commit into dist/, and check them; publishes nothing
-release: wheel
+## release: build the sdist and both wheels of the last commit into dist/, and check them; publishes nothing
+release: pure-wheel wheel
 	$(RELEASE_TOOLS)/twine check --strict dist/*
 	$(RELEASE_TOOLS)/python build_backend/check_wheel.py dist/*.whl --python $(PYTHONS)
 

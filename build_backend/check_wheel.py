@@ -1,9 +1,11 @@
-"""Installs a wheel into new environments, and uses it there: its metadata, a node, the console, the client and TLS.
+"""Installs wheels into new environments, and uses them there: metadata, a node, the console, the client and TLS.
 
-It needs only the standard library, and runs itself in each environment for the checks.
+The wheel for any platform is used against a node of the native wheel. This program needs only the standard library,
+and runs itself in each environment for the checks.
 """
 
 import argparse
+import email
 import gzip
 import os
 import re
@@ -14,6 +16,7 @@ import sys
 import threading
 import tomllib
 import urllib.request
+import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import metadata
@@ -25,6 +28,9 @@ PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 EXTRAS = sorted(PROJECT["optional-dependencies"].keys() - {"ldap"})  # python-ldap has no wheels
 COMMAND = Path(sys.executable).with_name("nacos-core")
 TIMEOUT_SECONDS = 120
+PURE_SUFFIX = "-py3-none-any.whl"
+ONLY_NATIVE = re.compile(r"nacos_core/(_core\.abi3\.so|features/console/site/.*)|.*\.dist-info/sboms/.*")
+"""The core, the web console that it serves, and the list of its crates."""
 
 
 def find_python(version: str, folder: Path) -> str:
@@ -40,23 +46,66 @@ def find_python(version: str, folder: Path) -> str:
     return str(folder / "bin" / "python")
 
 
-def check_in_new_environment(wheel: Path, version: str) -> None:
-    """Check the wheel alone, then with its extras."""
+def read_wheel(wheel: Path) -> dict[str, object]:
+    """Return the files that all wheels have, with the metadata in a form that does not depend on the build tool."""
+    with zipfile.ZipFile(wheel) as archive:
+        files = {name: archive.read(name) for name in archive.namelist() if not ONLY_NATIVE.fullmatch(name)}
+    found: dict[str, object] = {}
+    for name, content in files.items():
+        match name.partition(".dist-info/")[2]:
+            case "METADATA":
+                message = email.message_from_string(content.decode())
+                found["description"] = message.get_payload().strip()
+                for field in set(message) - {"Metadata-Version"}:
+                    found[field] = sorted(sorted(re.split(r"[\s,;]+", each)) for each in message.get_all(field))
+            case "entry_points.txt":
+                found[name] = content.replace(b" ", b"").split()
+            case "RECORD" | "WHEEL":
+                pass
+            case _:
+                found[name] = content
+    return found
+
+
+def compare_wheels(native: Path, pure: Path) -> None:
+    """Check that the wheel for any platform is the native one without its core."""
+    with zipfile.ZipFile(pure) as archive:
+        if extra := list(filter(ONLY_NATIVE.fullmatch, archive.namelist())):
+            sys.exit(f"{pure.name} must not contain {', '.join(extra)}")
+    one, other = read_wheel(native), read_wheel(pure)
+    if different := sorted(name for name in one.keys() | other.keys() if one.get(name) != other.get(name)):
+        sys.exit(f"{native.name} and {pure.name} differ in {', '.join(different)}")
+
+
+def check_in_new_environments(native: Path, pure: Path | None, version: str) -> None:
+    """Check the native wheel alone, then with its extras. Then check the wheel for any platform against it."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("NACOS_", "PYTHON"))}
     with TemporaryDirectory() as name:
         folder = Path(name)
-        python = folder / "venv" / "bin" / "python"
-        install = [python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-compile"]
-        for command in (
-            [find_python(version, folder / "python"), "-m", "venv", "venv"],
-            [*install, wheel],
-            [python, "-I", Path(__file__).resolve(), wheel, "--installed", "alone"],
-            [*install, f"{wheel}[{','.join(EXTRAS)}]"],
-            [python, "-I", Path(__file__).resolve(), wheel, "--installed", "with-extras"],
-        ):
+
+        def run(wheel: Path, *command: str | Path) -> None:
             if subprocess.call(command, cwd=folder, env=environment):
                 sys.exit(f"{wheel.name} fails with Python {version}: {' '.join(map(str, command))}")
-    print(f"{wheel.name} works with Python {version}")
+
+        def check(wheel: Path, python: Path, extras: str, *options: str | Path) -> None:
+            run(wheel, python, "-m", "pip", "install", *quietly, "--no-compile", f"{wheel}{extras}")
+            run(wheel, python, "-I", Path(__file__).resolve(), wheel, *options)
+
+        base, quietly = find_python(version, folder / "python"), ("--quiet", "--disable-pip-version-check")
+        python = folder / "native" / "bin" / "python"
+        run(native, base, "-m", "venv", "native")
+        check(native, python, "", "--installed", "alone")
+        check(native, python, f"[{','.join(EXTRAS)}]", "--installed", "with-extras")
+        print(f"{native.name} works with Python {version}")
+        if pure is None:
+            return
+        sources = ("--no-index", "--find-links", native.parent, "--find-links", pure.parent)
+        run(native, python, "-m", "pip", "download", *quietly, "--no-deps", *sources, "--dest", "chosen", "nacos-core")
+        if (chosen := os.listdir(folder / "chosen")) != [native.name]:
+            sys.exit(f"pip takes {chosen} instead of {native.name}")
+        run(pure, base, "-m", "venv", "pure")
+        check(pure, folder / "pure" / "bin" / "python", "", "--against", python.with_name(COMMAND.name))
+        print(f"{pure.name} works with Python {version}, and pip prefers the native wheel")
 
 
 def check_metadata(wheel: Path) -> None:
@@ -67,8 +116,9 @@ def check_metadata(wheel: Path) -> None:
     _, version, python, abi, platform = wheel.stem.split("-")
     assert Path(nacos_core.__file__).is_relative_to(sys.prefix), nacos_core.__file__
     assert nacos_core.__version__ == package.version == version
-    assert (f">=3.{python.removeprefix('cp3')}", abi) == (package.metadata["Requires-Python"], "abi3")
-    assert platform.startswith(("manylinux", "musllinux", "macosx")), "package indexes refuse other platforms"
+    if not wheel.name.endswith(PURE_SUFFIX):
+        assert (f">=3.{python.removeprefix('cp3')}", abi) == (package.metadata["Requires-Python"], "abi3")
+        assert platform.startswith(("manylinux", "musllinux", "macosx")), "package indexes refuse other platforms"
     assert package.metadata["License-Expression"] == PROJECT["license"]
     assert set(package.metadata.get_all("Provides-Extra", [])) == set(PROJECT["optional-dependencies"])
     assert {file.name for file in package.files or ()} >= {"py.typed", "_core.pyi", *PROJECT["license-files"]}
@@ -76,9 +126,9 @@ def check_metadata(wheel: Path) -> None:
 
 
 @contextmanager
-def start_node(*options: str) -> Iterator[str]:
+def start_node(*options: str, command: Path = COMMAND) -> Iterator[str]:
     """Run a node on a free port of this machine, and yield its address."""
-    with subprocess.Popen([COMMAND, "--port", "0", *options], stdout=subprocess.PIPE, text=True) as node:
+    with subprocess.Popen([command, "--port", "0", *options], stdout=subprocess.PIPE, text=True) as node:
         watchdog = threading.Timer(TIMEOUT_SECONDS, node.kill)
         watchdog.start()
         try:
@@ -115,19 +165,45 @@ def check_node(url: str, ca_file: str | None = None) -> None:
     assert subprocess.check_output(command, text=True, timeout=TIMEOUT_SECONDS) == url
 
 
+def check_without_core(address: str) -> None:
+    """Apply a folder with the command, read it with the client, and ask for a node."""
+    import nacos_core
+
+    Path("folder/configs").mkdir(parents=True)
+    Path("folder/configs/app.yaml").write_text("greeting: hello")
+    for words in (["config", "apply", "folder"], ["backup", "saved.backup"]):
+        subprocess.check_output([COMMAND, *words, "--server", address], timeout=TIMEOUT_SECONDS)
+    with nacos_core.connect(address, request_timeout_seconds=TIMEOUT_SECONDS) as client:
+        assert client.config.get("app.yaml").text == "greeting: hello"
+    node = subprocess.run([COMMAND, "--port", "0"], capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+    assert node.returncode == 1, node
+    assert re.fullmatch("nacos-core: a node needs the Rust core.*\n", node.stderr), node
+
+
 def main() -> None:
-    """Check a wheel with each version of Python, or check the installed one."""
-    parser = argparse.ArgumentParser(description="Install a wheel into new environments and use it.")
-    parser.add_argument("wheel", type=Path)
+    """Check wheels with each version of Python, or check the installed one."""
+    parser = argparse.ArgumentParser(description="Install wheels into new environments and use them.")
+    parser.add_argument("wheels", nargs="+", type=Path, help="a native wheel, and optionally that for any platform")
     choice = parser.add_mutually_exclusive_group(required=True)
     choice.add_argument("--python", nargs="+", metavar="VERSION", help="such as 3.11")
     choice.add_argument("--installed", choices=["alone", "with-extras"], help="check this environment")
+    choice.add_argument("--against", type=Path, metavar="COMMAND", help="the same, with a node of this command")
     args = parser.parse_args()
     if args.python:
+        pure = next((each.resolve() for each in args.wheels if each.name.endswith(PURE_SUFFIX)), None)
+        others = [each.resolve() for each in args.wheels if each.resolve() != pure]
+        if len(others) != 1 or others[0].name.endswith(PURE_SUFFIX):
+            parser.error("give one native wheel, and at most one for any platform")
+        if pure is not None:
+            compare_wheels(others[0], pure)
         for version in args.python:
-            check_in_new_environment(args.wheel.resolve(), version)
+            check_in_new_environments(others[0], pure, version)
+    elif args.against:
+        check_metadata(args.wheels[0])
+        with start_node("--data", "data-for-pure", command=args.against) as address:
+            check_without_core(address)
     elif args.installed == "alone":
-        check_metadata(args.wheel)
+        check_metadata(args.wheels[0])
         with start_node() as address:
             check_node(f"http://{address}")
     else:

@@ -16,11 +16,11 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
-      - run: make sdist
+      - run: make pure-wheel # the source distribution, and the wheel for any platform
       - uses: actions/upload-artifact@v4
         with: { name: sdist, path: dist, if-no-files-found: error }
 
-  # From the source distribution, which contains the built console.
+  # From the source distribution, which contains the built console. Each job also checks the wheel for any platform.
   wheel:
     needs: sdist
     strategy:
@@ -51,10 +51,10 @@ jobs:
           target: ${{ matrix.target }}
           manylinux: ${{ matrix.manylinux }}
           args: --release --locked --out dist
-      - name: Check the wheel
+      - name: Check the wheels
         if: ${{ !endsWith(matrix.target, 'musl') }}
         run: python build_backend/check_wheel.py dist/*.whl --python 3.11 3.15
-      - name: Check the wheel on Alpine
+      - name: Check the wheels on Alpine
         if: endsWith(matrix.target, 'musl')
         run: |
           for version in 3.11 3.15; do
@@ -62,7 +62,7 @@ jobs:
               python build_backend/check_wheel.py dist/*.whl --python "$version"
           done
       - uses: actions/upload-artifact@v4
-        with: { name: "wheel-${{ matrix.target }}", path: dist/*.whl, if-no-files-found: error }
+        with: { name: "wheel-${{ matrix.target }}", path: dist/*-abi3-*.whl, if-no-files-found: error }
 
   image:
     strategy:

@@ -73,3 +73,18 @@ def test_reference_page_is_up_to_date() -> None:
 def test_tables_of_the_manual_are_up_to_date() -> None:
     pages = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "scripts" / "tables.py"))["render"]()
     assert pages == {page: page.read_text() for page in pages}, "run `make api`"
+
+
+def test_client_does_not_load_the_core() -> None:
+    program = "import sys, nacos_core; nacos_core.connect; print('nacos_core._core' in sys.modules)"
+    assert subprocess.check_output([sys.executable, "-c", program], text=True, timeout=PATIENCE_S) == "False\n"
+
+
+def test_type_checker_reports_only_misspelled_names(tmp_path: Path) -> None:
+    right = [*nacos_core.__all__, "errors.CoreMissing", "integrations.httpx", "client.Client", "testing.server"]
+    wrong = ["conect", "integrations.htpx", "client.Clint", "testing.sever"]
+    (tmp_path / "program.py").write_text("import nacos_core\n" + "".join(f"nacos_core.{it}\n" for it in right + wrong))
+    command = [sys.executable, "-m", "mypy", str(tmp_path / "program.py")]  # with the project's settings and its cache
+    root = Path(__file__).parents[2]
+    printed = subprocess.run(command, cwd=root, capture_output=True, text=True, timeout=500, check=False).stdout
+    assert re.findall(r'error: (?:Module has no attribute "(\w+)")?', printed) == [it.split(".")[-1] for it in wrong]
