@@ -13,7 +13,7 @@ order, so the first one that is wrong decides the response.
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from functools import cache
+from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast
 
 import msgspec
@@ -34,6 +34,7 @@ Type: TypeAlias = Literal["string", "integer", "number", "boolean", "json"]
 
 ALWAYS: Final = (1, 2, 3)
 """Value of ``required`` for parameters that every version of the API requires."""
+_SELECTIONS_COUNT_MAX: Final = 16
 
 
 class Input:
@@ -151,13 +152,21 @@ def declarations(parameters: type[Parameters]) -> tuple[Declaration, ...]:
     return cast("tuple[Declaration, ...]", parameters.__struct_defaults__)
 
 
+class _Selection(msgspec.Struct, frozen=True):
+    """The work for requests that have one set of parameters."""
+
+    reads: list[tuple[int, Read]]
+    """The fields that do not keep their default, by position."""
+    limited: list[object]
+    """Keys of the inputs that are no documents."""
+
+
 class Plan:
     """The way to read a struct from requests to one version of the API.
 
-    It is fast for most requests, which have few of the parameters, under their names in that version.
+    It is fast for most requests: they have few of the parameters, the same as earlier requests, and under their names
+    in that version.
     """
-
-    __slots__ = ("_bodies", "_fields", "_headers", "_inputs", "_other_names", "_parameters", "_sources")
 
     def __init__(self, parameters: type[Parameters], version: int) -> None:
         declared = declarations(parameters)
@@ -166,7 +175,10 @@ class Plan:
         self._parameters = parameters
         self._inputs = {input.key_in(version): input for input in inputs}
         self._bodies = [each.body for each in declared if each.body is not None and each.body.schema is not None]
-        self._fields = [(each.bind(version), each.optional_keys(version), each.default) for each in declared]
+        self._fields = [(each.bind(version), each.optional_keys(version)) for each in declared]
+        self._defaults = [each.default for each in declared]
+        self._keys = frozenset(self._inputs)
+        self._selection = lru_cache(_SELECTIONS_COUNT_MAX)(self._select)
         self._sources: list[tuple[object, str, tuple[str, ...]]] = []
         """Inputs that may have another name or a header: key, header, names."""
         for input in inputs:
@@ -179,25 +191,32 @@ class Plan:
     def read(self, call: "Call") -> Parameters:
         """Return the struct; raise the error of the first parameter that is wrong."""
         texts = self._texts(call.request)
-        self._check_sizes(texts, call.request)
-        given = texts.keys()
-        return self._parameters(
-            *[
-                read(call, texts) if keys is None or not given.isdisjoint(keys) else default
-                for read, keys, default in self._fields
-            ]
-        )
-
-    def _check_sizes(self, texts: Texts, request: "HttpRequest") -> None:
+        selection = self._selection(self._keys.intersection(texts))
         for each in self._bodies:
-            sizes.check_json("The body", request.body, is_bulk=each.is_bulk)
-        for key, text in texts.items():
-            if len(text) > sizes.SHORT_CHARACTERS_MAX and (input := self._inputs.get(key)) and not input.is_document:
-                subject = f"Parameter '{key if isinstance(key, str) else input.name}'"
-                if input.type == "json":
-                    sizes.check_json(subject, text.encode(), is_bulk=True)
-                else:
-                    sizes.check_text(subject, text)
+            sizes.check_json("The body", call.request.body, is_bulk=each.is_bulk)
+        for key in selection.limited:
+            if len(texts[key]) > sizes.SHORT_CHARACTERS_MAX:
+                self._check_size(key, texts[key])
+        values = self._defaults.copy()
+        for position, read in selection.reads:
+            values[position] = read(call, texts)
+        return self._parameters(*values)
+
+    def _select(self, given: frozenset[object]) -> _Selection:
+        reads = [
+            (position, read)
+            for position, (read, keys) in enumerate(self._fields)
+            if keys is None or not given.isdisjoint(keys)
+        ]
+        return _Selection(reads, [key for key, input in self._inputs.items() if key in given and not input.is_document])
+
+    def _check_size(self, key: object, text: str) -> None:
+        input = self._inputs[key]
+        subject = f"Parameter '{key if isinstance(key, str) else input.name}'"
+        if input.type == "json":
+            sizes.check_json(subject, text.encode(), is_bulk=True)
+        else:
+            sizes.check_text(subject, text)
 
     def _texts(self, request: "HttpRequest") -> Texts:
         parameters, headers = request.parameters, request.headers

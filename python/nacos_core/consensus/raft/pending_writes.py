@@ -70,21 +70,30 @@ class PendingWrites:
 
     def add(self, command: bytes, complete: Complete, now: float) -> None:
         """Queue a write until it is sent."""
-        self.add_all((command,), (complete,), now)
+        write = PendingWrite(msgspec.Raw(command), complete, now + WRITE_WAIT_SECONDS)
+        if self._waiting_bytes + len(command) > PROPOSALS_BYTES_MAX:
+            self._refuse_for_room([write])
+            return
+        self._waiting_bytes += len(command)
+        self.open[self._next_sequence] = write
+        self.unsent[self._next_sequence] = None
+        self._next_sequence += 1
 
     def add_all(self, commands: Sequence[bytes], completes: Sequence[Complete], now: float) -> None:
         """Queue all these writes, or refuse them all."""
         writes = map(PendingWrite, map(msgspec.Raw, commands), completes, repeat(now + WRITE_WAIT_SECONDS))
         waiting_bytes = self._waiting_bytes + sum(map(len, commands))
         if waiting_bytes > PROPOSALS_BYTES_MAX:
-            error = Overloaded("too much is waiting to be written, try again later")
-            self._deliver(list(writes), [error] * len(commands))
+            self._refuse_for_room(list(writes))
             return
         self._waiting_bytes = waiting_bytes
         sequences = range(self._next_sequence, self._next_sequence + len(commands))
         self._next_sequence = sequences.stop
         self.open.update(zip(sequences, writes, strict=True))
         self.unsent |= dict.fromkeys(sequences)
+
+    def _refuse_for_room(self, writes: Sequence[PendingWrite]) -> None:
+        self._deliver(writes, [Overloaded("too much is waiting to be written, try again later")] * len(writes))
 
     @property
     def oldest_open(self) -> int:

@@ -1,5 +1,6 @@
 """Builds the commands that publish, describe and remove configurations."""
 
+from operator import attrgetter
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
@@ -18,6 +19,9 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigView
 
 _FLAGS: Final = tuple((name, int(each.omitted)) for name, each in ATTRIBUTES.items() if each.omitted)
+_ALL_FLAGS: Final = sum(flag for _, flag in _FLAGS)
+_NO_ATTRIBUTES: Final = (None,) * len(_FLAGS)
+_attributes_of: Final = attrgetter(*(name for name, _ in _FLAGS))
 _TYPE_FLAG: Final = int(Omitted.TYPE)
 
 FindConfig: TypeAlias = "Callable[[str, str, str], ConfigView | None]"
@@ -66,22 +70,13 @@ class ConfigCommands:
         rules.check_new_key(group, data_id)
         rules.check_content(content)
         current = self._find(namespace, group, data_id)
-        omitted = 0
+        fields, omitted = _merge_attributes(attributes, current)
+        values = fields.pop("values", None)
         if type:
             type = rules.known_type(type)
         else:
-            omitted = _TYPE_FLAG
+            omitted |= _TYPE_FLAG
             type = type_of_name(data_id) if current is None else current.type
-        fields = {**attributes}
-        values = fields.pop("values", None)
-        for name, flag in _FLAGS:
-            given = fields.pop(name, None)
-            if given is None:
-                omitted |= flag
-                if current is not None and (kept := getattr(current, name)) is not None:
-                    fields[name] = kept
-            elif given:
-                fields[name] = given
         if encrypted_data_key or (attributes and any(attributes.values())):  # stored values were checked before
             rules.check_attributes({**fields, "encrypted_data_key": encrypted_data_key})
         command = PublishConfig(
@@ -160,3 +155,21 @@ class ConfigCommands:
         rules.check_key(namespace, group, data_id)
         rules.check_key_present(group, data_id)
         return RemoveConfig(namespace, group, data_id, source_user=source_user, source_ip=source_ip, message=message)
+
+
+def _merge_attributes(
+    attributes: "Mapping[str, str | None]", current: "ConfigView | None"
+) -> tuple[dict[str, str | None], int]:
+    """Return the given attributes with the stored values of the omitted ones, and the flags of those."""
+    if not attributes and (current is None or _attributes_of(current) == _NO_ATTRIBUTES):  # the frequent case
+        return {}, _ALL_FLAGS
+    fields, omitted = {**attributes}, 0
+    for name, flag in _FLAGS:
+        given = fields.pop(name, None)
+        if given is None:
+            omitted |= flag
+            if current is not None and (kept := getattr(current, name)) is not None:
+                fields[name] = kept
+        elif given:
+            fields[name] = given
+    return fields, omitted
