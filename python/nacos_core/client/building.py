@@ -1,18 +1,33 @@
 """Builds one value of typed settings from the versions of their configurations."""
 
 import logging
-from collections.abc import Callable, Collection, Sequence
-from functools import partial, reduce
-from typing import Generic, NamedTuple, TypeVar
+import os
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from typing import Final, Generic, NamedTuple, TypeVar
 
 from nacos_core.client import documents, reasons
+from nacos_core.client.binding.binder import Binder, Entry, Remark
+from nacos_core.client.binding.notes import Note
+from nacos_core.client.binding.placeholders import Placeholders
+from nacos_core.client.binding.profiles import Profiles, has_import, is_directive
+from nacos_core.client.binding.shapes import Record, Shapes
+from nacos_core.client.binding.validation import make_validator, remove_options
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.model import Config
-from nacos_core.common.spelling import most_similar
 from nacos_core.errors import SettingsError
 
 Value = TypeVar("Value")
 Layers = tuple[Config | None, ...]
+
+_NAMED_COUNT_MAX: Final = 100
+"""Names in one warning."""
+_HINTS: Final = {
+    Note.PLACEHOLDER: "; {} has a placeholder, which needs spring=True",
+    Note.UNRESOLVED: "; a placeholder of {} has no value and no default",
+    Note.MISSPELLED: "; {} may be a misspelling of {}",
+}
+"""Likely causes of a refusal."""
 
 _logger = logging.getLogger("nacos_core.client.live")  # applications know that name
 
@@ -26,6 +41,22 @@ class Refusal(NamedTuple):
     """For the server."""
     layer: int | None = None
     """The configuration that is invalid by itself."""
+
+
+class _Source(NamedTuple):
+    """A document of a configuration."""
+
+    place: str
+    number: int
+    """From 1; 0 if the content has no other document."""
+    properties: documents.Document
+
+
+class _Warning(NamedTuple):
+    note: Note
+    place: str
+    name: str
+    suggestion: str = ""
 
 
 class Builder(Generic[Value]):
@@ -52,9 +83,17 @@ class Builder(Generic[Value]):
             raise SettingsError(f"optional names {min(unknown)!r}, which is not among the data ids")
         if format is not None and format not in documents.FORMATS:
             raise SettingsError(f"format must be one of {', '.join(documents.FORMATS)}, got {format!r}")
-        self._validate = documents.make_validator(schema)
+        if isinstance(profiles, str):
+            profiles = [each.strip() for each in profiles.split(",") if each.strip()]
+        is_list = isinstance(profiles, Collection) and all(isinstance(each, str) for each in profiles)
+        if profiles is not None and not is_list:
+            raise SettingsError(f"profiles must be a name, or a list of names, got {profiles!r}")
+        self._validate = make_validator(schema)
+        self._shapes = Shapes(getattr(schema, "_settings_class", schema))  # of the source for pydantic-settings
         self._schema, self._section, self._format = schema, section, format
         self._spring, self._profiles = spring, profiles
+        self._warned: set[_Warning] = set()
+        """The warnings of the last valid versions. A reload does not repeat them."""
 
     @property
     def cache_name(self) -> str:
@@ -63,37 +102,108 @@ class Builder(Generic[Value]):
 
     def build(self, layers: Layers) -> Value | Refusal:
         """Return the settings, or why there are none. This may take long, and may run in any thread."""
-        parsed, place = [], ""
-        layer: int | None = None
-        reason: str | Callable[[InvalidSettings], str] = ""
+        sources: list[_Source] = []
+        for layer, config in enumerate(layers):
+            found = self._parse(layer, config)
+            if isinstance(found, Refusal):
+                return found
+            sources += found
+        place, warnings = ", ".join(self.names), list[_Warning]()
+        reason = "its profiles are invalid"
         """Of a failure in the present stage."""
         try:
-            for layer, config in enumerate(layers):
-                place = self.names[layer]
-                if config is not None:
-                    reason = "its format is unknown"
-                    format = self._format or documents.choose_format(config.data_id, config.type)
-                    reason = partial(reasons.explain_syntax, format=format)
-                    parsed.append(documents.parse(config.text, format))
-                    if format == "properties":
-                        documents.split_lists(parsed[-1], self._section, self._schema)
-                elif place not in self.optional:
-                    reason = "the application needs this configuration"
-                    raise InvalidSettings("it was removed")
-            place, layer = ", ".join(self.names), None
-            reason = f"there is no section {self._section}"
-            document = documents.select(reduce(documents.merge, parsed), self._section) if parsed else {}
-            reason = partial(reasons.explain_mismatch, schema=self._schema)
-            value = self._validate(document)
+            chosen = self._choose(sources, warnings)
+            binder = Binder(Placeholders([each.properties for each in chosen], os.environ), self._spring)
+            entries = self._list_entries(chosen, binder)
+            if self._section and not entries and any(layers) and not self._list_entries(sources, binder):
+                return _refuse(place, f"there is no section {self._section}", f"there is no section {self._section}")
+            reason = "a list or a placeholder is invalid"
+            document = binder.bind_root(entries, self._shapes.root)
         except InvalidSettings as error:
-            failure = InvalidSettings(f"invalid settings in {place}: {error}")
-            return Refusal(failure, reason if isinstance(reason, str) else reason(error), layer)
-        except Exception as error:  # of the class's own checks
-            failure = InvalidSettings(f"invalid settings in {place}: its class raises {type(error).__name__}")
-            failure.__cause__ = error
-            return Refusal(failure, reasons.explain_failure("the class of the settings", error), layer)
-        known = documents.list_names(self._schema)
-        for name in sorted(map(str, document.keys() - known)):
-            if similar := most_similar(name, {*known} - document.keys(), 0.8):
-                _logger.warning("ignoring %r in %s; did you mean %s?", name, place, similar)
+            return _refuse(place, error, reason)
+        except Exception as error:  # such as that of an enum with its own lookup; it must not end the reloading
+            return _refuse_for_class(place, error)
+        warnings += [_Warning(note, chosen[number].place, *names) for note, number, *names in binder.remarks]
+        if self._shapes.has_settings_class:
+            warnings += [_Warning(Note.OPTION, place, each) for each in sorted(remove_options(document))]
+        value = self._create(document, place, binder.remarks)
+        if not isinstance(value, Refusal):
+            self._warn(warnings)
         return value
+
+    def _parse(self, layer: int, config: Config | None) -> list[_Source] | Refusal:
+        place = self.names[layer]
+        if config is None:
+            reason = "the application needs this configuration"
+            return [] if place in self.optional else _refuse(place, "it was removed", reason, layer)
+        try:
+            format = self._format or documents.choose_format(config.data_id, config.type)
+        except InvalidSettings as error:
+            return _refuse(place, error, "its format is unknown", layer)
+        try:
+            found = documents.parse(config.text, format)
+        except InvalidSettings as error:
+            return _refuse(place, error, reasons.explain_syntax(error, format), layer)
+        return [_Source(place, number if len(found) > 1 else 0, each) for number, each in enumerate(found, 1)]
+
+    def _choose(self, sources: list[_Source], warnings: list[_Warning]) -> list[_Source]:
+        """Return the documents that apply."""
+        profiles = Profiles([each.properties for each in sources], self._profiles, os.environ)
+        chosen = []
+        for source, applies in zip(sources, profiles.choose(), strict=True):
+            name = f"document {source.number or 1}"
+            if not applies and not source.number and not self._spring and self._profiles is None:
+                warnings.append(_Warning(Note.CONDITION, source.place, name))
+            elif not applies:
+                if profiles.is_default:
+                    warnings.append(_Warning(Note.NO_PROFILE, source.place, name))
+                continue
+            chosen.append(source)
+            if has_import(source.properties):
+                warnings.append(_Warning(Note.IMPORT, source.place, "spring.config.import"))
+        return chosen
+
+    def _list_entries(self, sources: list[_Source], binder: Binder) -> list[Entry]:
+        """Return the properties that are meant for the class."""
+        entries = [Entry(each, number) for number, source in enumerate(sources) for each in source.properties]
+        if self._section:
+            return binder.select(entries, self._section)
+        root = self._shapes.root
+        takes_all = not isinstance(root, Record) or root.others == "kept"
+        if takes_all or any(each.lower().startswith("spring") for each in self._shapes.declared_names):
+            return entries
+        return [each for each in entries if not is_directive(each.source)]
+
+    def _create(self, document: object, place: str, remarks: list[Remark]) -> Value | Refusal:
+        try:
+            return self._validate(document)
+        except InvalidSettings as error:
+            reason = reasons.explain_mismatch(error, self._schema, self._shapes.declared_names)
+            hints = (_HINTS[each.note].format(each.name, each.suggestion) for each in remarks if each.note in _HINTS)
+            return _refuse(place, f"{error}{next(hints, '')}", reason)
+        except Exception as error:  # of the class's own checks
+            return _refuse_for_class(place, error)
+
+    def _warn(self, warnings: list[_Warning]) -> None:
+        """Log one line for each kind of warning and each configuration."""
+        groups = defaultdict(list)
+        for each in dict.fromkeys(warnings):
+            if each not in self._warned:
+                groups[each.note, each.place, each.suggestion].append(each.name)
+        self._warned = set(warnings)
+        for (note, place, suggestion), names in groups.items():
+            listed = ", ".join(names[:_NAMED_COUNT_MAX])
+            if len(names) > _NAMED_COUNT_MAX:
+                listed += f" and {len(names) - _NAMED_COUNT_MAX} more"
+            _logger.warning(note.value, listed, place, *filter(None, [suggestion]))
+
+
+def _refuse(place: str, problem: object, reason: str, layer: int | None = None) -> Refusal:
+    return Refusal(InvalidSettings(f"invalid settings in {place}: {problem}"), reason, layer)
+
+
+def _refuse_for_class(place: str, error: Exception) -> Refusal:
+    reason = reasons.explain_failure("the class of the settings", error)
+    refusal = _refuse(place, f"its class raises {type(error).__name__}", reason)
+    refusal.error.__cause__ = error
+    return refusal

@@ -5,14 +5,12 @@ constant words, numbers of lines, and names that the program has declared.
 """
 
 import re
-from contextlib import suppress
-from typing import Any, Final, get_args
-
-from nacos_core.client import documents
+from collections.abc import Collection
+from typing import Final
 
 _NAMED_COUNT: Final = 5
 _PLACES: Final = re.compile(r"at `\$(?P<path>[^`]*)`$|(?:^|; )(?P<location>[^\s:]+): ")
-"""The place in an error of msgspec, and those in the text that ``documents`` makes of an error of pydantic."""
+"""The place in an error of msgspec, and those in the text that ``validation`` makes of an error of pydantic."""
 _MISSING: Final = re.compile(r"^Object missing required field `([^`]*)`")
 _EXPECTED: Final = re.compile(
     r"(?:^Expected `|: Input should be a valid )(int|integer|float|number|bool|boolean|str|string|array|list|object)\b"
@@ -25,9 +23,9 @@ def explain_syntax(error: Exception, format: str) -> str:
     return f"cannot be read as {format}" + (f", line {line[1]}" if line else "")
 
 
-def explain_mismatch(error: Exception, schema: type) -> str:
+def explain_mismatch(error: Exception, schema: type, declared: Collection[str]) -> str:
     """Return the reason for a document that the class of the settings does not accept."""
-    text, declared = str(error), _list_declared(schema)
+    text = str(error)
     paths = [each["path"] or each["location"] or "" for each in _PLACES.finditer(text)]
     if missing := _MISSING.match(text):
         paths = [f"{paths[-1] if paths else ''}.{missing[1]}"]
@@ -45,20 +43,3 @@ def explain_mismatch(error: Exception, schema: type) -> str:
 def explain_failure(part: str, error: BaseException) -> str:
     """Return the reason for an exception in a part of the program."""
     return f"{part} raised {type(error).__name__}"
-
-
-def _list_declared(schema: type) -> set[str]:
-    """Return the names of the fields of a class, and of all classes in it."""
-    names: set[str] = set()
-    rest: list[Any] = [schema]
-    visited: set[type] = set()
-    while rest:
-        kind = rest.pop()
-        rest += get_args(kind)
-        if isinstance(kind, type) and kind not in visited:
-            visited.add(kind)
-            with suppress(Exception):  # of annotations that cannot be resolved; the reason is only less exact then
-                fields = documents.list_fields(kind)
-                names.update(fields)
-                rest += fields.values()
-    return names

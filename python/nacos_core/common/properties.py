@@ -1,9 +1,11 @@
 """The properties format of Java."""
 
 import re
-from typing import Final
+from collections.abc import Iterator
+from typing import Final, NamedTuple
 
-_PROPERTY: Final = re.compile(r"((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
+_PROPERTY: Final = re.compile(r"((?:\\.|[^\\=: \t\f])*+)[ \t\f]*[=:]?[ \t\f]*(.*)", re.DOTALL)
+_ITEM: Final = re.compile(r"(?!\Z)[ \t\f]*((?:\\.|[^\\,])*+),?", re.DOTALL)
 _ESCAPE: Final = re.compile(r"\\(u[0-9a-fA-F]{4}|.)")
 _CONTROLS: Final = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 
@@ -24,22 +26,66 @@ _COMMENT: Final = re.compile(
 _SEPARATOR: Final = re.compile(rb"[#!]---[ \t\f]*%b" % _LINE_END)
 
 
+class Entry(NamedTuple):
+    """A property of a file."""
+
+    name: str
+    written: str
+    """The value with its escapes."""
+
+    @property
+    def value(self) -> str:
+        """Return the value as Java reads it."""
+        return _unescape(self.written)
+
+    @property
+    def trimmed(self) -> str:
+        """Return the value without the blanks at its end that are not escaped."""
+        trimmed = self.written.rstrip(" \t")
+        return _unescape(self.written[: len(trimmed) + 1] if _ends_with_escape(trimmed) else trimmed)
+
+    def expand(self) -> Iterator["Entry"]:
+        """Yield ``a[0]=x`` and ``a[1]=y`` for ``a[]=x,y``, and any other entry as it is."""
+        if not self.name.endswith("[]"):
+            yield self
+            return
+        for index, found in enumerate(_ITEM.finditer(self.written or ",")):
+            yield Entry(f"{self.name[:-2]}[{index}]", found[1])
+
+
 def parse_properties(lines: list[str]) -> list[dict[str, str]]:
     """Return the values by name, for each of the documents that Spring separates with ``#---``."""
-    documents: list[dict[str, str]] = [{}]
-    rest = iter(lines)
+    return [{each.name: each.value for each in document} for document in read_entries(lines)]
+
+
+def read_entries(lines: list[str]) -> list[list[Entry]]:
+    """Return the properties of each document in their order. A ``#---`` beside a comment separates nothing."""
+    documents: list[list[Entry]] = [[]]
+    rest, previous_sign = iter(lines), ""
     for first in rest:
-        if first.rstrip() in ("#---", "!---"):
-            documents.append({})
         line = first.lstrip()
-        if not line or line[0] in "#!":
-            continue
-        while (len(line) - len(line.rstrip("\\"))) % 2:
-            line = line[:-1] + next(rest, "").lstrip()
-        found = _PROPERTY.fullmatch(line)
-        assert found is not None, "the pattern matches every text"
-        documents[-1][_unescape(found[1])] = _unescape(found[2])
+        if first.rstrip() in ("#---", "!---") and first[0] != previous_sign:
+            if documents[-1]:
+                documents.append([])
+        elif line.startswith(("#", "!")):
+            previous_sign = line[0]
+            if len(documents) > 1 and not documents[-1]:
+                documents.pop()
+        else:
+            previous_sign = ""
+            parts = []
+            while _ends_with_escape(line):
+                parts.append(line[:-1])
+                line = next(rest, "").lstrip()
+            found = _PROPERTY.fullmatch("".join([*parts, line]))
+            assert found is not None, "the pattern matches every text"
+            if name := _unescape(found[1]).strip(" \t\f"):
+                documents[-1].append(Entry(name, found[2]))
     return documents
+
+
+def _ends_with_escape(text: str) -> bool:
+    return (len(text) - len(text.rstrip("\\"))) % 2 == 1
 
 
 def _unescape(text: str) -> str:

@@ -1,20 +1,24 @@
 """Configurations as a source for pydantic-settings."""
 
+import inspect
 import threading
 from collections.abc import Callable, Collection, Sequence
 from contextvars import ContextVar
 from copy import deepcopy
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from pydantic.fields import FieldInfo
 from pydantic_settings import BaseSettings, PydanticBaseSettingsSource
 
+from nacos_core.client.binding.validation import explain_pydantic
 from nacos_core.client.blocking import BlockingClient
-from nacos_core.client.documents import Document, Format, explain_pydantic
+from nacos_core.client.documents import Format
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.live import LiveSettings
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
+
+Document: TypeAlias = dict[str, Any]
 
 
 class _Checked(NamedTuple):
@@ -59,7 +63,8 @@ class ConfigSource(PydanticBaseSettingsSource):
     ) -> None:
         super().__init__(settings_cls)
         self._client = client
-        self._key = (settings_cls, data_ids if isinstance(data_ids, str) else tuple(data_ids), group, section)
+        names = data_ids if isinstance(data_ids, str) else tuple(data_ids)
+        self._key = (settings_cls, names, group, section, spring, repr(profiles))
         self._load: Callable[[type], LiveSettings[_Checked]] = lambda schema: client.config.live(
             data_ids,
             schema,
@@ -92,7 +97,7 @@ class ConfigSource(PydanticBaseSettingsSource):
         if not isinstance(self._client, BlockingClient):
             raise SettingsError("ConfigSource needs a client of nacos_core.connect")
         key, settings_cls = self._key, self.settings_cls
-        given = dict(self.settings_sources_data.get("InitSettingsSource", {}))
+        given = {**self.settings_sources_data.get("InitSettingsSource", {}), **_find_options(settings_cls)}
 
         def check(document: Document) -> _Checked:
             token = _on_trial.set((key, document))
@@ -101,10 +106,29 @@ class ConfigSource(PydanticBaseSettingsSource):
             finally:
                 _on_trial.reset(token)
 
-        parts = {"_check_document": staticmethod(check), "__pydantic_fields__": settings_cls.model_fields}
+        parts = {"_check_document": staticmethod(check), "_settings_class": settings_cls}
         new = _Loaded(self._client, self._load(type(settings_cls.__qualname__, (), parts)))
         with _lock:  # not while loading: the validators of one class may create another
             old, _loaded[key] = _loaded.get(key), new
         if old is not None:
             old.live.close()
         return new
+
+
+def _find_options(settings_cls: type[BaseSettings]) -> dict[str, Any]:
+    """Return the options of the running call of a class, such as ``_env_file``.
+
+    pydantic-settings passes them to no source of ours, but a trial of the class needs them.
+    """
+    options: dict[str, Any] = {}
+    instance, frame = None, inspect.currentframe()
+    while frame is not None:
+        if frame.f_code.co_name == "__init__":
+            names, _, keywords, values = inspect.getargvalues(frame)
+            owner = values.get(names[0]) if names else None
+            if type(owner) is settings_cls and (instance is None or instance is owner):
+                instance = owner  # the outermost constructor has the arguments of the caller
+                arguments = {**{each: values.get(each) for each in names[1:]}, **values.get(keywords or "", {})}
+                options = {name: value for name, value in arguments.items() if name.startswith("_")}
+        frame = frame.f_back
+    return options

@@ -205,7 +205,7 @@ class Model(pydantic.BaseModel, extra="forbid"):
         (Model, "a.yaml", "a: 1\nb: *s3cret", "cannot be read as yaml, line 2"),
         (Model, "a.json", '{"a": s3cret}', "cannot be read as json, line 1"),
         (Model, "a.toml", "[s3cret]\n[s3cret]", "cannot be read as toml, line 2"),
-        (Model, "a.properties", "s3cret=1\ns3cret.a=2", "cannot be read as properties"),
+        (Model, "a.properties", "s3cret." * 101 + "a=2", "cannot be read as properties"),
     ],
 )
 def test_reason_quotes_nothing_of_the_content(schema: type, name: str, content: str, reason: str) -> None:

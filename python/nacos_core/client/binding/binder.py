@@ -1,0 +1,458 @@
+"""Collects the properties that a class asks for, in the dicts and lists that its library then validates.
+
+The class drives the work, as in Spring: only it knows whether ``a.b`` is a field within ``a`` or one key of a mapping.
+"""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from functools import partial
+from typing import Any, Final, NamedTuple
+
+from nacos_core.client.binding.conversions import Converter, is_text
+from nacos_core.client.binding.model import Property, Scalar, Step, join_steps, relax, show_name, split_name
+from nacos_core.client.binding.notes import Note
+from nacos_core.client.binding.placeholders import Placeholders, has_placeholder
+from nacos_core.client.binding.shapes import (
+    FREE,
+    Choice,
+    Entries,
+    Field,
+    Free,
+    Items,
+    Parsed,
+    Record,
+    Shape,
+    Single,
+    unite,
+)
+from nacos_core.client.errors import InvalidSettings
+from nacos_core.common.spelling import most_similar
+
+_UNSET: Final = object()
+"""The field keeps its default."""
+_DROPPED_BY_SPRING: Final = re.compile(r"^-|[^A-Za-z0-9_-]")
+COMMAS_COUNT_MAX: Final = 200_000
+"""In all texts that become lists. Placeholders and aliases can multiply them."""
+_SUGGESTIONS_COUNT_MAX: Final = 200
+"""After this many remarks, unknown names are no longer compared with the fields."""
+
+
+class Entry(NamedTuple):
+    """A property on its way to its field."""
+
+    source: Property
+    document: int
+    """Later documents override earlier ones."""
+    position: int = 0
+    """The number of steps that are behind it."""
+    is_preferred: bool = True
+    """It has the spelling that wins if a document has several."""
+
+    @property
+    def rest(self) -> tuple[Step, ...]:
+        """Return the steps before it."""
+        return self.source.steps[self.position :]
+
+    @property
+    def step(self) -> Step:
+        """Return its next step."""
+        return self.source.steps[self.position]
+
+    @property
+    def is_leaf(self) -> bool:
+        """Return whether it has arrived."""
+        return self.position == len(self.source.steps)
+
+    def advance(self, count: int = 1, is_preferred: bool = True) -> "Entry":
+        """Return the entry after some steps."""
+        return Entry(self.source, self.document, self.position + count, self.is_preferred and is_preferred)
+
+
+class Remark(NamedTuple):
+    """A warning about one name."""
+
+    note: Note
+    document: int
+    name: str
+    suggestion: str = ""
+
+
+class Binder:
+    """One binding. Lists of entries are in the order of their documents, and never empty."""
+
+    def __init__(self, placeholders: Placeholders, is_spring: bool) -> None:
+        self._placeholders, self._is_spring = placeholders, is_spring
+        self._converter = Converter(is_spring)
+        self._commas_count = 0
+        self.remarks: list[Remark] = []
+
+    def select(self, entries: list[Entry], section: str) -> list[Entry]:
+        """Return the entries below a dotted name; none if there is no such section."""
+        name = split_name(section)
+        found = [each for entry in entries if (each := self._follow(entry, name)) is not None]
+        values = [each.source.value for each in found if each.is_leaf]
+        is_empty = any(each.is_empty if self._is_spring else each.plain == {} for each in values)
+        return found if is_empty or len(values) < len(found) else []
+
+    def bind_root(self, entries: list[Entry], shape: Shape) -> Any:
+        """Return the input for the class of the settings."""
+        value = self._bind(entries, shape) if entries else _UNSET
+        return {} if value is _UNSET else value
+
+    def _bind(self, entries: list[Entry], shape: Shape) -> object:
+        match shape:
+            case Free():
+                return self._bind_free(entries)
+            case Single():
+                return self._bind_single(entries, [shape])
+            case Items():
+                return self._bind_items(entries, shape)
+            case Choice():
+                return self._bind_choice(entries, shape)
+            case Parsed():
+                return self._bind_parsed(entries, shape.shape)
+        children = [each for each in entries if not each.is_leaf]
+        leaves = [each for each in entries if each.is_leaf and not each.source.value.is_empty]
+        if not children:
+            if leaves:
+                return self._converter.keep(self._read(self._choose(leaves)))
+            return {} if any(each.source.value.plain == {} for each in entries) else _UNSET
+        if not self._is_spring and all(_is_nested_item(each) for each in _last_document(children)):
+            return self._bind_free(children)  # for the refusal of the class
+        self._ignore(Note.MISFIT, leaves)
+        if isinstance(shape, Record):
+            return self._bind_record(children, shape)
+        values = self._bind_entries(children, shape)
+        return values if values or not self._is_spring else _UNSET
+
+    def _bind_single(self, entries: list[Entry], shapes: list[Single], is_nullable: bool = False) -> object:
+        leaves = [each for each in entries if each.is_leaf and each.source.value.plain != {}]
+        if self._is_misfit(entries, leaves):
+            return self._bind_free(entries)
+        self._ignore(Note.MISFIT, (each for each in entries if not each.is_leaf))
+        if not leaves:
+            return _UNSET
+        entry = self._choose(leaves)
+        value = self._read(entry)
+        if value.plain == [] and not self._is_spring:
+            return []  # for the refusal of the class
+        is_primitive = not is_nullable and all(each.kind in (bool, int, float) for each in shapes)
+        if value.is_empty and not is_primitive and not any(map(_takes_empty_text, shapes)):
+            self._remark(Note.EMPTY, entry)
+            return _UNSET
+        return self._converter.convert_to_any(value, shapes, partial(self._remark, entry=entry))
+
+    def _is_misfit(self, entries: list[Entry], fitting: list[Entry]) -> bool:
+        """Return whether the last document nests a structure that the field cannot take. Spring ignores that."""
+        if self._is_spring or (fitting and fitting[-1].document == entries[-1].document):
+            return False
+        return any(each.is_leaf or not each.step.is_joined for each in _last_document(entries))
+
+    def _bind_items(self, entries: list[Entry], shape: Items) -> object:
+        fitting = [each for each in entries if _fits_list(each)]
+        if self._is_misfit(entries, fitting):
+            return self._bind_free(entries)
+        self._ignore(Note.MISFIT, (each for each in entries if not _fits_list(each)))
+        if not fitting:
+            return _UNSET
+        last = _last_document(fitting)
+        if any(each.is_preferred for each in last):
+            self._ignore(Note.REPEATED, (each for each in last if not each.is_preferred))
+            last = [each for each in last if each.is_preferred]
+        if leaves := [each for each in last if each.is_leaf]:
+            self._ignore(Note.REPEATED, (each for each in last if not each.is_leaf))
+            items = self._split_commas(self._choose(leaves))
+        elif (items := _group_items(last)) is None:  # type: ignore[assignment]
+            name = _show(last[0].source.steps[: last[0].position])
+            raise InvalidSettings(f"the items of the list {name} must be numbered from [0] without a gap")
+        shapes = shape.shapes
+        values = [self._bind(each, shapes[min(index, len(shapes) - 1)]) for index, each in enumerate(items)]
+        return [None if each is _UNSET else each for each in values]
+
+    def _split_commas(self, entry: Entry) -> list[list[Entry]]:
+        value = self._read(entry)
+        if isinstance(value.plain, set | list):  # with a tag of YAML
+            values: list[Scalar] = [Scalar(str(each), each, each) for each in value.plain]
+        elif isinstance(value.spring, str):
+            self._commas_count += value.spring.count(",")
+            if self._commas_count > COMMAS_COUNT_MAX:
+                raise InvalidSettings(f"its lists have more than {COMMAS_COUNT_MAX:,} commas")
+            values = [_Resolved.of(each.strip()) for each in value.spring.split(",")] if value.text else []
+        else:
+            values = [value]
+        return [] if value.is_empty else [[entry._replace(source=entry.source._replace(value=each))] for each in values]
+
+    def _bind_choice(self, entries: list[Entry], choice: Choice) -> object:
+        last = _last_document(entries)
+        entry = last[-1]
+        is_leaf = all(each.is_leaf for each in last) and entry.source.value.plain != {}
+        singles = [each for each in choice.shapes if isinstance(each, Single)]
+        if is_leaf and choice.is_nullable and entry.source.value.plain is None and not self._is_spring:
+            has_empty = any(map(is_text, singles)) or any(isinstance(each, Items) for each in choice.shapes)
+            if has_empty and not entry.source.value.text:
+                self._remark(Note.NULL, entry)
+            return None
+        if len(singles) == len(choice.shapes):
+            return self._bind_single(entries, singles, choice.is_nullable)
+        if len(choice.shapes) == 1:
+            return self._bind(entries, choice.shapes[0])
+        if any(isinstance(each, Free | Parsed) for each in choice.shapes):
+            return self._bind_free(entries)
+        lists = [each for each in choice.shapes if isinstance(each, Items)]
+        if is_leaf and singles and entry.source.value.plain != []:
+            return self._bind_single(last, singles, choice.is_nullable)
+        if is_leaf or any(each.step.is_item for each in last if not each.is_leaf):
+            return self._bind(entries, lists[0] if len(lists) == 1 else FREE)
+        return self._bind(entries, _merge([each for each in choice.shapes if isinstance(each, Record | Entries)]))
+
+    def _bind_parsed(self, entries: list[Entry], shape: Shape) -> object:
+        inner = shape.shapes[0] if isinstance(shape, Choice) and len(shape.shapes) == 1 else shape
+        last = _last_document(entries)
+        if all(each.is_leaf for each in last):
+            source = last[-1].source
+            wants_text = isinstance(inner, Single) and is_text(inner) and not source.value.is_empty
+            is_kept = not wants_text and (source.is_typed or not isinstance(inner, Items))
+        else:
+            is_kept = isinstance(inner, Single) or isinstance(inner, Items) != all(map(_fits_list, last))
+        return self._bind(entries, FREE if is_kept else shape)
+
+    def _bind_record(self, entries: list[Entry], record: Record) -> object:
+        by_name = defaultdict(list)
+        for number, entry in enumerate(entries):
+            by_name[relax(entry.step.name)].append(number)
+        declared = {name for field in record.fields for name in field.names}
+        values: dict[Any, object] = {}
+        taken: set[int] = set()
+        for field in record.fields:
+            found: dict[int, Entry] = {}
+            for name in field.names:
+                steps = split_name(name)
+                for number in by_name.get(relax(steps[0].name), ()):
+                    written = entries[number].step.name
+                    is_foreign = written in declared and written not in field.names and len(steps) == 1
+                    if not is_foreign and (entry := self._follow(entries[number], steps)):  # type: ignore[assignment]
+                        found.setdefault(number, entry.advance(0, name == field.names[0]))
+            taken.update(found)
+            if found and (value := self._bind([found[each] for each in sorted(found)], field.shape)) is not _UNSET:
+                values[field.names[0]] = value
+        others = [each for number, each in enumerate(entries) if number not in taken]
+        values = self._bind_others(others, record, declared - values.keys()) | values
+        is_implied = self._is_spring or all(each.step.key is None for each in entries)
+        return _UNSET if is_implied and not values else values
+
+    def _bind_others(self, entries: list[Entry], record: Record, unset: set[str]) -> dict[Any, object]:
+        """Deal with the names that are no fields."""
+        if record.others == "kept":
+            return self._bind_entries(entries, Entries(FREE, FREE))
+        groups, fields = defaultdict(list), {relax(each): each for each in unset}
+        for entry in entries:
+            if not entry.source.value.is_empty:
+                groups[entry.document, entry.step.name].append(entry)
+        for (document, name), group in groups.items():
+            first = group[0]
+            shown = _show(first.source.steps[: None if len(group) == 1 else first.position + 1])
+            is_compared = len(self.remarks) < _SUGGESTIONS_COUNT_MAX
+            similar = fields.get(most_similar(relax(name[:100]), fields, 0.8), "") if is_compared else ""
+            self.remarks.append(Remark(Note.MISSPELLED if similar else Note.UNREAD, document, shown, similar))
+        if record.others == "dropped":
+            return {}
+        unread = Binder(self._placeholders, is_spring=False)  # it refuses nothing, and its remarks do not matter
+        return unread._bind_entries(entries, Entries(FREE, FREE))
+
+    def _follow(self, entry: Entry, name: Sequence[Step]) -> Entry | None:
+        """Return the entry behind a name in any spelling; None if it leads elsewhere."""
+        steps = entry.rest[: len(name)]
+        if [relax(each.name) for each in steps] != [relax(each.name) for each in name]:
+            return None
+        if self._is_spring:
+            is_preferred = [each.name for each in steps] == [_to_kebab(each.name) for each in name]
+        else:
+            is_preferred = [each.name for each in steps] == [each.name for each in name]
+            is_preferred &= steps[0].key is not None or steps[0].is_item
+        return entry.advance(len(name), is_preferred)
+
+    def _bind_entries(self, entries: list[Entry], shape: Entries) -> dict[Any, object]:
+        value_shape = _simplify(shape.value)
+        groups: dict[object, list[Entry]] = defaultdict(list)
+        for entry in entries:
+            count = self._count_key_steps(entry, value_shape)
+            if isinstance(value_shape, Single) and entry.source.value.plain == {}:
+                continue
+            groups[self._make_key(entry, count, shape.key)].append(entry.advance(count))
+        if isinstance(value_shape, Free):
+            self._separate_overlaps(groups)
+        values = {key: self._bind(group, shape.value) for key, group in groups.items()}
+        return {key: value for key, value in values.items() if value is not _UNSET}
+
+    def _count_key_steps(self, entry: Entry, value: Shape) -> int:
+        """Return how many steps make the key of a mapping."""
+        rest = entry.rest
+        written = rest[0].key_steps_count
+        if isinstance(value, Single):
+            return len(rest)
+        if isinstance(value, Items):
+            items = (
+                count for count, each in enumerate(rest) if count and each.number is not None and each.is_bracketed
+            )
+            return next(items, len(rest))
+        if written == 1 or self._is_spring:
+            return 1
+        if isinstance(value, Record):
+            names = {relax(name) for field in value.fields for name in field.names}
+            is_key = relax(rest[1].name) not in names or any(relax(each.name) in names for each in rest[written:][:1])
+        else:
+            is_key = not isinstance(value, Entries) or len(rest) > written or entry.source.value.is_empty
+        if is_key:
+            self._remark(Note.KEY, entry.advance(written))
+        return written if is_key else 1
+
+    def _make_key(self, entry: Entry, count: int, shape: Shape) -> object:
+        steps = entry.rest[:count]
+        written = steps[0].key if count == steps[0].key_steps_count else None
+        if written is None or isinstance(written.spring, str):
+            names = [each.name if each.is_bracketed else _shorten(each.name) for each in steps]
+            if names != [each.name for each in steps]:
+                self._remark(Note.KEY, entry.advance(count))
+            if written is None or self._is_spring or (count == 1 and steps[0].is_bracketed):
+                written = Scalar.of(".".join(names if self._is_spring else (each.name for each in steps)))
+            else:
+                written = written._replace(spring=written.text)
+        if isinstance(shape := _simplify(shape), Single):
+            return self._converter.convert(written, shape, partial(self._remark, entry=entry.advance(count)))
+        return written.spring_text if self._is_spring else written.plain
+
+    def _separate_overlaps(self, groups: dict[object, list[Entry]]) -> None:
+        """Give ``a.b`` a key of its own if ``a`` has a value, too."""
+        for key, group in list(groups.items()):
+            documents = {each.document for each in group if each.is_leaf and not each.source.value.is_empty}
+            if not documents:
+                continue
+            groups[key] = []
+            for entry in group:
+                step = None if entry.is_leaf else entry.step
+                if step is not None and (entry.document in documents or (step.is_joined and not step.is_item)):
+                    longer = ".".join([str(key), *(each.name for each in entry.rest)])
+                    groups[longer].append(entry.advance(len(entry.rest)))
+                else:
+                    groups[key].append(entry)
+        for group in groups.values():
+            group.sort(key=lambda each: each.document)
+
+    def _bind_free(self, entries: list[Entry]) -> object:
+        """Bind without a type: mappings are merged, and any other value replaces those of earlier documents."""
+        if self._is_spring and not all(each.is_leaf for each in entries):
+            entries = [each for each in entries if not each.is_leaf or each.source.value.plain is not None]
+        last = _last_document(entries)
+        if not any(map(_is_in_mapping, last)):
+            children = [each for each in last if not each.is_leaf]
+            if not children:
+                return self._converter.keep(self._read(self._choose(last)))
+            if (items := _group_items(children)) is not None:
+                self._ignore(Note.REPEATED, (each for each in last if each.is_leaf))
+                return [self._bind_free(each) for each in items]
+        mappings = {each.document for each in entries if _is_in_mapping(each)} | {last[0].document}
+        replaced = max((each.document for each in entries if each.document not in mappings), default=-1)
+        entries = [each for each in entries if each.document > replaced]
+        self._ignore(Note.MISFIT, (each for each in entries if each.is_leaf))
+        return self._bind_entries([each for each in entries if not each.is_leaf], Entries(FREE, FREE))
+
+    def _choose(self, leaves: list[Entry]) -> Entry:
+        """Return the value that counts. As in Spring, that is the last one with the best or else the first spelling."""
+        last = _last_document(leaves)
+        if len(last) == 1:
+            return last[0]
+        best = [each for each in last if each.is_preferred] or last
+        name = best[0].source.name
+        chosen = next(each for each in reversed(best) if each.source.name == name)
+        self._ignore(Note.REPEATED, (each for each in last if each.source.value != chosen.source.value))
+        return chosen
+
+    def _read(self, entry: Entry) -> Scalar:
+        value = entry.source.value
+        if isinstance(value, _Resolved) or not has_placeholder(value):
+            return value
+        if not self._is_spring:
+            self._remark(Note.PLACEHOLDER, entry)
+            return value
+        try:
+            text, is_complete = self._placeholders.resolve(value.spring_text)
+        except InvalidSettings as error:
+            raise InvalidSettings(f"cannot resolve {_show(entry.source.steps)}: {error}") from None
+        if not is_complete:
+            self._remark(Note.UNRESOLVED, entry)
+        return Scalar.of(text)
+
+    def _ignore(self, note: Note, entries: Iterable[Entry]) -> None:
+        for each in entries:
+            if not each.source.value.is_empty:
+                self.remarks.append(Remark(note, each.document, _show(each.source.steps)))
+
+    def _remark(self, note: Note, entry: Entry) -> None:
+        self.remarks.append(Remark(note, entry.document, _show(entry.source.steps[: entry.position])))
+
+
+class _Resolved(Scalar):
+    """An item of a text whose placeholders are already resolved."""
+
+
+def _show(steps: tuple[Step, ...]) -> str:
+    return join_steps(tuple(each._replace(name=show_name(each.name)) for each in steps))
+
+
+def _last_document(entries: list[Entry]) -> list[Entry]:
+    return [each for each in entries if each.document == entries[-1].document]
+
+
+def _fits_list(entry: Entry) -> bool:
+    return entry.source.value.plain != {} if entry.is_leaf else entry.step.number is not None
+
+
+def _is_in_mapping(entry: Entry) -> bool:
+    return entry.source.value.plain == {} if entry.is_leaf else not entry.step.is_item
+
+
+def _is_nested_item(entry: Entry) -> bool:
+    return entry.step.is_item and not entry.step.is_joined
+
+
+def _takes_empty_text(shape: Single) -> bool:
+    values = [each.value for each in getattr(shape.kind, "__members__", {}).values()]
+    return is_text(shape) or issubclass(shape.kind, bytes | bytearray) or "" in (*shape.choices, *values)
+
+
+def _group_items(entries: list[Entry]) -> list[list[Entry]] | None:
+    """Return the entries of each item of a list; None if their numbers have a gap."""
+    items = defaultdict(list)
+    for entry in entries:
+        items[entry.step.number].append(entry.advance())
+    return [items[index] for index in range(len(items))] if items.keys() == set(range(len(items))) else None
+
+
+def _simplify(shape: Shape) -> Shape:
+    """Return the shape that decides where a key ends."""
+    if isinstance(shape, Choice) and (len(shape.shapes) == 1 or all(isinstance(each, Single) for each in shape.shapes)):
+        return _simplify(shape.shapes[0]) if len(shape.shapes) == 1 else Single(object)
+    return shape
+
+
+def _merge(shapes: list[Record | Entries]) -> Shape:
+    """Return one shape for all members of a union: their library chooses among them."""
+    records = [each for each in shapes if isinstance(each, Record)]
+    if len(shapes) == 1 or len(records) != len(shapes) or not shapes:
+        return shapes[0] if len(shapes) == 1 else FREE
+    fields = defaultdict(list)
+    for field in (field for record in records for field in record.fields):
+        fields[tuple(field.names)].append(field.shape)
+    merged = Record([Field(list(names), unite(each)) for names, each in fields.items()])
+    merged.others = "dropped" if all(each.others == "dropped" for each in records) else "shown"
+    return merged
+
+
+def _to_kebab(name: str) -> str:
+    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|_", "-", name).lower()
+
+
+def _shorten(name: str) -> str:
+    """Return the part of a key that Spring keeps. A key of which it keeps nothing stays whole."""
+    return _DROPPED_BY_SPRING.sub("", name) or name

@@ -1,0 +1,153 @@
+"""Converts a single value to the type of its field.
+
+A value that does not fit is passed on as it is: the library of the class then accepts it, or explains the refusal.
+"""
+
+import re
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import time, timedelta
+from enum import Enum
+from pathlib import PurePath
+from typing import Final
+
+from nacos_core.client.binding.model import Scalar, relax
+from nacos_core.client.binding.notes import Note
+from nacos_core.client.binding.shapes import Single
+
+_BOOLEANS: Final = dict.fromkeys(("true", "on", "yes", "1"), True) | dict.fromkeys(("false", "off", "no", "0"), False)
+_INTEGER: Final = re.compile(r"([+-]?)(?:(?:0[xX]|#)([0-9a-fA-F]{1,100})|([0-9]{1,100}))")
+_FLOAT: Final = re.compile(r"([+-]?(?:[0-9]++\.?[0-9]*+|\.[0-9]++)(?:[eE][+-]?[0-9]++)?)[dDfF]?")
+_AMOUNT: Final = re.compile(r"([+-]?[0-9]{1,19}) ?([a-zA-Z]{1,2})")
+_BYTES: Final = {unit: 1024**power for power, unit in enumerate(("B", "KB", "MB", "GB", "TB"))}
+_NANOSECONDS: Final = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9, "m": 60 * 10**9, "h": 3600 * 10**9}
+_NANOSECONDS["d"] = 24 * _NANOSECONDS["h"]
+
+
+class Converter:
+    """The conversions with or without ``spring=True``. Each takes a function that gets its warnings."""
+
+    def __init__(self, is_spring: bool) -> None:
+        self._is_spring = is_spring
+
+    def keep(self, value: Scalar) -> object:
+        """Return a value for a field without a type."""
+        if isinstance(value.plain, list | dict):
+            return type(value.plain)()  # the program may change it
+        return value.spring if self._is_spring else value.plain
+
+    def convert(self, value: Scalar, shape: Single, warn: Callable[[Note], None]) -> object:
+        """Return a value for a field of one type."""
+        kind, given = shape.kind, self.keep(value)
+        if shape.choices:
+            return _choose_literal(value, given, shape.choices)
+        if issubclass(kind, Enum):
+            return _choose_member(value, given, kind)
+        if is_text(shape):
+            return self._to_text(value, warn)
+        if issubclass(kind, timedelta):
+            return self._to_duration(value, given, warn)
+        if kind is time:
+            return given if isinstance(given, time) else value.text  # 12:30 is a number in YAML
+        if kind.__name__ == "ByteSize":  # of pydantic
+            size = _parse_size(value.text)
+            if size is not None and not self._is_spring and value.text.strip()[-2].isalpha():
+                warn(Note.DECIMAL_SIZE)
+            return size if size is not None and self._is_spring else given
+        parse = {bool: _parse_boolean, int: _parse_integer, float: _parse_float}.get(kind)
+        parsed = parse(value.spring.strip()) if parse is not None and isinstance(value.spring, str) else None
+        if parsed is None and parse is not None and isinstance(given, str):
+            return value.spring if isinstance(value.spring, float) else given  # 1e3 is a text for PyYAML
+        return given if parsed is None else parsed
+
+    def convert_to_any(self, value: Scalar, shapes: list[Single], warn: Callable[[Note], None]) -> object:
+        """Return a value for a union. It keeps its type if the union has that."""
+        if len(shapes) == 1:
+            return self.convert(value, shapes[0], warn)
+        given, kinds = self.keep(value), {each.kind for each in shapes}
+        if type(given) in kinds or (type(given) is int and float in kinds):
+            return given
+        for shape in sorted(shapes, key=is_text):
+            if shape.kind in (bool, int, float) and not isinstance(given, str):
+                continue
+            converted = self.convert(value, shape, warn)
+            if converted in shape.choices if shape.choices else isinstance(converted, shape.kind) or is_text(shape):
+                return converted
+        return given
+
+    def _to_text(self, value: Scalar, warn: Callable[[Note], None]) -> object:
+        if value.is_empty:
+            return ""
+        if isinstance(value.plain, bytes | set | list):  # with a tag of YAML
+            return value.plain
+        if value.spring_text != value.text:
+            if not isinstance(value.spring, str):
+                warn(Note.UNQUOTED)
+            elif not self._is_spring:
+                warn(Note.BLANKS)
+        return value.spring_text if self._is_spring else value.text
+
+    def _to_duration(self, value: Scalar, given: object, warn: Callable[[Note], None]) -> object:
+        text = value.spring_text.strip()
+        is_bare = _FLOAT.fullmatch(text) is not None and text[-1].isdigit()
+        if is_bare and not self._is_spring:
+            if float(text):
+                warn(Note.SECONDS)
+            return given
+        with suppress(OverflowError):
+            if is_bare:
+                return timedelta(milliseconds=float(text))
+            if (found := _AMOUNT.fullmatch(text)) and (unit := _NANOSECONDS.get(found[2].lower())):
+                return timedelta(microseconds=int(found[1]) * unit // 1000)
+        if is_bare:
+            return ""  # too large: the class must not take it as seconds
+        return text.upper() if re.match(r"[+-]?[pP]", text) else given
+
+
+def is_text(shape: Single) -> bool:
+    """Return whether a type takes the text of a value."""
+    is_textual = issubclass(shape.kind, str | PurePath) or shape.kind.__name__ == "SecretStr"
+    return is_textual and not issubclass(shape.kind, Enum)
+
+
+def _parse_boolean(text: str) -> bool | None:
+    return _BOOLEANS.get(text.lower())
+
+
+def _parse_integer(text: str) -> int | None:
+    if found := _INTEGER.fullmatch(text):
+        return int(found[1] + found[2], 16) if found[2] else int(text)
+    return _parse_size(text)
+
+
+def _parse_float(text: str) -> float | None:
+    return float(found[1]) if (found := _FLOAT.fullmatch(text)) else None
+
+
+def _parse_size(text: str) -> int | None:
+    found = _AMOUNT.fullmatch(text.strip())
+    return int(found[1]) * _BYTES[found[2]] if found and found[2] in _BYTES else None
+
+
+def _choose_literal(value: Scalar, given: object, choices: tuple[object, ...]) -> object:
+    if any(type(each) is type(given) and each == given for each in choices):
+        return given
+    return next((each for each in choices if str(each) == value.text.strip()), given)
+
+
+def _choose_member(value: Scalar, given: object, kind: type[Enum]) -> object:
+    """Find a member by its value, or else by any spelling of its name or value."""
+    members = kind.__members__
+    for member in members.values():
+        if member.value == given or str(member.value) == value.text:
+            return member
+    with suppress(ValueError, TypeError):
+        return kind(given)  # the class may have a method _missing_
+    if value.text in members:
+        return members[value.text]
+    word = relax(value.text)
+    words = {word, relax(value.spring_text), {"true": "on", "false": "off"}.get(relax(value.spring_text))}
+    by_name = [each for name, each in members.items() if relax(name) in words]
+    by_value = [each for each in members.values() if isinstance(each.value, str) and relax(each.value) == word]
+    found = set(by_name or by_value)
+    return found.pop() if len(found) == 1 else given

@@ -1,0 +1,112 @@
+"""Properties: each value of a content, with the steps that lead to it."""
+
+import re
+from itertools import islice
+from typing import Final, NamedTuple
+
+STEPS_COUNT_MAX: Final = 100
+"""The levels of the name of one property."""
+
+_PART: Final = re.compile(r"\[((?:[^\[\]]|\[[^\[\]]*+\])*+)\]|([^.\[]++|\[[^.]*+)")
+_NOT_ALPHANUMERIC: Final = re.compile(r"[\W_]+")
+_INDEX: Final = re.compile(r"[0-9]{1,9}")
+
+
+class Scalar(NamedTuple):
+    """A value without parts. An empty list or mapping is one, too."""
+
+    text: str
+    """As it is written, without quotes and escapes."""
+    plain: object
+    """With the type that its format gives it."""
+    spring: object
+    """With the type that Spring's loader gives it."""
+
+    @classmethod
+    def of(cls, text: str) -> "Scalar":
+        """Return a value that is a text for everyone."""
+        return cls(text, text, text)
+
+    @property
+    def is_empty(self) -> bool:
+        """Return whether it is null, or an empty text, list or mapping."""
+        return self.spring == ""
+
+    @property
+    def spring_text(self) -> str:
+        """Return the text that Java makes of it: ``1.10`` without quotes is ``1.1``, and ``NO`` is ``false``."""
+        if isinstance(self.spring, bool):
+            return str(self.spring).lower()
+        if isinstance(self.spring, float):
+            return _format_double(self.spring)
+        return str(self.spring) if isinstance(self.spring, int | str) else self.text
+
+
+class Step(NamedTuple):
+    """A part of the name of a property."""
+
+    name: str
+    is_bracketed: bool = False
+    is_joined: bool = False
+    """It is written in one key with the step before it."""
+    key: Scalar | None = None
+    """The key of a mapping that begins with this step. In properties, each step is a key."""
+    key_steps_count: int = 1
+
+    @property
+    def number(self) -> int | None:
+        """Return its number in a list, if it can be one."""
+        return int(self.name) if _INDEX.fullmatch(self.name) else None
+
+    @property
+    def is_item(self) -> bool:
+        """Return whether it is written as an item of a list."""
+        return self.is_bracketed and self.key is None and self.number is not None
+
+
+class Property(NamedTuple):
+    """A value with its name."""
+
+    steps: tuple[Step, ...]
+    value: Scalar
+    is_typed: bool = True
+    """Its format has numbers and lists, which properties do not."""
+
+    @property
+    def name(self) -> str:
+        """Return the name as Spring writes it."""
+        return join_steps(self.steps)
+
+
+def split_name(name: str) -> list[Step]:
+    """Return the steps of ``a.b[0][c.d]``. There is at least one, and at most one beyond the limit."""
+    steps: list[Step] = []
+    for found in islice(_PART.finditer(name), STEPS_COUNT_MAX + 1):
+        steps.append(Step(found[2] or found[1], is_bracketed=found[2] is None, is_joined=bool(steps)))
+    return steps or [Step(name)]
+
+
+def join_steps(steps: tuple[Step, ...]) -> str:
+    """Return the opposite of ``split_name``."""
+    return "".join(f"[{each.name}]" if each.is_bracketed else f".{each.name}" for each in steps).removeprefix(".")
+
+
+def relax(name: str) -> str:
+    """Return the form in which ``max-size``, ``maxSize`` and ``MAX_SIZE`` are equal."""
+    return _NOT_ALPHANUMERIC.sub("", name).lower() or name
+
+
+def show_name(name: object) -> str:
+    """Return a name for a message. Mask it if it may contain a secret: ``{password:secret}`` is a name in YAML."""
+    text = str(name)
+    return "*" if re.search(r"[:=]", text) or not text.isprintable() else text[:200]
+
+
+def _format_double(number: float) -> str:
+    if number == 0 or 1e-3 <= abs(number) < 1e7:
+        return repr(number)
+    if special := {"inf": "Infinity", "-inf": "-Infinity", "nan": "NaN"}.get(repr(number)):
+        return special
+    shortest = next(text for count in range(1, 18) if float(text := f"{number:.{count}e}") == number)
+    digits, exponent = shortest.split("e")
+    return f"{digits}E{int(exponent)}"

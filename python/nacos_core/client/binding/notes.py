@@ -1,0 +1,25 @@
+"""The warnings about values that are not applied, or that mean something else to Spring. They quote no value."""
+
+from enum import Enum
+
+
+class Note(Enum):
+    """The text of a warning. It gets the names of the values, and then that of their configuration."""
+
+    UNREAD = "ignoring %s in %s: the class has no such field"
+    MISSPELLED = "ignoring %s in %s; did you mean %s?"
+    MISFIT = "ignoring %s in %s: the field has another structure"
+    REPEATED = "ignoring one value of %s in %s: the document sets it twice"
+    EMPTY = "ignoring %s in %s: it is empty, so the field keeps its default"
+    OPTION = "ignoring %s in %s: a content cannot set options of pydantic-settings"
+    IMPORT = "ignoring %s in %s: imports are not followed; give the data ids as layers"
+    NO_PROFILE = "ignoring %s in %s: no profile is active; pass profiles= or set SPRING_PROFILES_ACTIVE"
+    CONDITION = "applying %s in %s, which Spring would skip for its profile; pass spring=True or profiles="
+    PLACEHOLDER = "keeping the placeholder of %s in %s as text; pass spring=True to resolve it"
+    UNRESOLVED = "keeping the placeholder of %s in %s as text: it has no value and no default"
+    SECONDS = "taking %s in %s as seconds, where Spring takes milliseconds; add a unit such as 30s, or pass spring=True"
+    DECIMAL_SIZE = "taking the unit of %s in %s as a power of 1000, where Spring takes 1024; pass spring=True"
+    UNQUOTED = "%s in %s has no quotes, so Spring takes it for a number or a boolean and changes its text; add quotes"
+    BLANKS = "dropping the blanks at the end of %s in %s, which Spring keeps; remove them, or pass spring=True"
+    NULL = "taking the empty %s in %s as None, where Spring takes "" or []; write null, or pass spring=True"
+    KEY = 'Spring splits or shortens the key of %s in %s; write "[key]" to keep it as it is'

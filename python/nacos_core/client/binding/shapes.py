@@ -1,0 +1,254 @@
+"""The structure that a type asks for, whichever library has declared it."""
+
+import dataclasses
+import sys
+from collections.abc import Collection, Iterable, Mapping
+from types import NoneType, UnionType
+from typing import Annotated, Any, Final, Literal, TypeAlias, TypeVar, Union, get_args, get_origin, get_type_hints
+
+import msgspec
+
+_WRAPPERS: Final = ("Required", "NotRequired", "ReadOnly", "Final")
+_OWN_PARSERS: Final = ("BeforeValidator", "PlainValidator", "WrapValidator")
+"""The validators of pydantic that get a value before its type is checked."""
+
+
+@dataclasses.dataclass(eq=False)
+class Free:
+    """Any value."""
+
+
+@dataclasses.dataclass(eq=False)
+class Single:
+    """A value without parts."""
+
+    kind: type
+    choices: tuple[object, ...] = ()
+    """Of a ``Literal``."""
+
+
+@dataclasses.dataclass(eq=False)
+class Items:
+    """A list, a set or a tuple."""
+
+    shapes: list["Shape"]
+    """By position. The last one also serves all further items."""
+
+
+@dataclasses.dataclass(eq=False)
+class Entries:
+    """A mapping."""
+
+    key: "Shape"
+    value: "Shape"
+
+
+@dataclasses.dataclass(eq=False)
+class Field:
+    """A field of a class."""
+
+    names: list[str]
+    """The class gets the value under the first one."""
+    shape: "Shape"
+
+
+@dataclasses.dataclass(eq=False)
+class Record:
+    """A class with fields."""
+
+    fields: list[Field]
+    others: Literal["dropped", "shown", "kept"] = "dropped"
+    """The fate of other names. ``shown``: the class gets them, to refuse them or for its validators."""
+
+
+@dataclasses.dataclass(eq=False)
+class Choice:
+    """A union."""
+
+    shapes: list["Shape"]
+    is_nullable: bool = False
+
+
+@dataclasses.dataclass(eq=False)
+class Parsed:
+    """A field with a parser of its own, which expects a single value as it is written."""
+
+    shape: "Shape"
+
+
+Shape: TypeAlias = Free | Single | Items | Entries | Record | Choice | Parsed
+FREE: Final = Free()
+
+
+class Shapes:
+    """The shape of a class, and those of all classes in it."""
+
+    def __init__(self, schema: object) -> None:
+        self._known: dict[object, Shape] = {}
+        self._records: list[Record] = []
+        self._config: Mapping[str, Any] | None = None
+        """Of the pydantic model around the present type. Plain classes in a model inherit it."""
+        self.has_settings_class = False
+        """One of the classes belongs to pydantic-settings."""
+        self.root = self._describe(schema)
+
+    @property
+    def declared_names(self) -> set[str]:
+        """Return the names of all fields."""
+        return {name for record in self._records for field in record.fields for name in field.names}
+
+    def _describe(self, kind: Any, variables: Mapping[object, Shape] | None = None) -> Shape:
+        """``variables`` are the arguments of the generic class that has a field of this type."""
+        origin, arguments = get_origin(kind) or kind, get_args(kind)
+        if isinstance(kind, TypeVar):
+            return (variables or {}).get(kind, FREE)
+        if origin is Annotated:
+            return _apply_metadata(self._describe(arguments[0], variables), arguments[1:])
+        if origin is Literal:
+            choices = tuple(each for each in arguments if each is not None)
+            return Choice([Single(object, choices)], None in arguments)
+        if getattr(origin, "_name", None) in _WRAPPERS and arguments:
+            return self._describe(arguments[0], variables)
+        if hasattr(kind, "__supertype__"):
+            return self._describe(kind.__supertype__)
+        parts = [self._describe(each, variables) for each in arguments if each not in (NoneType, ...)]
+        if origin in (Union, UnionType):
+            return unite(parts, NoneType in arguments)
+        if type(origin).__name__ == "TypeAliasType":
+            return self._describe_alias(origin, parts)
+        if origin in (Any, object) or not isinstance(origin, type):
+            return FREE
+        if _has_fields(origin):
+            return self._describe_class(kind, origin, parts)
+        if issubclass(origin, Mapping):
+            return Entries(*parts) if len(parts) == 2 else Entries(FREE, FREE)
+        if issubclass(origin, Collection) and not issubclass(origin, str | bytes | bytearray | memoryview):
+            is_list = origin.__module__ in ("builtins", "collections", "collections.abc")
+            return Items(parts or [FREE]) if is_list else Single(origin) if hasattr(origin, "__members__") else FREE
+        return Single(origin)
+
+    def _describe_alias(self, alias: Any, parts: list[Shape]) -> Shape:
+        if alias in self._known:  # it contains itself
+            return FREE
+        self._known[alias] = FREE
+        shape = self._describe(alias.__value__, dict(zip(alias.__type_params__, parts, strict=False)))
+        del self._known[alias]
+        return shape
+
+    def _describe_class(self, kind: Any, origin: Any, parts: list[Shape]) -> Shape:
+        if kind in self._known:
+            return self._known[kind]
+        if getattr(getattr(origin, "__struct_config__", None), "array_like", False):
+            return FREE
+        if not getattr(origin, "__pydantic_complete__", True) and hasattr(origin, "model_rebuild"):
+            origin.model_rebuild(raise_errors=False)  # it names a class that was defined after it
+        if getattr(origin, "__pydantic_root_model__", False):
+            self._known[kind] = FREE  # for a model that contains itself
+            self._known[kind] = self._list_pydantic_fields(origin)[0].shape
+            return self._known[kind]
+        record = self._known[kind] = Record([])
+        self._records.append(record)
+        variables = dict(zip(getattr(origin, "__parameters__", ()), parts, strict=False))
+        if hasattr(origin, "__pydantic_validator__"):
+            record.fields = self._list_pydantic_fields(origin)
+            self.has_settings_class |= _is_settings_class(origin)
+            extra = _configure_pydantic(origin).get("extra")
+            is_default = _is_settings_class(origin) and extra == "forbid"  # nobody has asked for that refusal
+            record.others = "kept" if extra == "allow" else "dropped" if is_default else "shown"
+        elif issubclass(origin, msgspec.Struct):
+            fields = msgspec.structs.fields(origin)
+            record.fields = [Field([each.encode_name], self._describe(each.type, variables)) for each in fields]
+            config = origin.__struct_config__
+            if config.tag_field is not None:
+                record.fields.append(Field([config.tag_field], Single(type(config.tag))))
+            record.others = "shown" if config.forbid_unknown_fields else "dropped"
+        else:
+            inherited = None if self._config is None else _configure_pydantic(origin) or self._config
+            for name, hint in _read_hints(origin):
+                shape = self._describe(hint, variables)
+                if inherited is None:
+                    record.fields.append(Field([name], shape))
+                else:
+                    record.fields += _name_field(name, _find_alias(origin, name, hint, inherited), shape, inherited)
+            record.others = "kept" if inherited and inherited.get("extra") == "allow" else "dropped"
+        return record
+
+    def _list_pydantic_fields(self, model: Any) -> list[Field]:
+        config, decorators = _configure_pydantic(model), model.__pydantic_decorators__
+        early = [each.info for each in decorators.field_validators.values() if each.info.mode != "after"]
+        early += [each.info for each in decorators.validators.values() if each.info.mode != "after"]
+        parsed = {name for each in early for name in each.fields}
+        fields = []
+        outer, self._config = self._config, config
+        for name, info in (getattr(model, "__pydantic_fields__", None) or model.model_fields).items():
+            shape = _apply_metadata(self._describe(info.annotation), info.metadata)
+            shape = Parsed(shape) if parsed & {name, "*"} else shape
+            fields += _name_field(name, info.validation_alias or info.alias, shape, config)
+        self._config = outer
+        return fields
+
+
+def unite(shapes: Iterable[Shape], is_nullable: bool = False) -> Choice:
+    """Return a union without unions in it."""
+    united = Choice([], is_nullable)
+    for each in shapes:
+        inner = each if isinstance(each, Choice) else Choice([each])
+        united.shapes += inner.shapes
+        united.is_nullable |= inner.is_nullable
+    return united
+
+
+def _name_field(name: str, alias: Any, shape: Shape, config: Mapping[str, Any]) -> list[Field]:
+    """Return the fields under which pydantic looks for one value."""
+    aliases = getattr(alias, "choices", [alias]) if alias and config.get("validate_by_alias", True) else [name]
+    names = [each for each in aliases if isinstance(each, str)]
+    if config.get("populate_by_name") or config.get("validate_by_name"):
+        names.append(name)
+    paths = [Field([each.path[0]], FREE) for each in aliases if not isinstance(each, str)]
+    return [Field(names, shape), *paths] if names else paths
+
+
+def _find_alias(kind: type, name: str, hint: object, config: Mapping[str, Any]) -> object:
+    """Return the alias that pydantic gives a field of a plain class."""
+    for each in (getattr(kind, name, None), *getattr(hint, "__metadata__", ())):
+        if alias := getattr(each, "validation_alias", None):
+            return alias
+    generator = config.get("alias_generator")
+    generate = getattr(generator, "validation_alias", None) or getattr(generator, "alias", generator)
+    return generate(name) if generate else None
+
+
+def _is_settings_class(kind: type) -> bool:
+    """Return whether a class belongs to pydantic-settings, without importing that."""
+    module = sys.modules.get("pydantic_settings")
+    return module is not None and issubclass(kind, module.BaseSettings)
+
+
+def _apply_metadata(shape: Shape, metadata: Iterable[object]) -> Shape:
+    names = {getattr(each, "__name__", type(each).__name__) for each in metadata}
+    if "Json" in names:
+        return FREE
+    return Parsed(shape) if names.intersection(_OWN_PARSERS) else shape
+
+
+def _configure_pydantic(model: type) -> Mapping[str, Any]:
+    return getattr(model, "model_config", None) or getattr(model, "__pydantic_config__", {})
+
+
+def _has_fields(kind: type) -> bool:
+    marks = ("__pydantic_validator__", "__struct_fields__", "__dataclass_fields__", "__attrs_attrs__", "__total__")
+    return any(hasattr(kind, each) for each in marks)
+
+
+def _read_hints(kind: Any) -> list[tuple[str, Any]]:
+    """Return the fields of a dataclass, a class of attrs or a ``TypedDict``."""
+    try:
+        hints = get_type_hints(kind, include_extras=True)
+    except NameError:  # pydantic also resolves local names
+        hints = dict.fromkeys(kind.__annotations__, Any)
+    if dataclasses.is_dataclass(kind):
+        variables = [name for name, each in hints.items() if isinstance(each, dataclasses.InitVar)]
+        names = [*(each.name for each in dataclasses.fields(kind)), *variables]
+    else:
+        names = [each.name for each in getattr(kind, "__attrs_attrs__", ())] or list(hints)
+    return [(name, hints.get(name, Any)) for name in names]

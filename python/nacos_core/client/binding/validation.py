@@ -1,0 +1,89 @@
+"""Creates the instance of a class with msgspec or pydantic. Errors never quote a value, which may be a secret."""
+
+import inspect
+import re
+import sys
+from collections.abc import Callable, Mapping
+from functools import partial
+from pathlib import PurePath
+from typing import Any, Final, TypeVar
+
+import msgspec
+
+from nacos_core.client.binding.model import show_name
+from nacos_core.client.errors import InvalidSettings
+from nacos_core.errors import SettingsError
+
+Value = TypeVar("Value")
+
+_QUOTING_ERRORS: Final = ("union_tag_invalid", "uuid_parsing", "bytes_invalid_encoding", "import_error")
+"""The errors of pydantic whose texts quote the value."""
+
+
+def make_validator(schema: type[Value]) -> Callable[[object], Value]:
+    """Return a function that creates an instance of ``schema``. Texts are converted to numbers and booleans."""
+    if (check := getattr(schema, "_check_document", None)) is not None:  # of the source for pydantic-settings
+        return check  # type: ignore[no-any-return]
+    if hasattr(schema, "__pydantic_validator__"):
+        return partial(_validate_with_pydantic, schema)
+    try:
+        kind = msgspec.inspect.type_info(schema)
+    except (TypeError, NameError) as error:
+        raise SettingsError(f"cannot use {schema!r} for settings: {error}") from None
+    if not hasattr(kind, "fields") and not isinstance(kind, msgspec.inspect.DictType):
+        raise SettingsError(f"settings need a dataclass, a msgspec struct or a pydantic model, got {schema!r}")
+    return partial(_validate_with_msgspec, schema)
+
+
+def remove_options(document: object) -> set[str]:
+    """Remove names such as ``_env_file`` at every depth, and return them.
+
+    pydantic-settings would take them for arguments of its constructor, and read the local files that they name.
+    """
+    parameters = inspect.signature(sys.modules["pydantic_settings"].BaseSettings.__init__).parameters
+    options = {each for each in parameters if each.startswith("_")}
+    removed, rest = set[str](), [document]
+    while rest:
+        value = rest.pop()
+        if isinstance(value, dict):
+            for name in options & value.keys():
+                removed.add(name)
+                del value[name]
+            rest += value.values()
+        elif isinstance(value, list | tuple):
+            rest += value
+    return removed
+
+
+def _validate_with_msgspec(schema: type[Value], document: object) -> Value:
+    try:
+        return msgspec.convert(document, schema, strict=False, dec_hook=_convert_other)
+    except msgspec.ValidationError as error:
+        text = re.sub(r"^Invalid (enum )?value .*?( - at `\$.*)?$", r"Invalid value\2", str(error))
+        text = re.sub(r"(?s)(?<=unknown field `).*?(?=`(?: - at `\$.*)?$)", lambda found: show_name(found[0]), text)
+        raise InvalidSettings(text) from None
+
+
+def _convert_other(kind: type, value: object) -> object:
+    if isinstance(kind, type) and issubclass(kind, PurePath) and isinstance(value, str):
+        return kind(value)
+    if hasattr(kind, "__pydantic_validator__"):
+        return _validate_with_pydantic(kind, value)
+    raise TypeError(f"Cannot create a {getattr(kind, '__name__', kind)}")
+
+
+def _validate_with_pydantic(schema: type[Value], document: object) -> Value:
+    return explain_pydantic(lambda: sys.modules["pydantic"].TypeAdapter(schema).validate_python(document))  # type: ignore[no-any-return]
+
+
+def explain_pydantic(create: Callable[[], Value]) -> Value:
+    """Call a function, and replace an error of pydantic by one without the rejected values."""
+    try:
+        return create()
+    except sys.modules["pydantic"].ValidationError as error:
+        raise InvalidSettings("; ".join(map(_describe_pydantic, error.errors()))) from None
+
+
+def _describe_pydantic(error: Mapping[str, Any]) -> str:
+    text = "Invalid value" if error["type"] in _QUOTING_ERRORS else error["msg"]
+    return f"{'.'.join(map(show_name, error['loc'])) or 'settings'}: {text}"

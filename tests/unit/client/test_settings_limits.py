@@ -1,0 +1,104 @@
+"""A published content cannot make the client read local files, hang, or run out of memory."""
+
+import enum
+import json
+import re
+from dataclasses import dataclass, field
+from typing import Any
+
+import pydantic
+import pytest
+from pydantic_settings import BaseSettings
+
+from nacos_core.client import documents
+from support.settings import build, declare, refuse
+from support.work import within_steps
+
+
+@dataclass
+class Shop:
+    name: str = ""
+    tags: list[str] = field(default_factory=list)
+    free: Any = None
+
+
+def double(count: int, last: str, name: str = "name") -> str:
+    lines = [f"a{number}=${{a{number + 1}}}${{a{number + 1}}}" for number in range(count)]
+    return "\n".join([f"{name}=${{a0}}", *lines, f"a{count}={last}"])
+
+
+def multiply(count: int, first: str) -> str:
+    return f"a0: &a0 {first}\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}]\n" for n in range(count))
+
+
+CONTENTS = {
+    "circle": ("a.yaml", "name: ${a}\na: ${b:x}\nb: ${name}", "cannot resolve name: .* in a circle"),
+    "doubling": ("a.properties", double(40, "x"), "expand to more than"),
+    "chain": ("a.properties", double(60, ""), "nested in more than 50 levels"),
+    "defaults": ("a.properties", "name=" + "${a:" * 500 + "}" * 500, "nested in more than 50 levels"),
+    "commas": ("a.properties", double(20, ",", "tags"), "more than 200,000 commas"),
+    "aliases": ("a.yaml", multiply(40, "x"), "once its aliases are expanded"),
+    "own alias": ("a.yaml", "a: &a [*a]", "once its aliases are expanded"),
+    "long alias": ("a.yaml", multiply(15, "x" * 5000), "more than 1,000,000 characters"),
+    "deep aliases": ("a.yaml", multiply(15, "x"), "more than 20,000 parts"),
+    "long name": ("a.properties", "a" * 50_000 + "[]=" + "," * 50_000, "more than 1,000,000 characters"),
+    "long key": ("a.json", json.dumps({"a" * 50_000: [0] * 50_000}), "more than 1,000,000 characters"),
+    "deep name": ("a.properties", "a." * 500_000 + "a=1", "more than 100 levels"),
+    "base 60": ("a.yaml", "name: !!int " + "1:" * 1000 + "1", "does not fit its tag"),
+    "parentheses": ("a.properties", "spring.config.activate.on-profile=" + "(" * 5000 + "a", "malformed expression"),
+}
+
+
+@pytest.mark.parametrize("case", CONTENTS)
+def test_content_beyond_a_limit_is_refused_quickly(case, monkeypatch) -> None:
+    monkeypatch.setattr(documents, "ALL_STEPS_COUNT_MAX", 20_000)
+    monkeypatch.setattr(documents, "CHARACTERS_MAX", 1_000_000)
+    name, content, problem = CONTENTS[case]
+    build({"a.yaml": "name: a"}, Shop)  # imports the parser
+    text = within_steps(1_000_000, lambda: refuse({name: content}, Shop, spring=True))
+    assert re.search(problem, text)
+
+
+@pytest.mark.parametrize("line", ["free.a=1\nfree.a.b={0}", "free.k{0}.a=1", "tags[{0}]=a", "name={0}\n#---", "k{0}=1"])
+def test_work_grows_linearly(line) -> None:
+    content = "\n".join(line.format(number) for number in range(2000))
+    assert isinstance(within_steps(2_500_000, lambda: build({"a.properties": content}, Shop, spring=True)), Shop)
+
+
+def test_deepest_name_fits_the_stack() -> None:
+    value = build({"a.properties": "free" + ".a" * 99 + "=${a0}\n" + double(45, "")}, Shop, spring=True)
+    assert str(value.free).count("{") == 99
+
+
+def test_exception_during_a_conversion_is_a_refusal() -> None:
+    class Level(enum.Enum):
+        LOW = 1
+
+        @classmethod
+        def _missing_(cls, value: object) -> None:
+            raise KeyError
+
+    assert "its class raises KeyError" in refuse({"a.yaml": "level: x"}, declare("dataclass", {"level": Level}))
+
+
+@pytest.mark.parametrize("spring", [False, True])
+@pytest.mark.parametrize("extra", ["forbid", "ignore", "allow"])
+@pytest.mark.parametrize("key", ["_env_file", "[_env_file]", "$_env_file", "_secrets_dir"])
+def test_content_sets_no_option_of_pydantic_settings(key, extra, spring, tmp_path, caplog) -> None:
+    class Settings(BaseSettings, extra=extra):
+        local_token: str = "default"
+
+    class Outer(pydantic.BaseModel):
+        parts: list[Settings | dict[int, int]]
+
+    (tmp_path / "local_token").write_text("LOCAL_TOKEN=read")
+    options = {key: str(tmp_path if key == "_secrets_dir" else tmp_path / "local_token")}
+    assert build({"a.json": json.dumps(options)}, Settings, spring=spring).local_token == "default"
+    assert key.strip("[]") in caplog.text
+    assert "read" not in repr(build({"a.json": json.dumps({"parts": [options]})}, Outer, spring=spring))
+
+
+def test_imports_and_placeholders_read_no_file(tmp_path) -> None:
+    (local := tmp_path / "local.properties").write_text("name=read")
+    content = {"spring.config.import": f"file:{local}", "tags": [f"${{file:{local}}}"]}
+    assert build({"a.json": json.dumps(content)}, Shop, spring=True) == Shop(tags=[str(local)])
