@@ -1,7 +1,7 @@
 """Calls by service name with httpx (docs/python.md)."""
 
 import ssl
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Final
 
@@ -31,6 +31,21 @@ class _TlsError(httpx.ReadError, ssl.SSLError):
     """An error of TLS after the handshake, which the asynchronous transport of httpx does not translate."""
 
     __str__ = Exception.__str__
+
+
+class _TranslatedBody(httpx.AsyncByteStream):
+    """The body of a response, whose errors of TLS are those of httpx."""
+
+    def __init__(self, stream: httpx.AsyncByteStream) -> None:
+        self._stream = stream
+
+    async def __aiter__(self) -> AsyncIterator[bytes]:
+        with _translate_errors():
+            async for part in self._stream:
+                yield part
+
+    async def aclose(self) -> None:
+        await self._stream.aclose()
 
 
 class _NamedHost(bytes):
@@ -134,6 +149,8 @@ class ServiceTransport(httpx.BaseTransport, httpx.AsyncBaseTransport):
                     raise
             else:
                 if not call.retry_after_status(response.status_code):
+                    if isinstance(response.stream, httpx.AsyncByteStream):
+                        response.stream = _TranslatedBody(response.stream)
                     return _restore(response, call)
                 await response.aclose()
 
@@ -160,8 +177,8 @@ def _translate_errors() -> Iterator[None]:
         raise InvalidCall(str(error)) from None
     except ssl.SSLError as error:
         raise _TlsError(str(error)) from error
-    except httpx.ConnectError as error:
-        error.args = (reason_of(error),)  # on trio, a failed handshake has no text
+    except httpx.NetworkError as error:
+        error.args = (reason_of(error),)  # on trio, an error of TLS has no text
         raise
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime
 import ipaddress
+import os
 import ssl
 import threading
 from contextlib import ExitStack, suppress
@@ -58,8 +59,10 @@ class Handler(BaseHTTPRequestHandler):
         self.server.seen.append((self.headers["Host"], self.headers["Authorization"]))
         self.send_response(307 if self.path == "/old" else 200)
         self.send_header("Location", f"{'https' if self.server.context else 'http'}://{self.headers['Host']}/new?a=1")
-        self.send_header("Content-Length", "0")
+        self.send_header("Content-Length", "9" if self.path == "/garbled" else "0")
         self.end_headers()
+        if self.path == "/garbled":
+            os.write(self.connection.fileno(), b"this bypasses TLS")
 
     def log_message(self, *arguments: object) -> None:
         pass
@@ -203,6 +206,12 @@ def test_missing_client_certificate_is_an_error_of_the_library(site: Site) -> No
     site.add("bank", "bank", metadata=SECURE).context.verify_mode = ssl.CERT_REQUIRED
     with pytest.raises(CONNECTION_ERRORS):
         site.post("http://bank/")
+
+
+def test_broken_tls_in_the_body_is_an_error_of_the_library(site: Site) -> None:
+    site.add("bank", "bank", metadata=SECURE)
+    with pytest.raises(CONNECTION_ERRORS, match="SSL"):
+        site.post("http://bank/garbled")
 
 
 def test_untranslated_tls_error_has_both_types(nacos_client: nacos_core.BlockingClient) -> None:
