@@ -56,7 +56,7 @@ def read_wheel(wheel: Path) -> dict[str, object]:
             case "METADATA":
                 message = email.message_from_string(content.decode())
                 found["description"] = message.get_payload().strip()
-                for field in set(message) - {"Metadata-Version"}:
+                for field in message:
                     found[field] = sorted(sorted(re.split(r"[\s,;]+", each)) for each in message.get_all(field))
             case "entry_points.txt":
                 found[name] = content.replace(b" ", b"").split()
