@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 import anyio
+from anyio.abc import TaskGroup
 
 from nacos_core import limits
 from nacos_core.client import environment
@@ -152,19 +153,35 @@ async def run_client(
     )
     disk_cache = Cache(None if cache is None else Path(cache))
     naming: NamingClient = NamingClient(session, disk_cache, namespace, chance)
-    failure: Exception | None = None
-    async with anyio.create_task_group() as tasks:
+    async with _open_tasks() as tasks:
         config = ConfigClient(session, disk_cache, namespace, tasks)
         client: Client = Client(config, naming, session, namespace)
         client.locks = LockClient(session, tasks)
         for run in (session.run, config.run, config.run_reconnects, naming.run, naming.run_saving, naming.watches.run):
             tasks.start_soon(run)
         tasks.start_soon(client.locks.run)
-        try:
-            yield client
-        except Exception as error:
-            failure = error  # raised below, because the task group would wrap it in an exception group
-        tasks.cancel_scope.cancel()
+        yield client
+
+
+@asynccontextmanager
+async def _open_tasks() -> AsyncIterator[TaskGroup]:
+    """Run tasks until the block ends. An exception of the block, an exit and Ctrl-C leave it without a group."""
+    failure: BaseException | None = None
+    try:
+        async with anyio.create_task_group() as tasks:
+            try:
+                yield tasks
+            except anyio.get_cancelled_exc_class():
+                raise
+            except BaseException as error:
+                failure = error
+            tasks.cancel_scope.cancel()
+    except BaseExceptionGroup as group:  # trio raises KeyboardInterrupt in any task, and a callback may exit
+        failure, others = group.split((SystemExit, KeyboardInterrupt))
+        if others is not None:
+            raise
+        while isinstance(failure, BaseExceptionGroup):
+            failure = failure.exceptions[0]
     if failure is not None:
         raise failure
 
