@@ -4,6 +4,7 @@
 |---|---|
 | `NACOS_TEST_SERVER` | `host:port` of a throw-away Nacos |
 | `NACOS_TEST_PASSWORD` | the password of the user `nacos`, if authentication is on |
+| `NACOS_TEST_RESTART` | a command that restarts it with the same data, and ends when it is ready |
 | `NACOS_TEST_RECORD=1` | each test that passes replaces its recording |
 
 A test with the fixture `nacos` is replayed once for each folder of `recordings`.
@@ -15,8 +16,9 @@ import os
 import re
 import secrets
 import socket
-from contextlib import ExitStack, closing
-from functools import cache
+import subprocess
+from contextlib import ExitStack, closing, contextmanager
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -37,9 +39,11 @@ if TYPE_CHECKING:
 RECORDINGS = Path(__file__).with_name("recordings")
 SERVER = os.environ.get("NACOS_TEST_SERVER", "")
 REAL_PASSWORD = os.environ.get("NACOS_TEST_PASSWORD") or None
+RESTART = os.environ.get("NACOS_TEST_RESTART", "")
 IS_RECORDING = os.environ.get("NACOS_TEST_RECORD") == "1"
 _MARKERS = (
     "with_login: needs a Nacos with authentication",
+    "with_restart: needs a command that restarts Nacos",
     "without_grpc: the gRPC port of Nacos is closed, as behind an HTTP proxy",
     "live: cannot be replayed, so a node takes the place of Nacos in `make test`",
     "nacos_2: for Nacos 2.x; all other tests are for Nacos 3",
@@ -69,6 +73,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 def _can_run(test: pytest.Item) -> bool:
     if not SERVER:
         return not test.get_closest_marker("real_only")
+    if test.get_closest_marker("with_restart") and not RESTART:
+        return False
     is_for_release = bool(test.get_closest_marker("nacos_2")) == _find_server()[1].startswith("2.")
     return is_for_release and bool(REAL_PASSWORD or not test.get_closest_marker("with_login"))
 
@@ -87,10 +93,10 @@ def nacos(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_p
     real, folder = _find_server() if SERVER else ("", getattr(request, "param", "node-auth-on"))
     password = REAL_PASSWORD if real else PASSWORD if folder.endswith("-on") else None
     with ExitStack() as stack:
-        recording = None
+        recording = node = None
         if _is_direct(request.node):
-            url = real or stack.enter_context(NodeThread(tmp_path / "nacos", admin_password=password)).url
-            run_id = secrets.token_hex(4)
+            node = None if real else stack.enter_context(NodeThread(tmp_path / "nacos", admin_password=password))
+            url, run_id = real or node.url, secrets.token_hex(4)
         else:
             recording = stack.enter_context(RecordedNacos(_locate_recording(request.node, folder), real))
             url, run_id = recording.url, recording.run_id
@@ -100,9 +106,22 @@ def nacos(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_p
                 add_grpc(recording, monkeypatch)
         if real:
             stack.callback(stack.enter_context(closing(Nacos(real, password, run_id, is_real=True))).clean_up)
-        yield stack.enter_context(closing(Nacos(url, password, run_id, is_real=bool(real), recording=recording)))
+        target = Nacos(url, password, run_id, is_real=bool(real), recording=recording, restart=partial(_restart, node))
+        yield stack.enter_context(closing(target))
         if real and recording is not None and IS_RECORDING and request.node.stash.get(_HAS_PASSED, False):
             recording.save()
+
+
+@contextmanager
+def _restart(node: NodeThread | None) -> Iterator[None]:
+    if node is None:
+        with subprocess.Popen(RESTART, shell=True) as process:
+            yield
+        assert process.returncode == 0, "NACOS_TEST_RESTART has failed"
+    else:
+        node.stop()
+        yield
+        node.start()
 
 
 def _is_direct(test: pytest.Item) -> bool:

@@ -16,6 +16,9 @@ from support.commands import Printed
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+    from contextlib import AbstractContextManager
+
     from support.recorded_nacos import RecordedNacos
 
 
@@ -23,7 +26,14 @@ class Nacos:
     """A server with requests that do not use the code under test, and shortcuts for the client and the commands."""
 
     def __init__(
-        self, url: str, password: str | None, run_id: str, *, is_real: bool, recording: RecordedNacos | None = None
+        self,
+        url: str,
+        password: str | None,
+        run_id: str,
+        *,
+        is_real: bool,
+        recording: RecordedNacos | None = None,
+        restart: Callable[[], AbstractContextManager[None]] | None = None,
     ) -> None:
         self.url = url
         self.password = password
@@ -31,6 +41,8 @@ class Nacos:
         self.run_id = run_id
         self.is_real = is_real
         self.recording = recording
+        self.restart = restart
+        """Returns a block that begins the restart, and waits for the server at its end."""
         self._http = httpx.Client(base_url=f"{url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False)
 
     def close(self) -> None:

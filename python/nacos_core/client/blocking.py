@@ -150,6 +150,8 @@ class _Background:
             self._end = self._end or ClientClosed(_STOPPED)
             if self._started.is_set or self._inherited:
                 _logger.exception("the client has stopped after an unexpected error")
+            for settings in self._inherited:
+                settings._is_closed = True  # so they are stale
             self._started.set(error=error)
 
     async def _serve(self) -> None:

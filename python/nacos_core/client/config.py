@@ -1,9 +1,9 @@
 """Configurations over gRPC: read, publish, remove and watch."""
 
 import hashlib
-import logging
-from collections.abc import AsyncIterator, Callable, Collection, Iterator, Sequence
-from contextlib import AbstractContextManager, asynccontextmanager, contextmanager
+import math
+from collections.abc import AsyncIterator, Callable, Collection, Hashable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager
 from functools import partial
 from typing import Any, Final, TypeVar
 
@@ -18,6 +18,7 @@ from nacos_core.client.documents import Format
 from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused, Unreachable
 from nacos_core.client.live import LiveSettings
 from nacos_core.client.model import Config as Config
+from nacos_core.client.outages import Outages, lengthen_pause
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.reasons import explain_failure
 from nacos_core.client.reports import Reporter, Verdict
@@ -29,7 +30,9 @@ from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, Naco
 from nacos_core.features.config.contents import NO_CONTENT_MD5, read_content
 from nacos_core.features.config.reports import REASON_CHARACTERS_MAX
 
-_logger = logging.getLogger(__name__)
+CLIENT_ACCESS_SECONDS: Final = 10.0
+"""Interval in which a client with a login renews the watches of its settings. After a change of the password or the
+permissions, a server just stops its pushes."""
 
 Value = TypeVar("Value")
 
@@ -67,8 +70,16 @@ class _Watched:
     def __init__(self, config: Config | None) -> None:
         self.config = config
         self.values: list[LatestValue[Any]] = []
-        self.is_dirty = True
-        """The configuration may have changed, or the server does not know its current MD5."""
+        self.settings: dict[Hashable, Callable[[], None]] = {}
+        """The live settings among the consumers, each with the function that ends its outage if it has caught up."""
+        self.listen_at = -math.inf
+        """When the MD5 is sent to the server again; infinite while that request is under way."""
+        self.pause_seconds = 0.0
+        """The pause after the last request; 0 if it has succeeded."""
+
+    def renew(self) -> None:
+        """Listen again at once: the configuration may have changed, or the server does not know its current MD5."""
+        self.listen_at = -math.inf
 
 
 def _is_newer(config: Config, other: Config | None) -> bool:
@@ -99,6 +110,13 @@ class ConfigClient:
 
     def __repr__(self) -> str:
         return f"<nacos_core.client.ConfigClient namespace={self._namespace!r}>"
+
+    @property
+    def _outages(self) -> Outages:
+        return self._session.outages
+
+    def _list_parts(self) -> list[Hashable]:
+        return [part for watched in self._watched.values() for part in (watched, *watched.settings)]
 
     async def get(self, data_id: str, *, group: str = DEFAULT_GROUP) -> Config | None:
         """Return the current configuration, or the cached one if no server responds; None if it does not exist.
@@ -294,8 +312,30 @@ class ConfigClient:
         assert self._tasks is not None, "open_client gives its tasks"
         settings._start(self, self._cache, self._namespace, self._tasks)
 
-    def _follow(self, known: Sequence[tuple[str, str, Config | None]]) -> AbstractContextManager[LatestValue[Layers]]:
-        return self._watch(known, lambda watched: tuple(each.config for each in watched))
+    @contextmanager
+    def _follow(
+        self, settings: Hashable, known: Sequence[tuple[str, str, Config | None]]
+    ) -> Iterator[LatestValue[Layers]]:
+        """Watch the layers of settings. After an outage, they are stale until they have handled the current ones."""
+
+        def regain() -> None:
+            if not value.is_pending and not any(each.pause_seconds or self._outages.is_lost(each) for each in found):
+                self._outages.regain(settings)
+
+        with self._watch(known, lambda watched: tuple(each.config for each in watched)) as value:
+            found = [self._watched[group, data_id] for group, data_id, _ in known]
+            value.on_ask = regain
+            for watched in found:
+                watched.settings[settings] = regain
+                watched.renew()
+                if self._outages.is_lost(settings):  # they come from the cache, or from a stale parent process
+                    watched.pause_seconds = watched.pause_seconds or limits.CLIENT_RETRY_SECONDS
+            try:
+                yield value
+            finally:
+                for watched in found:
+                    watched.settings.pop(settings, None)
+                self._outages.forget(settings)
 
     @contextmanager
     def _watch(
@@ -307,7 +347,7 @@ class ConfigClient:
         for (_, _, config), watched in zip(known, found, strict=True):
             if config is not None and not config.is_stale and _is_newer(config, watched.config):
                 self._update(watched, config)  # its push is still under way; the caller must not go back
-                watched.is_dirty = True
+                watched.renew()
             watched.values.append(value)
         self._wake()
         try:
@@ -317,12 +357,13 @@ class ConfigClient:
                 watched.values.remove(value)
                 if not watched.values and self._watched.get((group, data_id)) is watched:
                     del self._watched[group, data_id]
+                    self._outages.forget(watched)
 
     def changed(self, body: bytes) -> None:
         """Handle a change notification of the server."""
         pushed = msgspec.json.decode(body, type=_Key)
         if watched := self._watched.get((pushed.group, pushed.data_id)):
-            watched.is_dirty = True
+            watched.renew()
             self._wake()
 
     async def run_reconnects(self) -> None:
@@ -334,61 +375,82 @@ class ConfigClient:
 
     def _resend_all(self) -> None:
         for watched in self._watched.values():
-            watched.is_dirty = True
+            watched.renew()
         self._wake()
+
+    def _list_pending(self) -> list[str]:
+        """Return the configurations that are being compared with the server's, or that the program is handling."""
+        return [
+            f"the configuration {data_id}"
+            for (_, data_id), watched in self._watched.items()
+            if math.isinf(watched.listen_at) or watched.pause_seconds or any(each.is_pending for each in watched.values)
+        ]
 
     async def run(self) -> None:
         """Send changed watches to the server and load changed configurations, forever."""
-        has_warned = False
+        began_at = anyio.current_time()
         while True:
-            with anyio.move_on_after(limits.CLIENT_REFRESH_SECONDS) as waited:
+            with anyio.CancelScope(deadline=min((each.listen_at for each in self._watched.values()), default=math.inf)):
                 await self._has_work.wait()
             self._has_work = anyio.Event()
-            if waited.cancelled_caught:
-                self._resend_all()
-            dirty = {key: watched for key, watched in self._watched.items() if watched.is_dirty}
-            if not dirty:
+            now = anyio.current_time()
+            due = {key: watched for key, watched in self._watched.items() if watched.listen_at <= now}
+            if not due:
                 continue
+            for watched in due.values():
+                watched.listen_at = math.inf
             try:
-                await self._listen(dirty)
-                has_warned = False
+                await self._listen(due)
             except NacosCoreError as error:
-                is_news = isinstance(error, ServerRefused) and not has_warned
-                has_warned |= is_news
-                level = logging.WARNING if is_news else logging.INFO
-                _logger.log(level, "cannot watch %s configurations, will retry: %s", len(dirty), error)
-                await anyio.sleep(limits.CLIENT_RETRY_SECONDS)
-                self._wake()
+                self._fail(due, error)
+            now = anyio.current_time()
+            for watched in due.values():
+                is_checked = watched.settings and self._session.has_login
+                seconds = CLIENT_ACCESS_SECONDS if is_checked else limits.CLIENT_REFRESH_SECONDS
+                # Regular renewals fall on the same moments, so that they share a request.
+                pause_seconds = watched.pause_seconds or seconds - (now - began_at) % seconds
+                watched.listen_at = min(watched.listen_at, now + pause_seconds)
 
-    async def _listen(self, dirty: dict[tuple[str, str], _Watched]) -> None:
-        """Send the known MD5s to the server. It responds with the keys that differ, and then watches all of them."""
-        contexts = []
-        for (group, data_id), watched in dirty.items():
-            watched.is_dirty = False
-            md5 = "" if watched.config is None else watched.config.md5
-            contexts.append({"dataId": data_id, "group": group, "tenant": self._tenant, "md5": md5})
-        fields = {"listen": True, "configListenContexts": contexts}
-        try:
-            response = await self._session.request("ConfigBatchListenRequest", fields, _ListenResponse)
-            changed = {(one.group, one.data_id) for one in response.changed_configs}
-            refusal = None
-            for key, watched in dirty.items():
-                if key in changed:
-                    try:
-                        self._update(watched, await self._query(key[1], key[0]))
-                    except ServerRefused as error:  # the other configurations must still arrive
-                        refusal = error
-                    # The server does not know the new MD5 yet, and the configuration may have changed again.
-                    watched.is_dirty = True
-                    self._wake()
+    async def _listen(self, due: dict[tuple[str, str], _Watched]) -> None:
+        """Watch configurations at the server, and load those that have changed."""
+        changed = await self._send_md5s(due)
+        # A server skips the keys that the user may not read, and refuses only a request without any other key.
+        may_skip = self._session.has_login and len(due) > 1
+        for key, watched in due.items():
+            is_doubtful = may_skip and (watched.settings or watched.pause_seconds)
+            try:
+                if key in changed or (is_doubtful and await self._send_md5s({key: watched})):
+                    self._update(watched, await self._query(key[1], key[0]))
+                    watched.renew()  # the server does not know the new MD5 yet, and there may be another change
                 elif watched.config is not None and watched.config.is_stale:
                     self._update(watched, msgspec.structs.replace(watched.config, is_stale=False))
-            if refusal is not None:
-                raise refusal
-        except BaseException:
-            for watched in dirty.values():
-                watched.is_dirty = True
-            raise
+            except ServerRefused as error:  # the other configurations must still arrive
+                self._fail({key: watched}, error)
+            else:
+                self._confirm(watched)
+
+    async def _send_md5s(self, due: dict[tuple[str, str], _Watched]) -> set[tuple[str, str]]:
+        """Send the known MD5s to the server, which then watches the keys. Return those that differ."""
+        contexts = [
+            {"dataId": data_id, "group": group, "tenant": self._tenant, "md5": each.config.md5 if each.config else ""}
+            for (group, data_id), each in due.items()
+        ]
+        fields = {"listen": True, "configListenContexts": contexts}
+        response = await self._session.request("ConfigBatchListenRequest", fields, _ListenResponse)
+        return {(one.group, one.data_id) for one in response.changed_configs}
+
+    def _fail(self, failed: dict[tuple[str, str], _Watched], error: NacosCoreError) -> None:
+        for watched in failed.values():
+            watched.pause_seconds = lengthen_pause(watched.pause_seconds)
+        parts = [part for each in failed.values() if each.values for part in (each, *each.settings)]
+        (_, data_id), *others = failed
+        self._outages.lose(parts, error, f"{len(failed)} configurations" if others else f"the configuration {data_id}")
+
+    def _confirm(self, watched: _Watched) -> None:
+        watched.pause_seconds = 0.0
+        self._outages.regain(watched)
+        for regain in watched.settings.values():
+            regain()
 
     def _update(self, watched: _Watched, config: Config | None) -> None:
         if config != watched.config:

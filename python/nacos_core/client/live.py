@@ -2,7 +2,8 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+import os
+from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from functools import partial
 from inspect import isawaitable
@@ -16,11 +17,15 @@ from nacos_core.client.building import Builder, Layers, Refusal
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
 from nacos_core.client.model import Config
+from nacos_core.client.outages import Outages
 from nacos_core.client.reports import Reporter, Verdict
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
 
 Value = TypeVar("Value")
+
+CLIENT_CALLBACK_SECONDS: Final = 30.0
+"""Time after which a callback that has not returned makes its settings stale, because later changes wait for it."""
 
 _CACHE: Final = "live"
 
@@ -32,11 +37,14 @@ class Source(Protocol):
 
     _reporter: Reporter
 
+    @property
+    def _outages(self) -> Outages: ...
+
     async def get(self, data_id: str, *, group: str) -> Config | None:
         """See ``ConfigClient.get``."""
 
     def _follow(
-        self, known: Sequence[tuple[str, str, Config | None]]
+        self, settings: Hashable, known: Sequence[tuple[str, str, Config | None]]
     ) -> AbstractContextManager[LatestValue[Layers]]: ...
 
 
@@ -68,11 +76,24 @@ class LiveSettings(Generic[Value]):
         """The reason if ``on_change`` has failed with the present value."""
         self._verdicts: dict[tuple[str, str], Verdict] = {}
         self._is_closed = False
+        self._outages = Outages()
+        """Those of the client that reloads the settings."""
+        self._process_id = os.getpid()
         self._calls_in_thread = False
         self._stop: Callable[[], object] = lambda: None
 
     def __repr__(self) -> str:
         return f"<nacos_core.LiveSettings of {', '.join(self._names)}>"  # the value may hold secrets
+
+    @property
+    def is_stale(self) -> bool:
+        """Return whether the settings do not reload at present, so that ``value`` may be out of date.
+
+        That is so while no server responds, while the server denies access, and after ``close``. Invalid content sets
+        ``error`` instead.
+        """
+        is_orphan = not self._calls_in_thread and os.getpid() != self._process_id  # only ``connect`` follows a fork
+        return self._is_closed or is_orphan or self._outages.is_lost(self)
 
     def close(self) -> None:
         """Stop reloading; ``value`` stays. Closing the client does the same."""
@@ -94,8 +115,7 @@ class LiveSettings(Generic[Value]):
             refusal = await self._accept(self._seen, cache, namespace)
             if refusal is None:
                 self._judge(source, range(len(self._keys)), None)
-                if any(each is not None and each.is_stale for each in self._seen):
-                    self._warn_of_cache()
+                self._note_cache(source)
                 return
             failure = refusal.error
         good = await self._recall(cache, namespace)
@@ -111,14 +131,21 @@ class LiveSettings(Generic[Value]):
         else:
             self._seen = self._good
             self._judge(source, range(len(self._keys)), None)
-            self._warn_of_cache()
+        self._note_cache(source, is_recalled=refusal is None)
 
-    def _warn_of_cache(self) -> None:
-        _logger.warning("no server responds: starting with the cached settings %s", ", ".join(self._names))
+    def _note_cache(self, source: Source, *, is_recalled: bool = False) -> None:
+        """Start as stale if any version has come from the cache."""
+        if is_recalled or any(each is not None and each.is_stale for each in self._seen):
+            error = Unreachable(f"no server responds: starting with the cached settings {', '.join(self._names)}")
+            _logger.warning("%s", error)
+            source._outages.lose([self], error, None)
 
     def _start(self, source: Source, cache: Cache, namespace: str, tasks: TaskGroup) -> None:
         """Follow the configurations in a task of a client."""
         if not self._is_closed:
+            if self._outages.is_lost(self):
+                source._outages.lose([self], Unreachable("the settings were stale in the parent process"), None)
+            self._outages = source._outages
             scope = anyio.CancelScope()
             self._stop = scope.cancel
             tasks.start_soon(self._run, source, cache, namespace, scope)
@@ -128,7 +155,7 @@ class LiveSettings(Generic[Value]):
         for key, verdict in self._verdicts.items():  # after a fork, the client is a new one
             source._reporter.note(self, key, verdict)
         try:
-            with scope, source._follow(known) as changes:
+            with scope, source._follow(self, known) as changes:
                 async for layers in changes:
                     if not self._is_closed and _identify(layers) != _identify(self._seen):
                         await self._reload(source, layers, cache, namespace)
@@ -207,15 +234,24 @@ class LiveSettings(Generic[Value]):
         """Run a callback, and return its exception."""
         if callback is None:
             return None
-        try:
-            if self._calls_in_thread:  # so that it can use the blocking client
-                await threads.run_callback(partial(_call_to_end, callback), argument)
-            elif isawaitable(result := callback(argument)):
-                await result
-        except Exception as error:
-            _logger.exception("a callback of the settings %s has failed", ", ".join(self._names))
-            return error
-        return None
+        failure = None
+        async with anyio.create_task_group() as tasks:
+            tasks.start_soon(self._notice_slow_callback)
+            try:
+                if self._calls_in_thread:  # so that it can use the blocking client
+                    await threads.run_callback(partial(_call_to_end, callback), argument)
+                elif isawaitable(result := callback(argument)):
+                    await result
+            except Exception as error:
+                _logger.exception("a callback of the settings %s has failed", ", ".join(self._names))
+                failure = error
+            tasks.cancel_scope.cancel()
+        return failure
+
+    async def _notice_slow_callback(self) -> None:
+        await anyio.sleep(CLIENT_CALLBACK_SECONDS)
+        error = TimeoutError(f"a callback has not returned within {CLIENT_CALLBACK_SECONDS:g} s")
+        self._outages.lose([self], error, f"the settings {', '.join(self._names)}")
 
 
 def _call_to_end(callback: Callable[..., object], argument: object) -> None:

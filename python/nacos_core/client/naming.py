@@ -2,7 +2,7 @@
 
 import logging
 import random
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Hashable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from functools import partial
 from typing import Final
@@ -13,6 +13,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
+from nacos_core.client.outages import lengthen_pause
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.services import ServiceName, ServiceWatches
 from nacos_core.client.session import Connected, GrpcResponse, Session
@@ -156,6 +157,7 @@ class NamingClient:
                 if not or_later:
                     raise
                 _logger.warning("will register with service %s as soon as a server responds: %s", key[2], error)
+                self._session.outages.lose([self], error, None)
                 self._has_unsent = True
                 self._idle.cancel()
             else:
@@ -377,7 +379,7 @@ class NamingClient:
 
     async def run(self) -> None:
         """Restore registrations and subscriptions after each new connection, and refresh subscriptions regularly."""
-        number = 0
+        number, pause_seconds = 0, 0.0
         while True:
             is_new = False
             if self._has_unsent:
@@ -393,8 +395,30 @@ class NamingClient:
             for key in tuple(self._subscribed):
                 refused_count += not await self._try_restore(self._subscribe_again, key)
             if refused_count:
-                await anyio.sleep(limits.CLIENT_RETRY_SECONDS)
+                pause_seconds = lengthen_pause(pause_seconds)
+                with anyio.move_on_after(pause_seconds):
+                    await self._session.connected_after(number)
                 number = 0
+            elif not self._has_unsent:
+                pause_seconds = 0.0
+                self._session.outages.regain(self)
+
+    def _list_parts(self) -> Sequence[Hashable]:
+        """Return the parts that need a connection. The registrations and subscriptions count as one."""
+        is_used = self._registered.services() or any(each.service is not None for each in self._subscribed.values())
+        return [self] if is_used else []
+
+    async def _renew_subscriptions(self) -> None:
+        for key in tuple(self._subscribed):
+            await self._subscribe_again(key)
+
+    def _list_pending(self) -> Sequence[str]:
+        """Return the services whose latest instances the program is still handling."""
+        return [
+            f"the service {key[2]}"
+            for key, subscribed in self._subscribed.items()
+            if any(each.is_pending for each in subscribed.values)
+        ]
 
     async def run_saving(self) -> None:
         """Save pushed services to the cache, forever."""
@@ -409,7 +433,7 @@ class NamingClient:
         try:
             await restore(key)
         except NacosCoreError as error:
-            _logger.warning("cannot restore service %s of group %s after a new connection: %s", key[2], key[1], error)
+            self._session.outages.lose(self._list_parts(), error, f"the service {key[2]}")
             return False
         return True
 

@@ -157,10 +157,14 @@ async def run_client(
         config = ConfigClient(session, disk_cache, namespace, tasks)
         client: Client = Client(config, naming, session, namespace)
         client.locks = LockClient(session, tasks)
+        session.outages.finders += (config._list_parts, naming._list_parts, naming.watches._list_parts)
         for run in (session.run, config.run, config.run_reconnects, naming.run, naming.run_saving, naming.watches.run):
             tasks.start_soon(run)
         tasks.start_soon(client.locks.run)
-        yield client
+        try:
+            yield client
+        finally:
+            session.outages.close()
 
 
 @asynccontextmanager

@@ -5,7 +5,7 @@ Protocol: protocol/grpc.md section 5.1.
 
 import logging
 import math
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Hashable, Sequence
 from contextlib import asynccontextmanager
 from typing import Final, NamedTuple
 
@@ -14,6 +14,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.client.errors import ClientError, ServerRefused, Unreachable
+from nacos_core.client.outages import lengthen_pause
 from nacos_core.client.session import GrpcResponse, Session
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.errors import NacosCoreError, SettingsError
@@ -60,6 +61,8 @@ class _Watched:
         self.known: set[ServiceName] = set()
         self.is_complete = anyio.Event()
         """Set when the initial set of services is complete."""
+        self.is_compared = True
+        """False while a requested comparison with the server's set is under way."""
         self.is_pushed = True
         """False: this server does not push changes, so the client polls it."""
         self.renew_at = math.inf
@@ -122,6 +125,7 @@ class ServiceWatches:
             watched.values.remove(value)
             if not watched.values and self._watched.get(text) is watched:
                 del self._watched[text]
+                self._session.outages.forget(watched)
                 await self._cancel(text)
 
     def synced(self, body: bytes) -> None:
@@ -136,6 +140,7 @@ class ServiceWatches:
                 watched.renew_at = anyio.current_time()
             watched.replace(known)
             if sync.sync_type == _FINISHED:
+                watched.is_compared = True
                 watched.is_complete.set()
 
     def changed(self, body: bytes) -> None:
@@ -149,9 +154,9 @@ class ServiceWatches:
 
     async def run(self) -> None:
         """Restore the watches after each new connection, renew them, and poll servers that do not push, forever."""
-        number = 0
+        number, pause_seconds = 0, 0.0
         while True:
-            is_new = False
+            is_new = has_failed = False
             with anyio.move_on_after(CLIENT_SERVICES_SECONDS):
                 number, is_new = await self._session.connected_after(number), True
             for text, watched in list(self._watched.items()):
@@ -161,16 +166,40 @@ class ServiceWatches:
                 try:
                     await self._send_watch(text, watched, try_push=is_new or watched.is_pushed)
                 except NacosCoreError as error:
-                    _logger.info("cannot watch services that match %s, will retry: %s", text, error)
-                    number, watched.renew_at = 0 if is_new else number, anyio.current_time()
-                    await anyio.sleep(limits.CLIENT_RETRY_SECONDS)
+                    if watched in self._list_parts():
+                        self._session.outages.lose([watched], error, f"the services that match {watched.pattern}")
+                    watched.renew_at, has_failed = anyio.current_time(), True
+                else:
+                    self._session.outages.regain(watched)
+            pause_seconds = lengthen_pause(pause_seconds) if has_failed else 0.0
+            if has_failed:
+                with anyio.move_on_after(pause_seconds):
+                    await self._session.connected_after(number)
+                number = 0 if is_new else number
+
+    def _list_parts(self) -> list[Hashable]:
+        return [watched for watched in self._watched.values() if watched.is_complete.is_set()]
+
+    async def _compare_all(self) -> None:
+        """Ask the server for the differences of all watches. They are pending until it has sent the last one."""
+        for text, watched in list(self._watched.items()):
+            if self._watched.get(text) is watched:
+                watched.is_compared = False
+                await self._send_watch(text, watched, try_push=watched.is_pushed)
+
+    def _list_pending(self) -> list[str]:
+        return [
+            f"the services that match {watched.pattern}"
+            for watched in self._watched.values()
+            if not watched.is_compared or any(each.is_pending for each in watched.values)
+        ]
 
     async def _send_watch(self, text: str, watched: _Watched, *, try_push: bool = True) -> None:
         if try_push:
             keys = ["@@".join((self._namespace, *each)) for each in sorted(watched.known)]
             fields = self._fields(text, "WATCH") | {
                 "receivedGroupKeys": keys,
-                "initializing": not watched.is_complete.is_set(),
+                "initializing": not (watched.is_complete.is_set() and watched.is_compared),
             }
             watched.renew_at = anyio.current_time() + limits.CLIENT_REFRESH_SECONDS
             try:
@@ -184,6 +213,7 @@ class ServiceWatches:
         names = await self._list_names(watched.group)
         found = (ServiceName(watched.group, name) for name in names)
         watched.replace({each for each in found if watched.matches_pattern(each)})
+        watched.is_compared = True
         watched.is_complete.set()
 
     async def _cancel(self, text: str) -> None:

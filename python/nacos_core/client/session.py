@@ -16,6 +16,7 @@ from nacos_core import __version__, limits
 from nacos_core.client.connection import Connection, ConnectionLost, PushHandler
 from nacos_core.client.errors import AccessDenied, ClientError, ServerRefused, Unreachable
 from nacos_core.client.login import Login, explain_denial
+from nacos_core.client.outages import Outages
 from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
@@ -103,6 +104,7 @@ class Session:
         on_move: MoveGuard,
         labels: Mapping[str, str] | None = None,
     ) -> None:
+        self.outages = Outages()
         self._labels = dict(labels or {})
         self.servers = tuple(servers)
         self._namespace = namespace
@@ -142,6 +144,11 @@ class Session:
         """Return the name that the program has given itself, or an empty text."""
         return self._labels.get("AppName", "")
 
+    @property
+    def has_login(self) -> bool:
+        """Return whether the requests are those of a user, whose password and permissions may change."""
+        return self._login is not None
+
     def find_connection(self, ability: str) -> Connected | None:
         """Return the current connection if its server has announced an ability. This sends no request."""
         current = self._current
@@ -162,14 +169,16 @@ class Session:
                     self._failures.clear()
                     pause_seconds = CLIENT_BACK_OFF_SECONDS
                 except ClientError as error:
-                    _logger.info("%s: %s", server, error)
+                    _logger.log(logging.DEBUG if self.outages.reason else logging.INFO, "%s: %s", server, error)
                     self._failures[server] = error
                 self._next = (self._next + 1) % len(self.servers) if redirect is None else redirect
                 while self._current is not None and len(self.previous) >= _PREVIOUS_COUNT_MAX:
                     await self._changed.wait()
-                if len(self._failures) < len(self.servers):
+                if len(self._failures) < len(set(self.servers)):
                     continue
                 self._failed_rounds += 1
+                if self._current is None:
+                    self.outages.lose_connection(self._explain_failed_round())
                 self._notify_change()
                 await self._pause(pause_seconds)
                 pause_seconds = min(2 * pause_seconds, CLIENT_BACK_OFF_SECONDS_MAX)
@@ -273,13 +282,14 @@ class Session:
         failed_rounds = self._failed_rounds
         while self._current is None or not self._current.connection.is_usable:
             if self._failed_rounds > failed_rounds:
-                denied = [error for error in self._failures.values() if isinstance(error, AccessDenied)]
-                if denied:
-                    raise denied[0]
-                raise Unreachable(f"no server answers{self._reasons()}")
+                raise self._explain_failed_round()
             self._has_requests.set()
             await self._changed.wait()
         return self._current
+
+    def _explain_failed_round(self) -> ClientError:
+        denied = [error for error in self._failures.values() if isinstance(error, AccessDenied)]
+        return denied[0] if denied else Unreachable(f"no server answers{self._reasons()}")
 
     async def _wait_until_disconnected(self, lost: Connected) -> None:
         """Wait until ``run`` has noticed the end of a connection."""
@@ -327,10 +337,16 @@ class Session:
             if not connected.connection.take_warning():
                 return connected
             pause_seconds = _SEARCH_PAUSE_SECONDS
-            while not connected.connection.must_leave.is_set() and not await self._is_current(connected):
+            while not connected.connection.must_leave.is_set():
+                if await self._is_current(connected):
+                    self.outages.regain_server()
+                    break
                 if better := await self._move_to_current_member(connected, tasks):
                     connected = better
                     break
+                if not connected.connection.must_leave.is_set():
+                    reason = f"{connected.server} is out of date, and no other member is current"
+                    self.outages.lose_member(Unreachable(reason))
                 with anyio.move_on_after(pause_seconds * self._rng.uniform(0.5, 1.0)):
                     await connected.connection.must_leave.wait()
                 pause_seconds = min(2 * pause_seconds, _SEARCH_PAUSE_SECONDS_MAX)
@@ -386,6 +402,7 @@ class Session:
             self._current.connection.ignore_pushes()
             self.previous.append(self._current)
         self._current = new
+        self.outages.regain_server()
         self._notify_change()
 
     async def _leave(self, old: Connected) -> None:
@@ -506,7 +523,7 @@ class Session:
                 with anyio.fail_after(CLIENT_HEALTH_ANSWER_SECONDS):
                     await self._check(connection, "HealthCheckRequest")
             except (TimeoutError, ClientError) as error:
-                connection.drain(f"health check failed: {error}")
+                connection.drain(f"health check failed: {str(error) or 'no response in time'}")
                 return
 
 

@@ -55,6 +55,7 @@ class Changes(Generic[State]):
         return f"<nacos_core.client.blocking.Changes of {self._values!r}>"
 
     def __iter__(self) -> Self:
+        aiter(self._values)  # notes that a loop consumes the values
         return self
 
     def __next__(self) -> State:

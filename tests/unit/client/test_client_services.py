@@ -10,6 +10,7 @@ import pytest
 import trio
 
 from nacos_core.client import ServerRefused, ServiceName, open_client
+from nacos_core.client.outages import Outages
 from nacos_core.client.services import ServiceWatches, check_pattern, matches_pattern
 from nacos_core.errors import SettingsError
 from support.client_runs import next_state, run, until
@@ -86,6 +87,7 @@ class SessionWithoutWatches:
     server = None
 
     def __init__(self) -> None:
+        self.outages = Outages()
         self.names = ["shop", "other"]
         self.requests: list[str] = []
 
