@@ -1,14 +1,11 @@
-import subprocess
-import sys
+"""Because of pytest.ini, the client that orders.py creates at import uses the server of the fixture nacos_server."""
+
 import threading
-import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
-from pathlib import Path
 
-import httpx
 import pytest
-
-from nacos_core.integrations.httpx import ServiceTransport
+from fastapi.testclient import TestClient
+from orders import app
 
 
 class Payments(BaseHTTPRequestHandler):
@@ -19,35 +16,27 @@ class Payments(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
-@pytest.fixture
+@pytest.fixture(autouse=True)
 def payments(nacos_server):
     with HTTPServer(("127.0.0.1", 0), Payments) as server:
-        threading.Thread(target=server.serve_forever).start()
+        threading.Thread(target=server.serve_forever, daemon=True).start()
         nacos_server.naming.register("payments", *server.server_address)
+        nacos_server.wait_for_clients()
         yield
         server.shutdown()
 
 
 @pytest.fixture
-def http(nacos_server, nacos_client, payments, monkeypatch, tmp_path):
-    """Run the application, and return a client that calls it by its name."""
-    monkeypatch.setenv("NACOS_CORE_SERVER", nacos_server.url)
-    monkeypatch.setenv("NACOS_CORE_NAMESPACE", nacos_server.namespace_id)
-    folder = Path(__file__).parent
-    command = [sys.executable, "-m", "uvicorn", "--port", "0", "--app-dir", folder]
-    with subprocess.Popen([*command, "orders:app"], cwd=tmp_path) as application:
-        try:
-            nacos_server.wait_for("naming.register", name="orders", timeout_seconds=60)
-            with httpx.Client(transport=ServiceTransport(nacos_client), timeout=60) as client:
-                yield client
-        finally:
-            application.terminate()
+def http():
+    with TestClient(app) as client:
+        yield client
 
 
 def test_order_is_charged_in_the_configured_currency(http, nacos_server):
-    assert http.post("http://orders/order").json() == {"currency": "EUR"}
     nacos_server.config.publish("orders.yaml", "currency: USD")
-    end = time.monotonic() + 60
-    while http.post("http://orders/order").json() != {"currency": "USD"}:
-        assert time.monotonic() < end
-        time.sleep(0.01)
+    nacos_server.wait_for_clients()
+    assert http.post("/order").json() == {"currency": "USD"}
+
+
+def test_order_is_charged_in_euros_by_default(http):
+    assert http.post("/order").json() == {"currency": "EUR"}

@@ -1,12 +1,13 @@
 """Fixtures for pytest. They are available wherever this package and pytest are installed (docs/testing.md).
 
-Pytest loads this module in each run, so it imports the server only when a test uses a fixture. It is not in the package
-``testing``, because that package loads the server.
+Pytest loads this module in each run, so it imports the server only when a test or the configuration asks for one. It
+is not in the package ``testing``, because that package loads the server.
 """
 
 import sys
+from contextlib import ExitStack, contextmanager
 from importlib.machinery import PathFinder
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import pytest
 
@@ -17,6 +18,9 @@ if TYPE_CHECKING:
 
     from nacos_core.client.blocking import BlockingClient
     from nacos_core.testing import Cluster, Server
+
+_RESET_SECONDS: Final = 60.0
+"""Maximum time for clients to return to the start data."""
 
 
 class _OwnModules:
@@ -34,22 +38,106 @@ class _OwnModules:
 sys.meta_path.insert(0, _OwnModules)
 
 
-@pytest.fixture(scope="session")
-def _nacos_core_server() -> "Iterator[Server]":
+_application_servers: "Final[dict[pytest.Config, Server]]" = {}
+"""For each test run, the server that the environment names, with the namespace of the application."""
+
+
+def pytest_addoption(parser: "pytest.Parser") -> None:
+    """Declare the options of the configuration file."""
+    parser.addini(
+        "nacos_environment",
+        "start the server of nacos_server before any import, and name it in the environment",
+        type="bool",
+        default=False,
+    )
+    parser.addini("nacos_namespace", "with nacos_environment: the namespace of the application", default="public")
+    parser.addini("nacos_seeds", "folder with the start data of nacos_server, relative to this file", default="")
+
+
+@pytest.hookimpl(hookwrapper=True)  # before all others, because pytest-django imports the settings in this hook
+def pytest_load_initial_conftests(early_config: "pytest.Config") -> "Iterator[None]":
+    """Start the server for clients that are created at import, if the configuration asks for it."""
+    if early_config.getini("nacos_environment"):
+        from nacos_core.common.names import namespace_of
+        from nacos_core.errors import NacosCoreError
+
+        resources = ExitStack()
+        early_config.add_cleanup(resources.close)
+        try:
+            server = resources.enter_context(_run_server(early_config))
+        except (NacosCoreError, ImportError) as error:
+            raise pytest.UsageError(f"nacos_environment: {error}") from None
+        server = type(server)(server._background, namespace_of(early_config.getini("nacos_namespace")))
+        _application_servers[early_config] = server
+        resources.callback(_application_servers.pop, early_config)
+        environment = resources.enter_context(pytest.MonkeyPatch.context())
+        environment.setenv("NACOS_CORE_SERVER", server.url)
+        environment.setenv("NACOS_SERVER_ADDR", server.address)
+        environment.setenv("NACOS_CORE_NAMESPACE", server.namespace_id)
+        environment.setenv("NACOS_NAMESPACE", server.namespace_id)
+        environment.delenv("NACOS_CORE_CACHE", raising=False)
+    yield
+
+
+def pytest_exception_interact(call: "pytest.CallInfo[object]", report: "pytest.CollectReport") -> None:
+    """Name the remedy if an application finds no server or no configuration while a test file imports it."""
+    errors = sys.modules.get("nacos_core.client.errors")
+    if call.when == "collect" and call.excinfo is not None and errors is not None:
+        if call.excinfo.errisinstance(errors.Unreachable):
+            report.sections.append(("nacos-core", "For a server at import, set nacos_environment = true for pytest."))
+        elif call.excinfo.errisinstance(errors.NotFound):
+            report.sections.append(("nacos-core", "For configurations at import, set nacos_seeds = FOLDER for pytest."))
+
+
+@contextmanager
+def _run_server(config: "pytest.Config") -> "Iterator[Server]":
     from nacos_core import testing
 
-    with testing.server() as server:
+    folder = config.getini("nacos_seeds")
+    base = config.rootpath if config.inipath is None else config.inipath.parent
+    with testing.server(seeds=base / folder if folder else None) as server:
+        try:
+            yield server
+        finally:
+            from nacos_core.client import catching_up
+
+            for client in catching_up.find_clients(server.address):
+                client.session.outages.close()  # the end of this server is worth no warning
+
+
+def _reset_with_clients(server: "Server") -> None:
+    """Restore the start data, also in the clients that live longer than a test."""
+    from nacos_core.client import catching_up
+
+    server.reset()
+    clients = [each for each in catching_up.find_clients(server.address) if not each.needs_this_thread]
+    catching_up.wait_for(clients, _RESET_SECONDS)
+    server._traffic.clear()
+
+
+@pytest.fixture(scope="session")
+def _nacos_core_server(pytestconfig: "pytest.Config") -> "Iterator[Server]":
+    if (server := _application_servers.get(pytestconfig)) is not None:
         yield server
+    else:
+        with _run_server(pytestconfig) as server:
+            yield server
 
 
 @pytest.fixture
-def nacos_server(_nacos_core_server: "Server") -> "Iterator[Server]":
+def nacos_server(_nacos_core_server: "Server", pytestconfig: "pytest.Config") -> "Iterator[Server]":
     """A Nacos server with an empty namespace for this test: ``nacos_server.namespace_id``.
 
-    All tests of a process share the server. Its data, requests and faults end with the test.
+    All tests of a process share the server. Its data, requests and faults end with the test. With the option
+    ``nacos_environment``, the namespace is that of the application, whose clients return to the start data, too.
     """
-    yield _nacos_core_server.for_test()
-    _nacos_core_server.reset()
+    if pytestconfig in _application_servers:
+        _reset_with_clients(_nacos_core_server)  # tests without this fixture may write through the application
+        yield _nacos_core_server
+        _reset_with_clients(_nacos_core_server)
+    else:
+        yield _nacos_core_server.for_test()
+        _nacos_core_server.reset()
 
 
 @pytest.fixture

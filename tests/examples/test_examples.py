@@ -10,14 +10,18 @@ import subprocess
 import sys
 from pathlib import Path
 
+import httpx
 import pytest
 import yaml
 
+import nacos_core
 from harness import run
+from nacos_core.integrations.httpx import ServiceTransport
 from support.examples import EXAMPLES, copy, path_with_command
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 from support.tools import need
+from support.web_applications import serve
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs" / "testing-other-languages.md"
@@ -39,9 +43,23 @@ def test_manual_shows_the_files_of_the_examples() -> None:
 
 @pytest.mark.parametrize("name", ["flask", "fastapi", "django"])
 def test_python_example(name: str, tmp_path: Path) -> None:
-    # Without the settings of this project.
-    command = [sys.executable, "-m", "pytest", "-q", "-c", os.devnull, "--rootdir", ".", "-p", "no:cacheprovider"]
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"]
     run(command, copy(name, tmp_path))
+
+
+@pytest.mark.parametrize(
+    ("name", "command"),
+    [("flask", "gunicorn --bind 127.0.0.1:0 --no-control-socket"), ("django", "uvicorn --port 0")],
+)
+def test_python_example_registers_under_its_server(name: str, command: str, nacos_server, tmp_path: Path) -> None:
+    """The test clients of the frameworks register nothing. `tests/process/integrations` runs the FastAPI example."""
+    with serve(copy(name, tmp_path), nacos_server.url, f"{command} orders:app"):
+        nacos_server.wait_for("naming.register", name="orders", timeout_seconds=PATIENCE_S)
+        with (
+            nacos_core.connect(nacos_server.url, request_timeout_seconds=PATIENCE_S) as client,
+            httpx.Client(transport=ServiceTransport(client), timeout=PATIENCE_S) as http,
+        ):
+            assert http.get("http://orders/order").status_code == 405
 
 
 @pytest.mark.slow

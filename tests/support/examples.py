@@ -7,7 +7,7 @@ import shutil
 from pathlib import Path
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
-BUILT = shutil.ignore_patterns("node_modules", "target", "__pycache__", ".pytest_cache")
+BUILT = shutil.ignore_patterns("node_modules", "target", "__pycache__", ".pytest_cache", "nacos-cache")
 
 
 def path_with_command(command: Path, folder: Path) -> str:

@@ -10,7 +10,7 @@ import anyio
 from anyio.abc import TaskGroup
 
 from nacos_core import limits
-from nacos_core.client import environment
+from nacos_core.client import catching_up, environment
 from nacos_core.client.cache import Cache
 from nacos_core.client.config import ConfigClient
 from nacos_core.client.labels import connection_labels
@@ -162,7 +162,8 @@ async def run_client(
             tasks.start_soon(run)
         tasks.start_soon(client.locks.run)
         try:
-            yield client
+            with catching_up.enlist(session, config, naming, tasks):
+                yield client
         finally:
             session.outages.close()
 

@@ -42,6 +42,14 @@ class RunningNode:
         """Data to create at the next ``reset``."""
         self.namespace_numbers = count(1)
         self._first_state = node.state_machine.freeze().encode()
+        self._planted: tuple[Seeds, bytes] | None = None
+        """The latest seeds that were created in the first state, and the resulting state."""
+
+    async def plant(self) -> None:
+        """Create the seeds in the first state."""
+        seeds = self.seeds
+        await plant(self.node, seeds)
+        self._planted = seeds, self.node.state_machine.freeze().encode()
 
     async def advance(self, seconds: float) -> None:
         """Let time pass without waiting.
@@ -60,10 +68,12 @@ class RunningNode:
         node.naming.close()
         while node.hub.naming.expire(far_ms)[2]:
             pass
-        node.state_machine.restore(self._first_state)
+        # If possible in one step, so that no client finds a configuration of the seeds missing.
+        planted = self._planted if self._planted is not None and self._planted[0] is self.seeds else None
+        node.state_machine.restore(self._first_state if planted is None else planted[1])
         node.process_events()
         node.hub.naming.clean_empty_services(far_ms, 0)
-        await plant(node, self.seeds)
+        await (self.plant() if planted is None else plant(node, Seeds(services=self.seeds.services)))
         self.traffic.clear()
 
 
@@ -81,7 +91,7 @@ async def open_running_node(
 
     async with run_node(settings, announce=announce, runtime=runtime) as node:
         running = RunningNode(node, clock, traffic, seeds)
-        await plant(node, seeds)
+        await running.plant()
         yield running
 
 
@@ -155,6 +165,26 @@ class Server(ServerNode):
         Beats, locks, tokens and other timeouts expire before this method returns. Connections of clients stay open.
         """
         self._background.wait_for(self._running.advance(seconds))
+
+    def wait_for_clients(self, *, timeout_seconds: float = 10.0) -> None:
+        """Wait until the clients in this process have applied all changes that the server has at this moment.
+
+        Their settings then have the new value or the error, their callbacks and their loops over watches have handled
+        it, and their calls by service name use the new instances. The clients send requests for this.
+
+        Raises:
+            AssertionError: this process has no client of this server, or one has not finished in time.
+            RuntimeError: the caller runs in the event loop of a client, and would block it.
+        """
+        from nacos_core.client import catching_up  # a server starts faster without the client
+
+        __tracebackhide__ = True
+        if not (clients := catching_up.find_clients(self.address)):
+            raise AssertionError(
+                f"no client in this process uses the server {self.address}: for a client that is created at import, "
+                "set nacos_environment = true in the configuration of pytest"
+            )
+        catching_up.wait_for(clients, timeout_seconds)
 
     def reset(self) -> None:
         """Restore the data with which the server started, remove all faults, and forget all requests.

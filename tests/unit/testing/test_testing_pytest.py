@@ -9,13 +9,16 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from nacos_core import pytest_plugin
 from support.patience import PATIENCE_S
+from support.ports import closed_address
 
 _UNUSED = ("cacheprovider", "schemathesis", "benchmark", "hypothesispytest")
 
 
-def run_pytest(folder: Path, *options: str, **files: str) -> str:
+def run_pytest(folder: Path, *options: str, code: int = 0, **files: str) -> str:
     """Run pytest in a new project that consists of these test files, and return its output."""
     for name, text in files.items():
         (folder / f"{name}.py").write_text(text)
@@ -29,8 +32,8 @@ def run_pytest(folder: Path, *options: str, **files: str) -> str:
         timeout=5 * PATIENCE_S,
         check=False,
     )
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stdout + done.stderr
 
 
 PLAIN = """
@@ -164,9 +167,87 @@ def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
 
 def test_documented_examples_pass(tmp_path: Path) -> None:
     text = (Path(__file__).parents[3] / "docs" / "testing.md").read_text()
-    examples = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
-    files = {f"test_{number}": example for number, example in enumerate(examples)}
-    assert f"{len(files)} passed" in run_pytest(tmp_path, **files)
+    files = {}
+    for number, example in enumerate(re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)):
+        named = re.match(r"# (\w+)\.py", example)
+        files[named[1] if named else f"test_{number}"] = example
+    assert f"{len(files) - 2} passed" in run_pytest(tmp_path, "--ignore=test_shop.py", **files)
+    (tmp_path / "pytest.ini").write_text(re.findall(r"^```ini\n(.*?)^```", text, re.MULTILINE | re.DOTALL)[0])
+    (tmp_path / "tests" / "nacos" / "configs").mkdir(parents=True)
+    (tmp_path / "tests" / "nacos" / "configs" / "shop.yaml").write_text("currency: EUR")
+    assert "2 passed" in run_pytest(tmp_path, "test_shop.py")
+
+
+SHOP = """
+import nacos_core
+
+errors = []
+client = nacos_core.connect(cache="cache", request_timeout_seconds=60)
+settings = client.config.live(["shop.yaml", "local.yaml"], dict, optional="local.yaml", on_error=errors.append)
+client.naming.register("shop", "10.0.0.9", 80)
+"""
+
+AT_IMPORT = """
+import pytest
+from shop import client, errors, settings
+
+@pytest.mark.parametrize("number", range(20))
+def test_each_test_begins_with_the_seeds(nacos_server, nacos_client, number):
+    assert (settings.value, settings.error, settings.is_stale, errors) == ({"fee": 1}, None, False, [])
+    assert nacos_server.requests == [] or {each.kind for each in nacos_server.requests} == {"other"}
+    assert client.naming.select_one("db").port == 1
+    assert nacos_client.naming.select_one("shop").port == 80
+    nacos_server.config.publish("shop.yaml", "fee: 2")
+    nacos_client.config.publish("local.yaml", f"number: {number}")
+    nacos_server.naming.deregister("db", "10.0.0.1", 1)
+    nacos_server.naming.register("db", "10.0.0.1", 2)
+    nacos_server.wait_for_clients(timeout_seconds=60)
+    assert settings.value == {"fee": 2, "number": number}
+    assert client.naming.select_one("db").port == 2
+    nacos_server.faults.refuse("config.*")
+
+def test_without_the_fixture():
+    assert settings.value == {"fee": 1}
+"""
+
+
+@pytest.mark.parametrize("workers", ["0", "2"])
+def test_client_of_an_import_uses_the_server_of_the_fixtures(tmp_path: Path, monkeypatch, workers: str) -> None:
+    monkeypatch.setenv("NACOS_CORE_SERVER", closed_address())
+    monkeypatch.setenv("NACOS_NAMESPACE", "prod")
+    (tmp_path / "pytest.ini").write_text("[pytest]\nnacos_environment = true\nnacos_seeds = seeds\n")
+    (tmp_path / "seeds" / "configs").mkdir(parents=True)
+    (tmp_path / "seeds" / "configs" / "shop.yaml").write_text("fee: 1")
+    (tmp_path / "seeds" / "services.yaml").write_text("db:\n  - 10.0.0.1:1\n")
+    output = run_pytest(tmp_path, "-n", workers, shop=SHOP, conftest="import shop", test_shop=AT_IMPORT)
+    assert "21 passed" in output
+    assert "cannot keep" not in output
+
+
+def test_import_without_server_or_seeds_names_the_option(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("NACOS_CORE_SERVER", closed_address())
+    assert "set nacos_environment = true" in run_pytest(tmp_path, code=2, shop=SHOP, test_shop=AT_IMPORT)
+    assert "set nacos_seeds" in run_pytest(tmp_path, "-o", "nacos_environment=true", code=2)
+    output = run_pytest(tmp_path, "-o", "nacos_environment=true", "-o", "nacos_seeds=missing", code=4)
+    assert "missing" in output
+    assert "Traceback" not in output
+
+
+OPTIONS = """
+import os, sys, nacos_core
+
+def test_no_server():
+    assert "nacos_core.testing" not in sys.modules
+
+def test_namespace(nacos_server):
+    with nacos_core.connect() as client:
+        assert client.namespace == nacos_server.namespace_id == os.environ["NACOS_NAMESPACE"] == "dev"
+"""
+
+
+def test_server_starts_early_only_with_the_option(tmp_path: Path) -> None:
+    assert "1 passed" in run_pytest(tmp_path, "-k", "no_server", test_options=OPTIONS)
+    assert "1 passed" in run_pytest(tmp_path, "-k", "namespace", "-onacos_environment=true", "-onacos_namespace=dev")
 
 
 REWRITTEN = """
