@@ -7,11 +7,13 @@ is unknown; 130 interrupted.
 
 import argparse
 import json
+import logging
 import math
 import os
 import signal
 import sys
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -192,10 +194,30 @@ def run(name: str, work: Callable[[], Awaitable[int]], *, is_endless: bool = Fal
     return anyio.run(_until_signalled, partial(run_reporting_errors, name, work, key), code, backend="asyncio")
 
 
+@contextmanager
+def _print_outages(name: str) -> Iterator[None]:
+    """Print when a watch or a registration loses its server, and when it works again."""
+
+    class Printer(logging.Handler):
+        def emit(self, record: logging.LogRecord) -> None:
+            print_message(name, record.getMessage())
+
+    logger, printer = logging.getLogger("nacos_core.client.outages"), Printer()
+    level = logger.level
+    logger.setLevel(logging.INFO)
+    logger.addHandler(printer)
+    try:
+        yield
+    finally:
+        logger.removeHandler(printer)
+        logger.setLevel(level)
+
+
 async def run_reporting_errors(name: str, work: Callable[[], Awaitable[int]], key: Key | None = None) -> int:
     """Run ``work``, print its error to stderr, and return the exit code."""
     try:
-        return await work()
+        with _print_outages(name):
+            return await work()
     except SettingsError as error:
         print_message(name, *str(error).split("\n  "))  # our own list of mistakes, unlike the texts of servers
         return USAGE

@@ -356,7 +356,10 @@ def test_registrations_and_watches_survive_a_server_crash(start_node: StartNode,
     watch = tool.start("config", "watch", "a", "--json")
     assert json.loads(line_of(watch)) is None
     node.kill()
+    assert watch.stderr is not None
+    assert "will retry: no server answers" in watch.stderr.readline()
     node.start()
+    assert "up to date again" in watch.stderr.readline()
     wait_for(lambda: len(tool.json("naming", "list", "orders")["hosts"]) == 1)
     tool.run_ok("config", "set", "a", "after")
     assert json.loads(line_of(watch))["content"] == "after"
