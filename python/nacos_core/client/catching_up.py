@@ -119,9 +119,9 @@ def enlist(session: Session, config: ConfigClient, naming: NamingClient, tasks: 
         client.close()
 
 
-def find_clients(address: str) -> list[OpenClient]:
-    """Return the open clients of this process that use the server at ``127.0.0.1:PORT``."""
-    names = {address, address.replace("127.0.0.1", "localhost")}
+def find_clients(*addresses: str) -> list[OpenClient]:
+    """Return the open clients of this process that use one of these servers, each given as ``127.0.0.1:PORT``."""
+    names = {*addresses, *(each.replace("127.0.0.1", "localhost") for each in addresses)}
     return [
         client
         for client in list(_open_clients)
@@ -130,8 +130,19 @@ def find_clients(address: str) -> list[OpenClient]:
     ]
 
 
+def wait_for_clients(addresses: Sequence[str], timeout_seconds: float) -> None:
+    """Wait until the clients of these servers are up to date. Raise as ``Server.wait_for_clients``."""
+    __tracebackhide__ = True
+    if not (clients := find_clients(*addresses)):
+        raise AssertionError(
+            f"no client in this process uses {','.join(addresses)}: for a client that is created at import, "
+            "set nacos_environment = true in the configuration of pytest"
+        )
+    wait_for(clients, timeout_seconds)
+
+
 def wait_for(clients: Sequence[OpenClient], timeout_seconds: float) -> None:
-    """Wait until the clients are up to date. Raise as ``Server.wait_for_clients``."""
+    """Wait until the clients are up to date. There may be none."""
     __tracebackhide__ = True
     if not 0 < timeout_seconds <= threading.TIMEOUT_MAX:
         raise ValueError(f"timeout_seconds must be positive and finite, got {timeout_seconds:g}")

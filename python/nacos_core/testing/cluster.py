@@ -266,6 +266,14 @@ class Cluster:
         steps = max(ceil(seconds / _STEP_SECONDS), 1)
         self._background.wait_for(self._running.clock.pass_time(seconds, steps))
 
+    def wait_for_clients(self, *, timeout_seconds: float = 10.0) -> None:
+        """Wait until each client in this process has applied the data of its member, as ``Server.wait_for_clients``."""
+        from nacos_core.client import catching_up  # a cluster starts faster without the client
+
+        __tracebackhide__ = True
+        self._background.wait_for(self._running.settle())
+        catching_up.wait_for_clients(self.addresses, timeout_seconds)
+
 
 @contextmanager
 def cluster(count: int = 3, *, auth: bool = False, password: str = PASSWORD) -> Iterator[Cluster]:

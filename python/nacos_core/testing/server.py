@@ -179,12 +179,7 @@ class Server(ServerNode):
         from nacos_core.client import catching_up  # a server starts faster without the client
 
         __tracebackhide__ = True
-        if not (clients := catching_up.find_clients(self.address)):
-            raise AssertionError(
-                f"no client in this process uses the server {self.address}: for a client that is created at import, "
-                "set nacos_environment = true in the configuration of pytest"
-            )
-        catching_up.wait_for(clients, timeout_seconds)
+        catching_up.wait_for_clients([self.address], timeout_seconds)
 
     def reset(self) -> None:
         """Restore the data with which the server started, remove all faults, and forget all requests.

@@ -82,6 +82,15 @@ def test_asynchronous_test_waits_in_a_thread(nacos_server, wait, backend: str) -
     run(backend, work)
 
 
+def test_clients_of_a_cluster_have_the_change_of_another_member(nacos_cluster) -> None:
+    with nacos_core.connect(nacos_cluster.addresses[2], request_timeout_seconds=PATIENCE_S) as client:
+        settings = client.config.live("a.yaml", dict, optional=True)
+        for number in range(10):
+            nacos_cluster[number % 2].config.publish("a.yaml", f"fee: {number}")
+            nacos_cluster.wait_for_clients(timeout_seconds=PATIENCE_S)
+            assert settings.value == {"fee": number}
+
+
 def test_wait_fails_without_a_client_of_the_server(wait) -> None:
     with nacos_core.connect(closed_address()), pytest.raises(AssertionError, match="no client in this process"):
         wait()
