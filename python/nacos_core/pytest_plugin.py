@@ -115,8 +115,18 @@ def _reset_with_clients(server: "Server") -> None:
     server._traffic.clear()
 
 
+def _fail_without_core() -> None:
+    """Report the wheel for any platform in one sentence, without a traceback."""
+    from nacos_core.common.optional_core import HAS_CORE
+    from nacos_core.errors import CoreMissing
+
+    if not HAS_CORE:
+        pytest.fail(str(CoreMissing.of("a node")), pytrace=False)
+
+
 @pytest.fixture(scope="session")
 def _nacos_core_server(pytestconfig: "pytest.Config") -> "Iterator[Server]":
+    _fail_without_core()
     if (server := _application_servers.get(pytestconfig)) is not None:
         yield server
     else:
@@ -152,6 +162,7 @@ def nacos_client(nacos_server: "Server") -> "Iterator[BlockingClient]":
 @pytest.fixture
 def nacos_cluster() -> "Iterator[Cluster]":
     """A new cluster with three members."""
+    _fail_without_core()
     from nacos_core import testing
 
     with testing.cluster() as cluster:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import runpy
 import subprocess
 import sys
 import zipfile
@@ -103,6 +104,24 @@ def test_wheel_is_reproducible(wheel: Path, tmp_path: Path) -> None:
     assert build(tmp_path).read_bytes() == wheel.read_bytes()
 
 
+@pytest.mark.parametrize(
+    ("name", "old", "new", "difference"),
+    [("METADATA", b"h2>=", b"h3>=", "Requires-Dist"), ("LICENSE", b"Apache", b"Other", "LICENSE")],
+)
+def test_release_refuses_wheels_that_differ(
+    wheel: Path, tmp_path: Path, name: str, old: bytes, new: bytes, difference: str
+) -> None:
+    compare = runpy.run_path(str(ROOT / "build_backend" / "check_wheel.py"))["compare_wheels"]
+    with zipfile.ZipFile(wheel) as source, zipfile.ZipFile(tmp_path / "native.whl", "w") as native:
+        native.writestr("nacos_core/_core.abi3.so", "")
+        for each in source.namelist():
+            native.writestr(each, source.read(each).replace(old, new) if each.endswith(name) else source.read(each))
+    with pytest.raises(SystemExit, match=rf"differ in \S*{difference}$"):
+        compare(tmp_path / "native.whl", wheel)
+    with pytest.raises(SystemExit, match="must not contain nacos_core/_core"):
+        compare(wheel, tmp_path / "native.whl")
+
+
 LOAD_ALL = """
 import ast, importlib, pathlib, nacos_core
 root = pathlib.Path(nacos_core.__file__).parent
@@ -184,6 +203,17 @@ def test_mistake_stops_an_apply_before_its_first_write(pure: Pure, name: str, co
     assert "0-first.txt" not in pure.ok("config list")
 
 
+@pytest.mark.parametrize("namespace", ["..", "../outside"])
+def test_namespace_cannot_lead_an_export_out_of_its_folder(pure: Pure, namespace: str) -> None:
+    """The server would refuse these ids, so the test calls the writer itself."""
+    program = f"""
+from nacos_core.tools.config_folder import SeedFolder, _write_namespace
+_write_namespace(SeedFolder("out"), {namespace!r}, {{}}, prunes=False)
+"""
+    assert pure.python("-c", program).err.endswith("cannot be the name of a folder\n")
+    assert list(pure.folder.iterdir()) == []
+
+
 def test_data_is_migrated_and_saved(pure: Pure, tmp_path: Path) -> None:
     with NodeProcess(tmp_path / "source") as source:
         Commands(source.address).ok("config", "set", "moved.txt", "moved")
@@ -261,4 +291,9 @@ def test_plugin_fails_only_tests_that_use_a_node(pure: Pure) -> None:
     pure.write("test_it.py", "".join(f"def test_{name}({name}): pass\n" for name in fixtures))
     out = pure.python("-m", "pytest", "-p", "nacos_core.pytest_plugin", "-q", "-rN").out
     assert "1 passed, 3 errors" in out
-    assert out.count(f"a node {REMEDY}") == 3
+    assert out.count(f"_\na node {REMEDY}") == 3, "each heading is followed by only the sentence"
+
+
+def test_option_of_the_plugin_names_the_remedy(pure: Pure) -> None:
+    code, _, err = pure.python("-m", "pytest", "-p", "nacos_core.pytest_plugin", "-o", "nacos_environment=true")
+    assert (code, err) == (pytest.ExitCode.USAGE_ERROR, f"ERROR: nacos_environment: a node {REMEDY}\n")
