@@ -5,7 +5,8 @@ All errors are ``InvalidSettings``. Their messages name places, and never quote 
 
 import json
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from functools import cache
 from typing import Final, Literal, TypeAlias, get_args
 
 from nacos_core.client.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, split_name
@@ -44,7 +45,8 @@ def parse(text: str, format: str) -> list[Document]:
         if roots and not any(isinstance(each, dict) for each in roots):
             raise InvalidSettings("it must contain names with values, not a single value or a list")
         named = [each if isinstance(each, dict) else {"document": each} for each in roots]  # as in Spring
-        return _collect(_flatten((), each) for each in named if each)
+        split = cache(_split_key)  # the items of a long list have the same keys
+        return _collect(_flatten((), each, split) for each in named if each)
     except InvalidSettings:
         raise
     except Malformed as error:
@@ -114,18 +116,19 @@ def _split_property(name: str) -> tuple[Step, ...]:
     return _limit(tuple(steps))
 
 
-def _flatten(steps: tuple[Step, ...], tree: object) -> Iterator[Property]:
+def _flatten(steps: tuple[Step, ...], tree: object, split: Callable[[object], list[Step]]) -> Iterator[Property]:
     if isinstance(tree, dict) and tree:
         for key, child in tree.items():
-            yield from _flatten(_limit((*steps, *_split_key(_to_scalar(key)))), child)
+            yield from _flatten(_limit((*steps, *split(key))), child, split)
     elif isinstance(tree, list) and tree:
         for index, child in enumerate(tree):
-            yield from _flatten(_limit((*steps, Step(str(index), is_bracketed=True))), child)
+            yield from _flatten(_limit((*steps, Step(str(index), is_bracketed=True))), child, split)
     else:
         yield Property(steps, _to_scalar(tree))
 
 
-def _split_key(key: Scalar) -> list[Step]:
+def _split_key(written: object) -> list[Step]:
+    key = _to_scalar(written)
     if not isinstance(key.spring, str):
         return [Step(key.text, is_bracketed=True, key=key)]
     first, *others = split_name(key.text)
@@ -141,6 +144,8 @@ def _limit(steps: tuple[Step, ...]) -> tuple[Step, ...]:
 def _to_scalar(value: object) -> Scalar:
     if isinstance(value, Scalar):
         return value
+    if isinstance(value, str):
+        return Scalar(value, value, value)
     if value is None or isinstance(value, list | dict):
         return Scalar("null" if value is None else "", value, "")
     return Scalar(str(value).lower() if isinstance(value, bool) else str(value), value, value)

@@ -6,11 +6,13 @@ import os
 from dataclasses import dataclass, field
 from datetime import date, timedelta
 from pathlib import Path
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Generic, Literal, NewType, TypedDict, TypeVar
 
+import msgspec
 import pydantic
 import pytest
 from pydantic.alias_generators import to_camel
+from typing_extensions import TypeAliasType
 
 from nacos_core import SettingsError
 from support.settings import LIBRARIES, build, declare, refuse
@@ -18,6 +20,7 @@ from support.settings import LIBRARIES, build, declare, refuse
 each_library = pytest.mark.parametrize("library", LIBRARIES)
 each_mode = pytest.mark.parametrize("spring", [False, True])
 Mode = enum.Enum("Mode", {"READ_ONLY": "ro", "OFF": "none"})
+Rights = enum.Flag("Rights", ["READ", "WRITE"])
 
 
 @dataclass
@@ -124,6 +127,7 @@ def test_properties_have_escapes_indexes_and_keys(content, kind, expected, sprin
         ("a.yaml", "value:", list[str], None, [], "the empty value"),
         ("a.yaml", "value:", str, None, "", "the empty value"),
         ("a.yaml", "value: {/api: x}", dict[str, str], {"/api": "x"}, {"api": "x"}, "the key of value./api"),
+        ("a.json", '{"value": {"[a-z]": 1}}', dict[str, int], {"[a-z]": 1}, {"a-z": 1}, "the key of value[a-z]"),
         ("a.yaml", "value: {a.b: 1}", dict, {"a.b": 1}, {"a": {"b": 1}}, "the key of value.a.b"),
         ("a.yaml", "value: 1\nspring.config.activate.on-profile: dev", int, 1, None, "Spring would skip"),
         ("a.properties", "value=a ", str, "a", "a ", "the blanks at the end of value"),
@@ -312,3 +316,56 @@ def test_union_of_models_is_chosen_by_its_library() -> None:
 
     value = read("a.yaml", "value: {kind: cloud, bucket-name: 7}", Disk | Cloud, "pydantic")
     assert value == Cloud(kind="cloud", bucket_name="7")
+
+
+@each_library
+@pytest.mark.parametrize(
+    ("kind", "text", "expected"),
+    [(Rights, "2", Rights.WRITE), (bool | str, "1", True), (int | str, "1.0", 1), (int | str, "1.10", "1.10")],
+)
+def test_number_stays_one_where_the_library_takes_it(kind, text, expected, library) -> None:
+    assert read("a.yaml", f"value: {text}", kind, library) == expected
+
+
+def test_null_for_a_text_is_empty_with_a_warning(caplog) -> None:
+    assert build({"a.yaml": "name:"}, Shop, spring=True) == Shop()
+    assert not caplog.text
+    assert build({"a.yaml": "name:"}, Shop) == Shop()
+    assert 'taking the empty name in a.yaml as ""' in caplog.text
+
+
+Item = TypeVar("Item")
+
+
+@dataclass
+class Box(Generic[Item]):
+    max_size: Item
+
+
+class Sized(TypedDict):
+    max_size: str
+
+
+class Renamed(msgspec.Struct, rename="camel"):
+    max_size: str
+
+
+class Checked(pydantic.BaseModel, Generic[Item]):
+    max_size: Item
+
+
+@pytest.mark.parametrize(
+    ("library", "kind", "expected"),
+    [
+        ("dataclass", Box[str], Box("1")),
+        ("dataclass", Box[NewType("Name", str)], Box("1")),
+        ("dataclass", Sized, {"max_size": "1"}),
+        ("dataclass", Renamed, Renamed("1")),
+        ("dataclass", Later, Later(max_size=1)),
+        ("pydantic", Checked[str], Checked[str](max_size="1")),
+        ("pydantic", TypeAliasType("Alias", Box[str]), Box("1")),
+        ("pydantic", pydantic.RootModel[Later], pydantic.RootModel[Later](Later(max_size=1))),
+    ],
+)
+def test_other_kinds_of_classes_follow_the_same_rules(library, kind, expected) -> None:
+    assert read("a.yaml", "value.max-size: 1", kind, library) == expected

@@ -5,12 +5,12 @@ The class drives the work, as in Spring: only it knows whether ``a.b`` is a fiel
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from functools import partial
 from typing import Any, Final, NamedTuple
 
 from nacos_core.client.binding.conversions import Converter, is_text
-from nacos_core.client.binding.model import Property, Scalar, Step, join_steps, relax, show_name, split_name
+from nacos_core.client.binding.model import Property, Scalar, Step, join_steps, relax, show_name
 from nacos_core.client.binding.notes import Note
 from nacos_core.client.binding.placeholders import Placeholders, has_placeholder
 from nacos_core.client.binding.shapes import (
@@ -24,6 +24,7 @@ from nacos_core.client.binding.shapes import (
     Record,
     Shape,
     Single,
+    Spelling,
     unite,
 )
 from nacos_core.client.errors import InvalidSettings
@@ -89,7 +90,7 @@ class Binder:
 
     def select(self, entries: list[Entry], section: str) -> list[Entry]:
         """Return the entries below a dotted name; none if there is no such section."""
-        name = split_name(section)
+        name = Spelling.of(section)
         found = [each for entry in entries if (each := self._follow(entry, name)) is not None]
         values = [each.source.value for each in found if each.is_leaf]
         is_empty = any(each.is_empty if self._is_spring else each.plain == {} for each in values)
@@ -127,18 +128,19 @@ class Binder:
         return values if values or not self._is_spring else _UNSET
 
     def _bind_single(self, entries: list[Entry], shapes: list[Single], is_nullable: bool = False) -> object:
+        if len(entries) == 1 and entries[0].is_leaf and not entries[0].source.value.is_empty:  # the usual case
+            return self._convert(entries[0], shapes, is_nullable)
         leaves = [each for each in entries if each.is_leaf and each.source.value.plain != {}]
         if self._is_misfit(entries, leaves):
             return self._bind_free(entries)
         self._ignore(Note.MISFIT, (each for each in entries if not each.is_leaf))
-        if not leaves:
-            return _UNSET
-        entry = self._choose(leaves)
+        return self._convert(self._choose(leaves), shapes, is_nullable) if leaves else _UNSET
+
+    def _convert(self, entry: Entry, shapes: list[Single], is_nullable: bool) -> object:
         value = self._read(entry)
         if value.plain == [] and not self._is_spring:
             return []  # for the refusal of the class
-        is_primitive = not is_nullable and all(each.kind in (bool, int, float) for each in shapes)
-        if value.is_empty and not is_primitive and not any(map(_takes_empty_text, shapes)):
+        if value.is_empty and _has_no_empty_value(shapes, is_nullable):
             self._remark(Note.EMPTY, entry)
             return _UNSET
         return self._converter.convert_to_any(value, shapes, partial(self._remark, entry=entry))
@@ -150,10 +152,11 @@ class Binder:
         return any(each.is_leaf or not each.step.is_joined for each in _last_document(entries))
 
     def _bind_items(self, entries: list[Entry], shape: Items) -> object:
-        fitting = [each for each in entries if _fits_list(each)]
+        fitting = list(filter(_fits_list, entries))
         if self._is_misfit(entries, fitting):
             return self._bind_free(entries)
-        self._ignore(Note.MISFIT, (each for each in entries if not _fits_list(each)))
+        if len(fitting) < len(entries):
+            self._ignore(Note.MISFIT, (each for each in entries if not _fits_list(each)))
         if not fitting:
             return _UNSET
         last = _last_document(fitting)
@@ -226,18 +229,18 @@ class Binder:
         taken: set[int] = set()
         for field in record.fields:
             found: dict[int, Entry] = {}
-            for name in field.names:
-                steps = split_name(name)
-                for number in by_name.get(relax(steps[0].name), ()):
+            for name in field.spellings:
+                for number in by_name.get(name.relaxed[0], ()):
                     written = entries[number].step.name
-                    is_foreign = written in declared and written not in field.names and len(steps) == 1
-                    if not is_foreign and (entry := self._follow(entries[number], steps)):  # type: ignore[assignment]
-                        found.setdefault(number, entry.advance(0, name == field.names[0]))
+                    is_foreign = written in declared and written not in field.names and len(name.written) == 1
+                    if not is_foreign and (inner := self._follow(entries[number], name, name is field.spellings[0])):
+                        found.setdefault(number, inner)
             taken.update(found)
             if found and (value := self._bind([found[each] for each in sorted(found)], field.shape)) is not _UNSET:
                 values[field.names[0]] = value
         others = [each for number, each in enumerate(entries) if number not in taken]
-        values = self._bind_others(others, record, declared - values.keys()) | values
+        if others:
+            values = self._bind_others(others, record, declared - values.keys()) | values
         is_implied = self._is_spring or all(each.step.key is None for each in entries)
         return _UNSET if is_implied and not values else values
 
@@ -260,17 +263,16 @@ class Binder:
         unread = Binder(self._placeholders, is_spring=False)  # it refuses nothing, and its remarks do not matter
         return unread._bind_entries(entries, Entries(FREE, FREE))
 
-    def _follow(self, entry: Entry, name: Sequence[Step]) -> Entry | None:
+    def _follow(self, entry: Entry, name: Spelling, is_first_name: bool = True) -> Entry | None:
         """Return the entry behind a name in any spelling; None if it leads elsewhere."""
-        steps = entry.rest[: len(name)]
-        if [relax(each.name) for each in steps] != [relax(each.name) for each in name]:
+        written = [each.name for each in entry.rest[: len(name.written)]]
+        if written != name.written and list(map(relax, written)) != name.relaxed:
             return None
         if self._is_spring:
-            is_preferred = [each.name for each in steps] == [_to_kebab(each.name) for each in name]
-        else:
-            is_preferred = [each.name for each in steps] == [each.name for each in name]
-            is_preferred &= steps[0].key is not None or steps[0].is_item
-        return entry.advance(len(name), is_preferred)
+            is_preferred = written == name.kebab
+        else:  # a nested key wins over a dotted one
+            is_preferred = written == name.written and (entry.step.key is not None or entry.step.is_item)
+        return entry.advance(len(written), is_preferred and is_first_name)
 
     def _bind_entries(self, entries: list[Entry], shape: Entries) -> dict[Any, object]:
         value_shape = _simplify(shape.value)
@@ -300,7 +302,9 @@ class Binder:
             return 1
         if isinstance(value, Record):
             names = {relax(name) for field in value.fields for name in field.names}
-            is_key = relax(rest[1].name) not in names or any(relax(each.name) in names for each in rest[written:][:1])
+            is_empty = len(rest) == written and entry.source.value.plain == {}
+            has_field = len(rest) > written and relax(rest[written].name) in names
+            is_key = is_empty or has_field or relax(rest[1].name) not in names
         else:
             is_key = not isinstance(value, Entries) or len(rest) > written or entry.source.value.is_empty
         if is_key:
@@ -312,12 +316,13 @@ class Binder:
         written = steps[0].key if count == steps[0].key_steps_count else None
         if written is None or isinstance(written.spring, str):
             names = [each.name if each.is_bracketed else _shorten(each.name) for each in steps]
-            if names != [each.name for each in steps]:
-                self._remark(Note.KEY, entry.advance(count))
-            if written is None or self._is_spring or (count == 1 and steps[0].is_bracketed):
+            if written is None or self._is_spring:
+                is_same = names == [each.name for each in steps]
                 written = Scalar.of(".".join(names if self._is_spring else (each.name for each in steps)))
             else:
-                written = written._replace(spring=written.text)
+                is_same = ".".join(names) == written.text
+            if not is_same:
+                self._remark(Note.KEY, entry.advance(count))
         if isinstance(shape := _simplify(shape), Single):
             return self._converter.convert(written, shape, partial(self._remark, entry=entry.advance(count)))
         return written.spring_text if self._is_spring else written.plain
@@ -341,6 +346,8 @@ class Binder:
 
     def _bind_free(self, entries: list[Entry]) -> object:
         """Bind without a type: mappings are merged, and any other value replaces those of earlier documents."""
+        if len(entries) == 1 and entries[0].is_leaf:  # the usual case
+            return self._converter.keep(self._read(entries[0]))
         if self._is_spring and not all(each.is_leaf for each in entries):
             entries = [each for each in entries if not each.is_leaf or each.source.value.plain is not None]
         last = _last_document(entries)
@@ -401,7 +408,8 @@ def _show(steps: tuple[Step, ...]) -> str:
 
 
 def _last_document(entries: list[Entry]) -> list[Entry]:
-    return [each for each in entries if each.document == entries[-1].document]
+    last = entries[-1].document
+    return entries if entries[0].document == last else [each for each in entries if each.document == last]
 
 
 def _fits_list(entry: Entry) -> bool:
@@ -414,6 +422,12 @@ def _is_in_mapping(entry: Entry) -> bool:
 
 def _is_nested_item(entry: Entry) -> bool:
     return entry.step.is_item and not entry.step.is_joined
+
+
+def _has_no_empty_value(shapes: list[Single], is_nullable: bool) -> bool:
+    """Return whether Spring skips an empty value. It refuses one only for a primitive type."""
+    is_primitive = not is_nullable and all(each.kind in (bool, int, float) for each in shapes)
+    return not is_primitive and not any(map(_takes_empty_text, shapes))
 
 
 def _takes_empty_text(shape: Single) -> bool:
@@ -447,10 +461,6 @@ def _merge(shapes: list[Record | Entries]) -> Shape:
     merged = Record([Field(list(names), unite(each)) for names, each in fields.items()])
     merged.others = "dropped" if all(each.others == "dropped" for each in records) else "shown"
     return merged
-
-
-def _to_kebab(name: str) -> str:
-    return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|_", "-", name).lower()
 
 
 def _shorten(name: str) -> str:

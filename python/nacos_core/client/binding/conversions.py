@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import time, timedelta
-from enum import Enum
+from enum import Enum, Flag
 from pathlib import PurePath
 from typing import Final
 
@@ -41,19 +41,21 @@ class Converter:
         kind, given = shape.kind, self.keep(value)
         if shape.choices:
             return _choose_literal(value, given, shape.choices)
-        if issubclass(kind, Enum):
+        if issubclass(kind, Enum) and not issubclass(kind, Flag):
             return _choose_member(value, given, kind)
         if is_text(shape):
             return self._to_text(value, warn)
         if issubclass(kind, timedelta):
             return self._to_duration(value, given, warn)
         if kind is time:
-            return given if isinstance(given, time) else value.text  # 12:30 is a number in YAML
+            return value.text if isinstance(given, int) and ":" in value.text else given  # 12:30 is a number in YAML
         if kind.__name__ == "ByteSize":  # of pydantic
             size = _parse_size(value.text)
             if size is not None and not self._is_spring and value.text.strip()[-2].isalpha():
                 warn(Note.DECIMAL_SIZE)
             return size if size is not None and self._is_spring else given
+        if value.plain is None and kind in (bool, int, float):
+            return None  # so that the refusal says "null"
         parse = {bool: _parse_boolean, int: _parse_integer, float: _parse_float}.get(kind)
         parsed = parse(value.spring.strip()) if parse is not None and isinstance(value.spring, str) else None
         if parsed is None and parse is not None and isinstance(given, str):
@@ -65,18 +67,22 @@ class Converter:
         if len(shapes) == 1:
             return self.convert(value, shapes[0], warn)
         given, kinds = self.keep(value), {each.kind for each in shapes}
-        if type(given) in kinds or (type(given) is int and float in kinds):
+        if type(given) in kinds or any(_fits_number(given, each) for each in kinds):
             return given
         for shape in sorted(shapes, key=is_text):
             if shape.kind in (bool, int, float) and not isinstance(given, str):
                 continue
             converted = self.convert(value, shape, warn)
-            if converted in shape.choices if shape.choices else isinstance(converted, shape.kind) or is_text(shape):
+            is_converted = isinstance(converted, shape.kind) or is_text(shape)
+            is_seconds = shape.kind is timedelta and type(converted) in (int, float)
+            if converted in shape.choices if shape.choices else is_converted or is_seconds:
                 return converted
         return given
 
     def _to_text(self, value: Scalar, warn: Callable[[Note], None]) -> object:
         if value.is_empty:
+            if value.plain is None and not self._is_spring:
+                warn(Note.NULL_TEXT)
             return ""
         if isinstance(value.plain, bytes | set | list):  # with a tag of YAML
             return value.plain
@@ -108,6 +114,13 @@ def is_text(shape: Single) -> bool:
     """Return whether a type takes the text of a value."""
     is_textual = issubclass(shape.kind, str | PurePath) or shape.kind.__name__ == "SecretStr"
     return is_textual and not issubclass(shape.kind, Enum)
+
+
+def _fits_number(value: object, kind: type) -> bool:
+    """Return whether a value is a number that the libraries convert to another type without a loss."""
+    if type(value) is float and value.is_integer():
+        return kind is int
+    return type(value) is int and (kind is float or (kind is bool and value in (0, 1)))
 
 
 def _parse_boolean(text: str) -> bool | None:

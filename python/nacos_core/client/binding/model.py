@@ -9,7 +9,6 @@ STEPS_COUNT_MAX: Final = 100
 
 _PART: Final = re.compile(r"\[((?:[^\[\]]|\[[^\[\]]*+\])*+)\]|([^.\[]++|\[[^.]*+)")
 _NOT_ALPHANUMERIC: Final = re.compile(r"[\W_]+")
-_INDEX: Final = re.compile(r"[0-9]{1,9}")
 
 
 class Scalar(NamedTuple):
@@ -56,7 +55,8 @@ class Step(NamedTuple):
     @property
     def number(self) -> int | None:
         """Return its number in a list, if it can be one."""
-        return int(self.name) if _INDEX.fullmatch(self.name) else None
+        name = self.name
+        return int(name) if name.isdigit() and name.isascii() and len(name) < 10 else None
 
     @property
     def is_item(self) -> bool:
@@ -93,7 +93,7 @@ def join_steps(steps: tuple[Step, ...]) -> str:
 
 def relax(name: str) -> str:
     """Return the form in which ``max-size``, ``maxSize`` and ``MAX_SIZE`` are equal."""
-    return _NOT_ALPHANUMERIC.sub("", name).lower() or name
+    return (name if name.isalnum() else _NOT_ALPHANUMERIC.sub("", name)).lower() or name
 
 
 def show_name(name: object) -> str:

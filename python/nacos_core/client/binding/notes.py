@@ -21,5 +21,6 @@ class Note(Enum):
     DECIMAL_SIZE = "taking the unit of %s in %s as a power of 1000, where Spring takes 1024; pass spring=True"
     UNQUOTED = "%s in %s has no quotes, so Spring takes it for a number or a boolean and changes its text; add quotes"
     BLANKS = "dropping the blanks at the end of %s in %s, which Spring keeps; remove them, or pass spring=True"
-    NULL = "taking the empty %s in %s as None, where Spring takes  or []; write null, or pass spring=True"
-    KEY = 'Spring splits or shortens the key of %s in %s; write "[key]" to keep it as it is'
+    NULL = 'taking the empty %s in %s as None, where Spring takes "" or []; write null, or pass spring=True'
+    NULL_TEXT = 'taking the empty %s in %s as "", as Spring does; write "", or pass spring=True'
+    KEY = 'Spring splits or shortens the key of %s in %s; for the same key in both, write "[key]" and pass spring=True'

@@ -1,12 +1,28 @@
 """The structure that a type asks for, whichever library has declared it."""
 
 import dataclasses
+import re
 import sys
 from collections.abc import Collection, Iterable, Mapping
+from functools import cached_property
 from types import NoneType, UnionType
-from typing import Annotated, Any, Final, Literal, TypeAlias, TypeVar, Union, get_args, get_origin, get_type_hints
+from typing import (
+    Annotated,
+    Any,
+    Final,
+    Literal,
+    NamedTuple,
+    TypeAlias,
+    TypeVar,
+    Union,
+    get_args,
+    get_origin,
+    get_type_hints,
+)
 
 import msgspec
+
+from nacos_core.client.binding.model import relax, split_name
 
 _WRAPPERS: Final = ("Required", "NotRequired", "ReadOnly", "Final")
 _OWN_PARSERS: Final = ("BeforeValidator", "PlainValidator", "WrapValidator")
@@ -43,6 +59,22 @@ class Entries:
     value: "Shape"
 
 
+class Spelling(NamedTuple):
+    """The steps of a declared name."""
+
+    written: list[str]
+    relaxed: list[str]
+    kebab: list[str]
+    """The form that Spring prefers."""
+
+    @classmethod
+    def of(cls, name: str) -> "Spelling":
+        """Return the steps of a name that may have dots."""
+        steps = [each.name for each in split_name(name)]
+        kebab = [re.sub(r"(?<=[a-z0-9])(?=[A-Z])|_", "-", each).lower() for each in steps]
+        return cls(steps, list(map(relax, steps)), kebab)
+
+
 @dataclasses.dataclass(eq=False)
 class Field:
     """A field of a class."""
@@ -50,6 +82,11 @@ class Field:
     names: list[str]
     """The class gets the value under the first one."""
     shape: "Shape"
+
+    @cached_property
+    def spellings(self) -> list[Spelling]:
+        """Return the steps of each name."""
+        return list(map(Spelling.of, self.names))
 
 
 @dataclasses.dataclass(eq=False)
@@ -116,7 +153,7 @@ class Shapes:
             return unite(parts, NoneType in arguments)
         if type(origin).__name__ == "TypeAliasType":
             return self._describe_alias(origin, parts)
-        if origin in (Any, object) or not isinstance(origin, type):
+        if origin in (Any, object, NoneType) or not isinstance(origin, type):
             return FREE
         if _has_fields(origin):
             return self._describe_class(kind, origin, parts)
