@@ -106,7 +106,7 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
 	exit $$status
 
-.PHONY: check test test-external test-nacos test-kubernetes test-upgrade
+.PHONY: check test test-external test-nacos test-kubernetes test-windows test-upgrade
 .PHONY: test-all chaos previous-version macos-check rust-tests races fuzz python-tests
 
 ## check: linters, type checks and tests without servers
@@ -129,6 +129,13 @@ test-nacos: test-build .venv/.test-tools
 ## test-kubernetes: the image and the chart on a real Kubernetes and Docker, which it starts in namespaces; needs root
 test-kubernetes: test-build .venv/.test-tools
 	$(BIN)/python -m pytest tests/kubernetes --verbose -raP $(ARGS)
+
+## test-windows: the client and the commands with CPython for Windows, against a node of this machine; needs wine, micromamba
+test-windows:
+	@for tool in wine micromamba; do command -v $$tool >/dev/null \
+		|| { echo "make: test-windows needs $$tool on PATH: install it (docs/windows.md)" >&2; exit 1; }; done
+	@$(OTHER_MAKE) test-build .venv/.test-tools
+	PYTHONPATH=tests $(BIN)/python -m windows.wine $(TARGET)/windows $(ARGS)
 
 # The releases 0.1.0 and 0.2.0. Without optimization each compiles in two minutes.
 RELEASE_0_1 := $(TARGET)/release-ec5e1eb

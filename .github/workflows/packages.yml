@@ -85,3 +85,39 @@ jobs:
       - run: docker save nacos-core | gzip >nacos-core.tar.gz
       - uses: actions/upload-artifact@v4
         with: { name: "image-${{ runner.arch }}", path: nacos-core.tar.gz, if-no-files-found: error }
+
+  # The wheel for any platform on Windows, against a node of the Linux wheel in WSL.
+  windows:
+    needs: wheel
+    strategy:
+      fail-fast: false
+      matrix:
+        python: ["3.11", "3.15"]
+    runs-on: windows-2025
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with: { persist-credentials: false }
+      - uses: actions/download-artifact@v5
+        with: { name: sdist, path: dist }
+      - uses: actions/download-artifact@v5
+        with: { name: wheel-x86_64-unknown-linux-gnu, path: dist }
+      - uses: actions/setup-python@v6
+        with: { python-version: "${{ matrix.python }}" }
+      - uses: Vampire/setup-wsl@v6
+        with: { distribution: Ubuntu-24.04, additional-packages: python3-venv }
+      - name: Install the node
+        shell: wsl-bash {0}
+        run: python3 -m venv /opt/node && /opt/node/bin/pip install dist/*-abi3-*.whl
+      - run: python -m pip install dist/*-py3-none-any.whl --requirement tests/windows/requirements.txt
+      - name: Test the client and the commands
+        env:
+          MSYS_NO_PATHCONV: "1" # the paths are those of Linux
+          NACOS_TEST_WINDOWS_NODE: 127.0.0.1:8848
+        run: |
+          wsl --exec env NACOS_CORE_ADMIN_PASSWORD=only-for-tests \
+            /opt/node/bin/nacos-core --auth on --data /opt/node/data >node.log 2>&1 &
+          trap 'wsl --shutdown; cat node.log' EXIT
+          curl --silent --show-error --retry 60 --retry-delay 1 --retry-all-errors --fail \
+            "http://$NACOS_TEST_WINDOWS_NODE/nacos/v1/console/health/readiness"
+          python -m pytest -c tests/windows/windows.ini tests/windows

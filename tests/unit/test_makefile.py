@@ -34,3 +34,13 @@ def test_missing_prerequisite_is_named_before_installation(tmp_path: Path, cargo
     assert done.returncode != 0
     assert f"make: {message}" in done.stderr.splitlines()
     assert not (tmp_path / ".venv").exists()
+
+
+def test_missing_wine_is_named_before_installation(tmp_path: Path) -> None:
+    shutil.copy(ROOT / "Makefile", tmp_path)
+    command = [str(shutil.which("make")), "test-windows"]
+    done = subprocess.run(
+        command, cwd=tmp_path, env={"PATH": str(tmp_path)}, capture_output=True, text=True, timeout=60
+    )
+    assert (done.returncode, "make: test-windows needs wine on PATH" in done.stderr) == (2, True)
+    assert not (tmp_path / ".venv").exists()

@@ -8,6 +8,7 @@ import atexit
 import logging
 import os
 import random
+import sys
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, closing, suppress
 from contextvars import Context
@@ -330,7 +331,8 @@ def _abandon_all_after_fork() -> None:
 
 
 atexit.register(_close_all)
-os.register_at_fork(before=_pause_all, after_in_parent=threads.resume_loops, after_in_child=_abandon_all_after_fork)
+if sys.platform != "win32":
+    os.register_at_fork(before=_pause_all, after_in_parent=threads.resume_loops, after_in_child=_abandon_all_after_fork)
 
 
 def connect(

@@ -7,6 +7,7 @@ the old or the new content. Unreadable files are ignored.
 import hashlib
 import logging
 import re
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Generic, TypeVar, TypeVarTuple
@@ -16,7 +17,8 @@ import anyio.to_thread
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.system.atomic_file import replace_atomically
+from nacos_core.common.windows_names import is_device
+from nacos_core.system.atomic_file import replace_atomically, retry_while_in_use
 
 _logger = logging.getLogger(__name__)
 
@@ -67,7 +69,8 @@ class Cache:
             return None
         path = self._path(kind, key)
         try:
-            entry = msgspec.json.decode(await anyio.to_thread.run_sync(path.read_bytes), type=_Entry[type])  # type: ignore[valid-type]
+            content = await anyio.to_thread.run_sync(retry_while_in_use, path.read_bytes)
+            entry = msgspec.json.decode(content, type=_Entry[type])  # type: ignore[valid-type]
         except FileNotFoundError:
             return None
         except (OSError, msgspec.MsgspecError) as error:
@@ -79,6 +82,8 @@ class Cache:
         assert self._folder is not None
         digest = hashlib.sha256(msgspec.json.encode(key)).hexdigest()[:_DIGEST_CHARACTERS]
         readable = re.sub(r"[^a-zA-Z0-9._-]", "_", key[2])[:_NAME_CHARACTERS]
+        if sys.platform == "win32" and is_device(readable):
+            readable = f"_{readable}"
         return self._folder / kind / f"{readable}-{digest}.json"
 
     async def _run_serialized(self, action: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
@@ -97,4 +102,4 @@ def _replace(path: Path, content: bytes) -> None:
 
 
 def _remove(path: Path) -> None:
-    path.unlink(missing_ok=True)
+    retry_while_in_use(lambda: path.unlink(missing_ok=True))

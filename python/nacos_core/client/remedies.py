@@ -1,7 +1,9 @@
 """Explains failed connections in terms of the address and the files that the user has given."""
 
 import os
+import socket
 import ssl
+import sys
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import reason_of
@@ -34,14 +36,28 @@ def first_reason(error: BaseException) -> str:
         if isinstance(cause, ssl.SSLError) and not isinstance(cause, ssl.SSLWantReadError):
             return str(cause)
         if isinstance(cause, OSError) and not isinstance(cause, ssl.SSLError) and cause.errno:
-            return os.strerror(cause.errno) if cause.errno > 0 else str(cause.strerror)  # negative: unknown name
+            return _describe(cause, cause.errno)
         cause = cause.__cause__ or cause.__context__
     return reason_of(error)
 
 
+def _describe(error: OSError, number: int) -> str:
+    """Return the text for the number of an error. asyncio replaces it with "Connect call failed"."""
+    if isinstance(error, socket.gaierror) or number < 0:
+        return str(error.strerror)
+    if sys.platform == "win32":  # ``strerror`` does not know the numbers of sockets
+        import ctypes
+
+        if isinstance(error, ConnectionRefusedError):
+            return "Connection refused"
+        return ctypes.FormatError(error.winerror or number).rstrip(".")
+    return os.strerror(number)
+
+
 def is_unknown_name(reason: str) -> bool:
     """Return whether a reason of ``first_reason`` means that a host name has no address."""
-    return any(part in reason for part in ("Name or service not known", "nodename nor servname", "resolution"))
+    parts = ("Name or service not known", "nodename nor servname", "resolution", "getaddrinfo failed")
+    return any(part in reason for part in parts)
 
 
 def explain_tls_error(reason: str, tls: "Tls | None") -> str:

@@ -7,6 +7,7 @@ without blocking other greenlets.
 
 import _thread
 import asyncio
+import math
 import os
 import selectors
 import socket
@@ -28,6 +29,8 @@ Result = TypeVar("Result")
 
 _PAUSE_SECONDS: Final = 20.0
 """Maximum time that a fork waits for an event loop to finish its step. On a busy machine, an import takes seconds."""
+_WAIT_SECONDS_MAX: Final = 0.1 if sys.platform == "win32" else 3600.0
+"""Longest single wait for a lock. On Windows, Ctrl-C takes effect only after it."""
 
 _program_hub: Any = None
 """gevent's scheduler of the thread that runs the program."""
@@ -109,7 +112,10 @@ class Outcome(Generic[Result]):
             gate = _original(_thread, "allocate_lock")()
             gate.acquire()
             self._on_set(gate.release)
-            gate.acquire(timeout=-1 if timeout_seconds is None else timeout_seconds)
+            until = math.inf if timeout_seconds is None else monotonic_seconds() + timeout_seconds
+            while (rest_seconds := until - monotonic_seconds()) > 0:
+                if gate.acquire(timeout=min(rest_seconds, _WAIT_SECONDS_MAX)):
+                    return
 
     def _on_set(self, wake: Callable[[], object]) -> None:
         with self._lock:
@@ -204,7 +210,7 @@ class Loop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         selector = _original(selectors, "DefaultSelector")()
         self._select, selector.select = selector.select, self._wait_for_events
-        self._selector_file: int = selector.fileno()
+        self._selector_file: int = -1 if sys.platform == "win32" else selector.fileno()
         self._sockets: WeakSet[socket.socket] = WeakSet()
         self._step = _original(_thread, "allocate_lock")()
         """Held while the loop works."""
@@ -237,7 +243,9 @@ class Loop(asyncio.SelectorEventLoop):
     def _wait_for_events(self, timeout: float | None = None) -> Any:
         self._step.release()
         try:
-            if _is_patched():  # the loop's helper threads are greenlets of this thread, and run while it waits
+            # The loop's helper threads are greenlets of this thread, and run while it waits. On Windows the selector
+            # has no file, but calls the patched function itself.
+            if _is_patched() and self._selector_file >= 0:
                 import_module("gevent.select").select([self._selector_file], [], [], timeout)
                 timeout = 0
             return self._select(timeout)

@@ -1,14 +1,17 @@
 """Registration of ASGI applications (docs/python.md)."""
 
+import gc
 import logging
 import os
 import signal
 import socket
 import stat
+import sys
 import threading
-from collections.abc import Awaitable, Callable, Mapping, MutableMapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping, MutableMapping
 from contextlib import suppress
 from functools import partial
+from itertools import count
 from typing import Any, Final
 
 import anyio
@@ -24,6 +27,15 @@ Receive = Callable[[], Awaitable[Message]]
 Send = Callable[[Message], Awaitable[None]]
 
 _POLL_SECONDS: Final = 0.05
+_SEARCH_SECONDS: Final = 1.0 if sys.platform == "win32" else _POLL_SECONDS
+"""Pause between two searches for the sockets of an unknown server. On Windows, a search reads all objects."""
+_SEARCHES_COUNT_MAX: Final = 30
+"""On Windows, where the sockets of a server that is not written in Python are never found."""
+
+if sys.platform == "win32":
+    _STOP_SIGNAL: Final = signal.SIGBREAK  # no program can send SIGTERM there
+else:
+    _STOP_SIGNAL: Final = signal.SIGTERM
 
 _logger = logging.getLogger(__name__)
 
@@ -37,7 +49,8 @@ class Registration:
         ip, port: the address for callers. None: ``NACOS_CORE_INSTANCE_IP`` and ``NACOS_CORE_INSTANCE_PORT``, or else
             the address at which the server listens.
         group, cluster, weight, metadata: as for ``naming.register``.
-        drain_seconds: time between the removal of the instance and the stop of the server, after SIGTERM.
+        drain_seconds: time between the removal of the instance and the stop of the server, after SIGTERM. On
+            Windows, after Ctrl-Break.
         secure: mark the instance as one that uses TLS, so that Python and Spring call it with ``https://``.
     """
 
@@ -118,7 +131,7 @@ def _delay_uvicorn(presence: Presence) -> Any:
 
     The lifespan ends too late for that: after the server has closed its sockets.
     """
-    stop: Any = signal.getsignal(signal.SIGTERM)
+    stop: Any = signal.getsignal(_STOP_SIGNAL)
     server: Any = getattr(stop, "__self__", None)
     if threading.current_thread() is not threading.main_thread() or not hasattr(server, "should_exit"):
         return None
@@ -128,7 +141,7 @@ def _delay_uvicorn(presence: Presence) -> Any:
         try:
             presence.leave(drain=not server.config.should_reload)  # --reload is for development
         finally:
-            stop(signal.SIGTERM, None)
+            stop(_STOP_SIGNAL, None)
 
     def handle(number: int, frame: object) -> None:
         nonlocal is_leaving
@@ -137,7 +150,7 @@ def _delay_uvicorn(presence: Presence) -> Any:
             threading.Thread(target=leave_then_stop, name="nacos-core leave", daemon=True).start()
 
     handle.__self__ = server  # type: ignore[attr-defined]  # for the registration with a second service
-    signal.signal(signal.SIGTERM, handle)  # uvicorn restores the original handler at its end
+    signal.signal(_STOP_SIGNAL, handle)  # uvicorn restores the original handler at its end
     return server
 
 
@@ -147,10 +160,13 @@ async def _join(presence: Presence, uvicorn: Any) -> None:
         # As in a test client. The sockets of this process may belong to anything.
         _logger.warning("not registering with service %s: outside the main thread, give port=", presence.service)
         return
-    while True:
-        await anyio.sleep(_POLL_SECONDS)
+    for attempt in count():
+        await anyio.sleep(_SEARCH_SECONDS if uvicorn is None else _POLL_SECONDS)
         if uvicorn is None:
             names = _list_listeners()
+            if sys.platform == "win32" and not names and attempt >= _SEARCHES_COUNT_MAX:
+                _logger.error("not registering with service %s: found no socket, so use uvicorn", presence.service)
+                return
         else:
             servers = uvicorn.servers if uvicorn.started else ()
             names = [each.getsockname() for server in servers for each in server.sockets or ()]
@@ -164,13 +180,23 @@ async def _join(presence: Presence, uvicorn: Any) -> None:
 def _list_listeners() -> list[Any]:
     """Return the addresses of the listening sockets of this process."""
     names = []
-    for file in map(int, os.listdir("/dev/fd")):
+    for found in _find_sockets():
         with suppress(OSError):
-            if stat.S_ISSOCK(os.fstat(file).st_mode):
-                found = socket.socket(fileno=file)
-                try:
-                    if found.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
-                        names.append(found.getsockname())
-                finally:
-                    found.detach()
+            if found.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
+                names.append(found.getsockname())
     return names
+
+
+def _find_sockets() -> Iterator[socket.socket]:
+    """Yield the sockets of this process. Windows has no list of them, so there only those of Python are found."""
+    if sys.platform == "win32":  # isinstance would make lazy objects load their target
+        yield from (each for each in gc.get_objects() if issubclass(type(each), socket.socket))
+    else:
+        for file in map(int, os.listdir("/dev/fd")):
+            with suppress(OSError):
+                if stat.S_ISSOCK(os.fstat(file).st_mode):
+                    found = socket.socket(fileno=file)
+                    try:
+                        yield found
+                    finally:
+                        found.detach()

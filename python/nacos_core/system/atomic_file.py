@@ -2,10 +2,17 @@
 
 import errno
 import os
-from collections.abc import Iterator
-from contextlib import contextmanager
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO
+from typing import IO, Final, TypeVar
+
+Result = TypeVar("Result")
+
+_RETRY_PAUSES_SECONDS: Final = tuple(0.002 * 2**each for each in range(10)) if sys.platform == "win32" else ()
+"""About 2 s in all."""
 
 
 @contextmanager
@@ -23,11 +30,23 @@ def replace_atomically(path: Path) -> Iterator[IO[bytes]]:
             yield file
             file.flush()
             os.fsync(file.fileno())
-            os.replace(file.name, path)
+            file.close()  # Windows neither renames nor deletes an open file
+            retry_while_in_use(lambda: os.replace(file.name, path))
         except BaseException:
+            with suppress(OSError):  # on a full disk, closing fails like the write before it
+                file.close()
             os.unlink(file.name)
             raise
     _sync_folder(path.parent)
+
+
+def retry_while_in_use(action: Callable[[], Result]) -> Result:
+    """Read, replace or delete a file. Windows denies that while another process, such as a virus scanner, uses it."""
+    for pause_seconds in _RETRY_PAUSES_SECONDS:
+        with suppress(PermissionError):
+            return action()
+        threading.Event().wait(pause_seconds)
+    return action()
 
 
 def temporary_prefix(name: str) -> str:

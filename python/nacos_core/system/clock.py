@@ -9,6 +9,7 @@ overdue by the change.
 """
 
 import os
+import sys
 import time
 from collections.abc import Callable
 from functools import partial
@@ -27,7 +28,9 @@ WallClock: TypeAlias = Callable[[], int]
 
 _IMPORTED: Final = time.perf_counter()
 
-monotonic_seconds: Final[Callable[[], float]] = partial(time.clock_gettime, time.CLOCK_MONOTONIC)
+monotonic_seconds: Final[Callable[[], float]] = (
+    partial(time.monotonic) if sys.platform == "win32" else partial(time.clock_gettime, time.CLOCK_MONOTONIC)
+)
 """Returns the time of a monotonic clock. Libraries such as freezegun replace ``time.monotonic``, but not this."""
 
 

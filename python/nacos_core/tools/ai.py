@@ -15,6 +15,7 @@ from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.common.names import namespace_of
 from nacos_core.common.printable import to_lines
 from nacos_core.common.text_files import from_system, to_system
+from nacos_core.common.windows_names import is_reserved
 from nacos_core.errors import DECODING_ERRORS, InvalidParameter, SettingsError
 from nacos_core.features.ai import archives
 from nacos_core.features.config.difference import unified
@@ -176,6 +177,8 @@ async def _get(args: "argparse.Namespace", resource: RemoteResource) -> int:
         return DONE
     files = {wanted: files[wanted]} if args.file else files
     archives.check_paths(files)  # the server is not trusted with the disk
+    if sys.platform == "win32" and (reserved := [path for path in files if any(map(is_reserved, path.split("/")))]):
+        raise SettingsError(f"Windows cannot have the file {reserved[0]}: get single files with --file")
     for path, content in files.items():
         file = args.output / to_system(path)
         file.parent.mkdir(parents=True, exist_ok=True)

@@ -2,6 +2,7 @@
 
 import os
 import stat
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -66,7 +67,7 @@ class Selection:
             if private_files.is_secret(target.name, content):
                 self.skipped[path] = _SECRET
             else:
-                self._add(path, content, bool(status.st_mode & stat.S_IXUSR))
+                self._add(path, content, None if sys.platform == "win32" else bool(status.st_mode & stat.S_IXUSR))
 
     def _hides_main(self, rule: git_ignore.Rule, root: Path) -> bool:
         return rule.ignores and rule.matches(root / self._main, is_folder=False)
@@ -75,14 +76,14 @@ class Selection:
         rules = rules + git_ignore.read_rules(folder)
         for each in sorted(folder.iterdir()):
             path, status = each.relative_to(root).as_posix(), each.lstat()
-            is_folder = stat.S_ISDIR(status.st_mode)
+            is_folder = stat.S_ISDIR(status.st_mode) and each.resolve() == each  # a junction of Windows is a link
             reason = _find_reason(path)
             if (
                 not reason
                 and path != self._main
                 and (source := git_ignore.find_source(rules, each, is_folder=is_folder))
             ):
-                reason = f"ignored by {from_system(os.path.relpath(source, root))}"
+                reason = f"ignored by {git_ignore.shorten(source, root)}"
             if reason:
                 self.skipped[from_system(f"{path}/" if is_folder else path)] = reason
             elif is_folder:

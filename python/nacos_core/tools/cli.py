@@ -7,7 +7,6 @@ import logging
 import os
 import re
 import sys
-from io import TextIOWrapper
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 
@@ -174,8 +173,9 @@ def _check_flags(parser: "argparse.ArgumentParser", arguments: list[str]) -> Non
 def _use(tool: str, arguments: list[str]) -> int:
     from importlib import import_module
 
-    if isinstance(sys.stdout, TextIOWrapper):
-        sys.stdout.reconfigure(encoding="utf-8")  # configurations and JSON are UTF-8 in any locale
+    from nacos_core.tools import streams
+
+    streams.prepare()
     try:
         code: int = import_module(TOOLS[tool]).main(arguments)
         sys.stdout.flush()

@@ -16,7 +16,15 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.config.rules import known_type
 from nacos_core.system.atomic_file import replace_atomically
-from nacos_core.tools import config_attributes, config_content, config_delivery, config_gray, remote, review_options
+from nacos_core.tools import (
+    config_attributes,
+    config_content,
+    config_delivery,
+    config_gray,
+    line_ends,
+    remote,
+    review_options,
+)
 from nacos_core.tools.config_gray import format_time, key_of
 from nacos_core.tools.namespace import add_namespace
 from nacos_core.tools.parser import Parser
@@ -144,6 +152,8 @@ def _add_folder_commands(commands: "argparse._SubParsersAction[Parser]") -> tupl
         add("--prune", action="store_true", help="remove configurations that the folder lacks, within its namespaces")
         add("--reveal", action="store_true", help="show secrets; the server records this")
         add("--no-check", action="store_true", help="do not check types and schemas; the server may still do so")
+        ends = "auto: CRLF in a file counts as LF, unless the server's version has CRLF (on Windows: auto, else exact)"
+        add("--line-ends", choices=line_ends.MODES, default=line_ends.DEFAULT, help=ends)
         stops = "fail if this would undo a change that was made on the server since the last apply, or may do so"
         add("--stop-on-drift", action="store_true", help=stops)
         add(

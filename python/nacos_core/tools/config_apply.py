@@ -7,7 +7,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-import anyio
 import msgspec
 
 from nacos_core.client.errors import NotFound, ServerRefused
@@ -25,6 +24,7 @@ from nacos_core.tools.config_drift import Drift
 from nacos_core.tools.config_gray import format_time
 from nacos_core.tools.config_plan import APPLY_PATH, Plan, Step, query_of
 from nacos_core.tools.config_values import ValueStep
+from nacos_core.tools.line_ends import to_lf
 from nacos_core.tools.remote import DONE, REFUSED, administer, print_json, print_line, print_table
 
 DIFFERENT: Final = 5
@@ -104,7 +104,9 @@ async def _make_plan(args: argparse.Namespace, server: Server) -> tuple[SeedFold
         namespaces = [namespace_of(args.namespace)]
     elif not namespaces:
         raise SettingsError(f"{args.folder} has no configurations: create configs/ or namespaces/ID/configs/ in it")
-    return folder, await config_plan.make_plan(server, folder, namespaces, args.group, prunes=args.prune)
+    return folder, await config_plan.make_plan(
+        server, folder, namespaces, args.group, prunes=args.prune, line_ends=args.line_ends
+    )
 
 
 async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, Drift, bool]:
@@ -161,8 +163,11 @@ def _find_accidents(found: Plan) -> Iterator[str]:
         if step.old is None and step.name.endswith((".orig", ".rej", ".bak")):
             yield f"{step.name} looks like a backup of an editor or of Git"
         contents = {each.content for each in (step.old and step.old.config, step.new) if each}
-        if len({each.replace("\r\n", "\n") for each in contents}) < len(contents):
-            yield f"{step.name} differs only in its line ends: `* -text` in .gitattributes keeps them"
+        if len(set(map(to_lf, contents))) < len(contents):
+            remedy = "`* -text` in .gitattributes keeps them, and `--line-ends auto` ignores them"
+            yield f"{step.name} differs only in its line ends: {remedy}"
+    if count := found.other_line_ends_count:
+        yield f"{count} of the files count with other line ends than they have: `--line-ends exact` keeps theirs"
 
 
 async def _find_releases(server: Server, found: Plan) -> list[str]:
@@ -249,9 +254,7 @@ async def _confirm(args: argparse.Namespace, found: Plan) -> bool:
     if sys.stdin is None or not sys.stdin.isatty():
         remote.print_message("config apply", f"--prune would remove {count}, and no terminal can confirm it: add --yes")
         return False
-    print(f"Remove {count} from the server? [y/N] ", end="", file=sys.stderr, flush=True)
-    await anyio.wait_readable(sys.stdin.fileno())  # unlike input(), this ends at a signal
-    return sys.stdin.readline().strip().lower() in ("y", "yes")
+    return await remote.confirm(f"Remove {count} from the server?")
 
 
 def _build_set(found: Plan) -> dict[str, Any]:

@@ -2,15 +2,17 @@
 
 import os
 import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
 from nacos_core.common.names import DEFAULT_GROUP, Key
+from nacos_core.common.windows_names import is_reserved
 from nacos_core.errors import SettingsError
 from nacos_core.features.config.archive import METADATA_V2
 from nacos_core.seeds.folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
-from nacos_core.tools.git_ignore import Ignored
+from nacos_core.tools.git_ignore import Ignored, shorten
 
 _GIT_SECONDS: Final = 60
 _KEEP: Final = ".gitkeep"
@@ -32,6 +34,10 @@ def check_links(folder: SeedFolder) -> None:
         target = path.resolve()
         if not target.is_relative_to(top) or ".git" in target.relative_to(top).parts:
             raise SettingsError(f"{path} leads to {target}, which is not one of the files of {top}: copy it instead")
+    for path in _list_tracked(folder.path, "--stage", b"120000 "):
+        if not path.is_symlink() and path in folder.paths.values():
+            remedy = "check it out with `git config core.symlinks true`, or commit a copy instead"
+            raise SettingsError(f"{path} is a link in Git, but here a file with the name of its target: {remedy}")
 
 
 def check_no_links(base: Path, root: Path) -> None:
@@ -47,15 +53,19 @@ def find_kept(folder: SeedFolder, absent: list[Key]) -> dict[Key, str]:
     for key in absent:
         places = _list_places(folder, key)
         if source := next(filter(None, map(ignored.find_source, places)), None):
-            kept[key] = f"{os.path.relpath(source)} ignores its file. To remove it, use `config remove`"
+            kept[key] = f"{shorten(source, Path())} ignores its file. To remove it, use `config remove`"
         elif key in folder.items:
             kept[key] = f"{folder.bases[key] / METADATA_V2} lists it. To remove it, delete its item as well"
+        elif not places:  # Git may have the file, and have failed to check it out
+            kept[key] = "Windows cannot have a file with its name. To remove it, use `config remove`"
     return kept
 
 
 def _list_places(folder: SeedFolder, key: Key) -> list[Path]:
     """Return the files in which a folder could have a configuration."""
     namespace, group, data_id = key
+    if sys.platform == "win32" and any(map(is_reserved, key)):
+        return []
     bases = [locate_configs(folder.path, namespace), *(it for it in folder.common if namespace in folder.common[it])]
     names = [Path(group, data_id), *([Path(data_id)] if group == DEFAULT_GROUP else [])]
     return [base / name for base in bases for name in names if name.parts]
@@ -68,7 +78,7 @@ def find_doubts(folder: SeedFolder, removed: list[Key]) -> Iterator[str]:
         base = locate_configs(folder.path, namespace)
         if namespace not in filled and not (base / _KEEP).exists():
             yield f"{base} has no configurations. To remove all of {namespace}, create the file {base / _KEEP}"
-    left_out = _list_left_out(folder.path) if removed else set()
+    left_out = _list_tracked(folder.path, "-t", b"S ") if removed else set()
     for path in sorted(left_out):
         if path.is_relative_to(locate_common(folder.path)):  # its namespaces may be unknown
             yield f"{path} is in Git, but a sparse checkout has left it out"
@@ -87,13 +97,14 @@ def _find_repository(path: Path) -> Path | None:
     return next((each for each in (path, *path.parents) if (each / ".git").exists()), None)
 
 
-def _list_left_out(root: Path) -> set[Path]:
-    """Return the tracked files that a sparse checkout omits."""
-    command = ["git", "-c", "core.fsmonitor=false", "ls-files", "-t", "-z"]
+def _list_tracked(root: Path, option: str, start: bytes) -> set[Path]:
+    """Return the files whose lines have this start in the output of ``git ls-files`` with an option."""
+    command = ["git", "-c", "core.fsmonitor=false", "ls-files", option, "-z"]
     try:
         listed = subprocess.run(command, cwd=root, capture_output=True, timeout=_GIT_SECONDS, check=False).stdout
     except FileNotFoundError:  # Git is not installed, so it has not made this folder
         return set()
     except subprocess.TimeoutExpired:
         raise SettingsError(f"`git ls-files` in {root} takes more than {_GIT_SECONDS} s") from None
-    return {root / os.fsdecode(line[2:]) for line in listed.split(b"\0") if line.startswith(b"S ")}
+    lines = (line.removeprefix(start) for line in listed.split(b"\0") if line.startswith(start))
+    return {root / os.fsdecode(line.rpartition(b"\t")[2]) for line in lines}

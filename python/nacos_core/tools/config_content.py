@@ -12,6 +12,7 @@ from nacos_core.common.content_types import TYPE_ALIASES, TYPES
 from nacos_core.errors import ConfigRefused, NacosCoreError, SettingsError
 from nacos_core.features.config.references import find_reference
 from nacos_core.tools import remote
+from nacos_core.tools.streams import END_KEYS
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
@@ -34,7 +35,7 @@ def read_stdin(args: argparse.Namespace, name: str) -> None:
     """Read the content into ``args`` unless it is given. Call this before the event loop, so that Ctrl-C works."""
     if args.file is None and args.content in (None, "-"):
         if sys.stdin.isatty():
-            remote.print_message(name, "type the content, then press Ctrl-D at the beginning of a line")
+            remote.print_message(name, f"type the content, then press {END_KEYS} at the beginning of a line")
         args.content = sys.stdin.buffer.read()
 
 

@@ -2,13 +2,16 @@
 
 import argparse
 import os
+import sys
 from collections import Counter
 from collections.abc import Collection
+from contextlib import suppress
 from pathlib import Path
 
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.values import list_values
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.common.windows_names import is_reserved
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config import archive, hiding, metadata_yaml
 from nacos_core.features.config.attributes import by_api_name
@@ -17,13 +20,15 @@ from nacos_core.migration.server import Server, open_server
 from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
 from nacos_core.seeds.reading import check_config, check_namespace
 from nacos_core.seeds.values import SeedValue, write_values
-from nacos_core.tools import config_checkout, config_plan, remote
+from nacos_core.tools import config_checkout, config_plan, line_ends, remote
 from nacos_core.tools.config_plan import Current
 from nacos_core.tools.config_values import find_secret_texts, name_some, to_seed
 from nacos_core.tools.git_ignore import Ignored
 from nacos_core.tools.remote import DONE, REFUSED, administer, print_json, print_line
 
 _NAME = "config export"
+_WINDOWS_PATH_CHARACTERS_MAX = 247
+"""Without a setting of the system, Windows creates no folder with a longer path. Git has a similar limit."""
 
 
 async def export(args: argparse.Namespace) -> int:
@@ -55,6 +60,10 @@ async def export(args: argparse.Namespace) -> int:
             values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
             if any(it.is_secret for it in listed):
                 with_secrets.update(await find_secret_texts(admin, each))
+    obstacles = {each: why for each in found if (why := _find_obstacle(folder, each, found))}
+    for each, why in obstacles.items():
+        remote.print_message(_NAME, f"{each} is not written: {why}")
+        del found[each]
     common = {base: members for base, members in folder.common.items() if not found.keys().isdisjoint(members)}
     for base in (*(locate_configs(root, each) for each in found), *common):
         config_checkout.check_no_links(base, root)
@@ -65,7 +74,7 @@ async def export(args: argparse.Namespace) -> int:
     ):
         remote.print_message(_NAME, missing)
         return REFUSED
-    count, is_complete = 0, True
+    count, is_complete = 0, not obstacles
     for namespace, current in found.items():
         configs = {key: each.config for key, each in sorted(current.items()) if _is_valid(key, each.config)}
         is_complete &= len(configs) == len(current)
@@ -101,6 +110,16 @@ async def _list_namespaces(server: Server) -> list[str]:
         async for items in server.pages("/nacos/v3/console/cs/config/search", {"namespaceId": "*"}):
             found.update(each["namespaceId"] for each in items)
     return sorted(found)
+
+
+def _find_obstacle(folder: SeedFolder, namespace: str, namespaces: Collection[str]) -> str:
+    """Return why this system cannot have a folder for a namespace; an empty text if it can."""
+    if sys.platform != "win32" or namespace == DEFAULT_NAMESPACE:
+        return ""
+    if is_reserved(namespace):
+        return "Windows cannot have a folder with this name"
+    twins = [each for each in (*folder.seeds.namespaces, *namespaces) if each.lower() == namespace.lower()]
+    return "" if twins[0] == namespace else f"Windows takes its folder for that of {twins[0]}: use another --folder"
 
 
 def _is_valid(key: Key, config: Config) -> bool:
@@ -147,7 +166,8 @@ def _write_common(
         undecided.add(key)
         for it, config in versions.items():
             if config and (
-                it not in folder.seeds.configs or config_plan.complete(server, folder, it, config) != config
+                it not in folder.seeds.configs
+                or config_plan.complete(server, folder, it, config, line_ends.DEFAULT) != config
             ):
                 remedy = "put the difference into a value, or give that namespace a file of its own"
                 why = f"it differs from its file in {base}, which serves {', '.join(members)}: {remedy}"
@@ -190,6 +210,9 @@ def _write_configs(
     for key, path in old_paths.items():
         if path != metadata and key not in kept and paths.get(key) != path:
             path.unlink()
+            if path.parent != base:
+                with suppress(OSError):  # if empty, it could pass for a new group that differs only in case
+                    path.parent.rmdir()
     for key, path in paths.items():
         _write(path, configs[key].content)
     items: dict[Key, dict[str, str | None]] = {key: dict(folder.items[key]) for key in kept if key in folder.items}
@@ -221,15 +244,24 @@ def _choose_paths(base: Path, configs: dict[Key, Config], old_paths: dict[Key, P
         elif is_file_name(group) and is_file_name(data_id) and groups[group.lower()] == 1:
             is_short = group == DEFAULT_GROUP and data_id.lower() not in groups and not (base / data_id).is_dir()
             path = base / data_id if is_short else base / group / data_id
+            if not _fits_windows(base, key) and (sys.platform == "win32" or key in old_paths):
+                continue  # other systems leave it in the metadata, so that Windows can still check the folder out
             if taken.isdisjoint((str(path).lower(), str(path.parent).lower())):
                 taken.add(str(path).lower())
                 paths[key] = path
     return paths
 
 
+def _fits_windows(base: Path, key: Key) -> bool:
+    """Return whether Windows can have a file for a configuration."""
+    length = len(os.path.abspath(base)) + len(f"/{key[1]}/{key[2]}")
+    return length <= _WINDOWS_PATH_CHARACTERS_MAX and not any(map(is_reserved, key[1:]))
+
+
 def _write(path: Path, text: str) -> None:
-    """Write a file unless it has this content. Only its owner can read a new one."""
-    if not path.is_file() or path.read_bytes() != text.encode():
+    """Write a file unless it has this content, on Windows also with CRLF. Only its owner can read a new one."""
+    old = path.read_bytes().decode(errors="surrogateescape") if path.is_file() else None
+    if old is None or line_ends.choose_content(old, text, line_ends.DEFAULT) != text:
         path.parent.mkdir(parents=True, exist_ok=True)
         with open(path, "wb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
             file.write(text.encode())

@@ -29,6 +29,7 @@ from nacos_core.seeds.folder import SeedFolder, locate_configs
 from nacos_core.tools import config_checkout, config_values
 from nacos_core.tools.config_validation import find_invalid
 from nacos_core.tools.config_values import ValuePlan
+from nacos_core.tools.line_ends import choose_content
 
 APPLY_PATH: Final = "/nacos/v3/admin/cs/apply"
 VERSION_PATH: Final = "/nacos/v3/console/cs/config/version"
@@ -117,6 +118,8 @@ class Plan:
     """Configurations whose files are blank, and whether the server has them."""
     kept: dict[Key, str] = field(default_factory=dict)
     """Configurations that only the server has, and why they are not pruned."""
+    other_line_ends_count: int = 0
+    """Number of files whose line ends are not those of their configurations."""
     has_values: bool = False
     """Whether the server has named values."""
     values: ValuePlan = field(default_factory=ValuePlan)
@@ -197,7 +200,9 @@ def _read_foreign(config: Config, listed_md5: str) -> Current:
     return Current(Config(**fields), hashlib.md5(config.content.encode(), usedforsecurity=False).hexdigest())
 
 
-async def make_plan(server: Server, folder: SeedFolder, namespaces: list[str], group: str, *, prunes: bool) -> Plan:
+async def make_plan(
+    server: Server, folder: SeedFolder, namespaces: list[str], group: str, *, prunes: bool, line_ends: str
+) -> Plan:
     """Compare these namespaces of a folder with a server. An empty group stands for all."""
     plan = Plan(server.is_own and await _has_applies(server))
     created = {each.id for each in await server.namespaces()} | {DEFAULT_NAMESPACE}
@@ -223,7 +228,8 @@ async def make_plan(server: Server, folder: SeedFolder, namespaces: list[str], g
         plan.blank |= {key: key in current for key in blank}
         for key in wanted:
             old = current.get(key)
-            new = complete(server, folder, key, old and old.config)
+            new = complete(server, folder, key, old and old.config, line_ends)
+            plan.other_line_ends_count += new.content != folder.seeds.configs[key].content
             if old is not None and new == old.config:
                 plan.unchanged[key] = old
             else:
@@ -292,12 +298,12 @@ async def _has_applies(server: Server) -> bool:
     return True
 
 
-def complete(server: Server, folder: SeedFolder, key: Key, old: Config | None) -> Config:
+def complete(server: Server, folder: SeedFolder, key: Key, old: Config | None, line_ends: str) -> Config:
     """Return the version that the folder asks for. Attributes that it does not manage are those of the old version."""
     given, item = folder.seeds.configs[key], folder.items.get(key)
     new = old or Config(group=key[1], data_id=key[2], content="", type=type_of_name(key[2]))
-    fields: dict[str, Any] = {"content": given.content}
-    if item is not None or given.content != new.content:
+    fields: dict[str, Any] = {"content": choose_content(given.content, new.content, line_ends)}
+    if item is not None or fields["content"] != new.content:
         fields["encrypted_data_key"] = given.encrypted_data_key or ""
     if given.type:
         fields["type"] = stored_type(given.type)

@@ -50,6 +50,8 @@ def _has_terminal() -> bool:
     """Return whether ``getpass`` can ask. Without a terminal it would read the content that is piped to the command."""
     if sys.stdin is not None and sys.stdin.isatty():
         return True
+    if sys.platform == "win32":  # it asks in the console, unless ``streams.prepare`` has replaced stdin
+        return sys.stdin is sys.__stdin__ and sys.stderr.isatty()
     try:
         os.close(os.open("/dev/tty", os.O_RDWR | os.O_NOCTTY))
     except OSError:

@@ -2,6 +2,7 @@
 
 import os
 import re
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -19,6 +20,8 @@ _CLASSES: Final = {
     "upper": "A-Z",
     "xdigit": "0-9a-fA-F",
 }
+_FLAGS: Final = re.DOTALL | (re.IGNORECASE if sys.platform == "win32" else re.NOFLAG)
+"""Git sets ``core.ignoreCase`` on Windows."""
 _split_pattern = re.compile(r"(?<![^/])\*{2,}(?:/|\Z)|\*+|\[[!^]?+\]?+(?:\[:\w+:\]|\\.|[^\]])*+\]|\\.|.").findall
 _split_set = re.compile(r"\[:(\w+):\]|(\\?.)(?:-(\\?.))?").findall
 _find_pattern = re.compile(r"(?:\\.|[^ ]| +(?=[^ ]))*").match
@@ -37,13 +40,21 @@ class Rule(NamedTuple):
 
     def matches(self, path: Path, *, is_folder: bool) -> bool:
         """Return whether it names this path itself. Git never looks into an ignored folder."""
-        return (is_folder or not self.is_for_folders) and bool(self.pattern.fullmatch(from_system(str(path))))
+        return (is_folder or not self.is_for_folders) and bool(self.pattern.fullmatch(from_system(path.as_posix())))
 
 
 def find_source(rules: list[Rule], path: Path, *, is_folder: bool) -> Path | None:
     """Return the file whose rule ignores an absolute path; None if the path is not ignored. The last rule counts."""
     rule = next((each for each in reversed(rules) if each.matches(path, is_folder=is_folder)), None)
     return rule.source if rule is not None and rule.ignores else None
+
+
+def shorten(source: Path, start: Path) -> str:
+    """Return the path of a file with rules from a folder, for messages."""
+    try:
+        return from_system(os.path.relpath(source, start))
+    except ValueError:  # it is on another drive
+        return str(source)
 
 
 class Ignored:
@@ -98,7 +109,7 @@ def _find_repository(root: Path) -> Path:
 
 def _find_user_file(root: Path | None) -> Path:
     """Return ``core.excludesFile``."""
-    home = Path(os.path.expanduser("~"))  # Path.home raises for a user without a home
+    home = Path(os.environ.get("HOME") or os.path.expanduser("~"))  # Path.home raises for a user without a home
     settings = Path(os.environ.get("XDG_CONFIG_HOME") or home / ".config", "git")
     found = str(settings / "ignore")
     config_files = [settings / "config", home / ".gitconfig"]
@@ -112,9 +123,9 @@ def _find_user_file(root: Path | None) -> Path:
 
 def _parse(line: str, folder: Path, source: Path) -> Rule:
     pattern = line.removeprefix("!").removesuffix("/")
-    start = re.escape(from_system(str(folder)).rstrip("/")) + ("/" if "/" in pattern else "/(?:.*/)?")
+    start = re.escape(from_system(folder.as_posix()).rstrip("/")) + ("/" if "/" in pattern else "/(?:.*/)?")
     expression = start + "".join(_translate(pattern.removeprefix("/")))
-    return Rule(source, re.compile(expression, re.DOTALL), line.endswith("/"), not line.startswith("!"))
+    return Rule(source, re.compile(expression, _FLAGS), line.endswith("/"), not line.startswith("!"))
 
 
 def _translate(pattern: str) -> Iterator[str]:

@@ -14,6 +14,7 @@ from nacos_core.features.naming.model import Instance
 from nacos_core.tools import remote
 from nacos_core.tools.parser import Parser
 from nacos_core.tools.remote import DONE, REFUSED, connect, print_json, print_line, print_table
+from nacos_core.tools.signals import wait_for_signal
 
 if TYPE_CHECKING:
     from nacos_core.client import Client, Service, ServiceName
@@ -104,7 +105,7 @@ async def _register(args: argparse.Namespace) -> int:
             print_line(f"registered {args.address} as {args.service} at {server}")
         if args.persistent:
             return DONE
-        await remote.wait_for_signal()
+        await wait_for_signal()
         await client.naming.deregister(args.service, ip, port, group=args.group, cluster=args.cluster)
     print(f"deregistered {args.address}", file=sys.stderr)
     return DONE

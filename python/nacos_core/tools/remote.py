@@ -10,7 +10,6 @@ import json
 import logging
 import math
 import os
-import signal
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -27,7 +26,7 @@ from nacos_core.common.printable import escape_json, to_line
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.features.config import rules
-from nacos_core.tools import credentials
+from nacos_core.tools import credentials, signals
 from nacos_core.tools.cli import INTERRUPTED
 from nacos_core.tools.own_node import find_own_node
 from nacos_core.tools.parser import Parser
@@ -269,11 +268,11 @@ def print_message(name: str, text: str, *details: str) -> None:
 
 async def _until_signalled(work: Callable[[], Awaitable[int]], code: int) -> int:
     async def cancel_at_a_signal() -> None:
-        async for _ in signals:
-            tasks.cancel_scope.cancel()
+        await anext(received)
+        tasks.cancel_scope.cancel()
 
     failure: Exception | None = None
-    with anyio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:  # before ``work`` starts
+    with signals.open_receiver() as received:  # before ``work`` starts
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(cancel_at_a_signal)
             try:
@@ -346,11 +345,12 @@ def check_target(path: Path) -> None:
         raise SettingsError(f"{path} is a folder: give the name of a file")
 
 
-async def wait_for_signal() -> None:
-    """Wait for SIGINT or SIGTERM. Among several receivers, only the latest gets the signal."""
-    with anyio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
-        async for _ in signals:
-            return
+async def confirm(question: str) -> bool:
+    """Ask in the terminal, and return whether the answer is yes. Unlike ``input``, this ends at a signal."""
+    print(f"{question} [y/N] ", end="", file=sys.stderr, flush=True)
+    if sys.platform != "win32":  # there, Ctrl-C ends the read itself
+        await anyio.wait_readable(sys.stdin.fileno())
+    return sys.stdin.readline().strip().lower() in ("y", "yes")
 
 
 def print_line(text: str) -> None:

@@ -1,14 +1,55 @@
-"""The file name ``-``: standard input or output, as ``kubectl exec`` and ``docker exec`` pass them."""
+"""The standard streams, and the file name ``-`` for them, as ``kubectl exec`` and ``docker exec`` pass them."""
 
+import errno
+import io
 import os
 import sys
-import tempfile
 from pathlib import Path
-from typing import IO, Final
+from typing import IO, Any, Final
 
 from nacos_core.errors import NacosCoreError, SettingsError
 
+END_KEYS: Final = "Ctrl-Z and Enter" if sys.platform == "win32" else "Ctrl-D"
+"""They end the input from a terminal."""
 _PIECE_BYTES: Final = 1024 * 1024
+
+
+class _WindowsOutput(io.FileIO):
+    """A pipe or a file that behaves as on other systems."""
+
+    def isatty(self) -> bool:
+        """Return False, also for the device NUL."""
+        return False
+
+    def write(self, data: Any, /) -> int:
+        """Write, and raise ``BrokenPipeError`` if the reader has closed the pipe."""
+        try:
+            return super().write(data)
+        except OSError as error:
+            if error.errno == errno.EINVAL:
+                raise BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) from None
+            raise
+
+
+def prepare() -> None:
+    """Make the output of a command UTF-8 with unchanged line ends, in any locale and code page."""
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(encoding="utf-8")
+    if sys.platform != "win32":
+        return
+    if _is_redirected(sys.stdout):
+        output = io.BufferedWriter(_WindowsOutput(sys.stdout.fileno(), "w", closefd=False))
+        sys.stdout = io.TextIOWrapper(output, "utf-8", newline="")
+    if isinstance(sys.stderr, io.TextIOWrapper):
+        sys.stderr.reconfigure(encoding="utf-8", errors="backslashreplace")
+    if _is_redirected(sys.stdin) and sys.stdin.isatty():  # NUL, where nobody answers a question
+        sys.stdin = io.TextIOWrapper(io.BytesIO(), "utf-8")
+
+
+def _is_redirected(stream: Any) -> bool:
+    """Return whether a standard stream of Windows is not the console, and has not been replaced."""
+    buffer = getattr(stream, "buffer", None)
+    return stream in (sys.__stdin__, sys.__stdout__) and isinstance(getattr(buffer, "raw", buffer), io.FileIO)
 
 
 def parse_file(text: str) -> Path | None:
@@ -41,6 +82,8 @@ def write_output(file: IO[bytes]) -> None:
 
 def open_temporary() -> IO[bytes]:
     """Open a file without a name. In a read-only container, only the data folder may have room for it."""
+    import tempfile
+
     try:
         return tempfile.TemporaryFile()
     except FileNotFoundError:

@@ -285,9 +285,7 @@ async def _confirm(args: argparse.Namespace) -> bool:
         return True
     if args.json or sys.stdin is None or not sys.stdin.isatty():
         return False
-    print("Apply this plan? --rename and --skip change it. [y/N] ", end="", file=sys.stderr, flush=True)
-    await anyio.wait_readable(sys.stdin.fileno())  # unlike input(), this ends at a signal
-    return sys.stdin.readline().strip().lower() in ("y", "yes")
+    return await remote.confirm("Apply this plan? --rename and --skip change it.")
 
 
 async def _apply(admin: Admin, args: argparse.Namespace, plan: Extraction) -> dict[str, object]:

@@ -277,6 +277,24 @@ def test_sparse_checkout_prunes_nothing(server: nacos_core.testing.Server, folde
     assert (folder.run("apply", "--prune", "--yes"), "sparse checkout" in folder.errors) == (1, True)
 
 
+@pytest.mark.external
+def test_link_checked_out_as_a_file_is_refused(server: nacos_core.testing.Server, folder: Folder) -> None:
+    """Git for Windows does this by default."""
+    need("git")
+
+    def git(arguments: str) -> None:
+        subprocess.run(["git", *arguments.split()], cwd=folder.path.parent, env=clean_environment(), check=True)
+
+    folder.write({"configs/a.txt": "a"})
+    (folder.path / "configs/b.txt").symlink_to("a.txt")
+    git("init")
+    git("add .")
+    assert folder.run("plan") == 0
+    (folder.path / "configs/b.txt").unlink()
+    git("-c core.symlinks=false checkout -- nacos")
+    assert (folder.run("apply"), "b.txt is a link in Git" in folder.errors) == (2, True)
+
+
 def test_wrong_root_or_group_is_refused(server: nacos_core.testing.Server, folder: Folder) -> None:
     before = read_all(server.url)
     assert (folder.run("export"), folder.run("plan", "--exit-code", "--group", "Pay")) == (0, 2)

@@ -1,0 +1,106 @@
+"""Run these tests with the Windows build of CPython in Wine, against a node of this checkout: ``make test-windows``.
+
+The first argument is the folder that keeps Wine's drive and the interpreter. Further arguments are for pytest.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from support.node_process import NodeProcess, clean_environment
+from windows.programs import NODE_VARIABLE, PASSWORD
+
+HERE = Path(__file__).parent
+PYTHON_VERSION = "3.12"
+ONLY_ON_WINDOWS = ("colorama", "cffi")
+"""Dependencies of the test tools that pip does not download on another system."""
+
+
+def create_node(folder: Path) -> NodeProcess:
+    command = [sys.executable, "-m", "nacos_core"]
+    return NodeProcess(folder, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD}, command=command)
+
+
+def to_windows(path: Path) -> str:
+    return f"Z:{path.absolute()}".replace("/", "\\")
+
+
+class Wine:
+    """A Windows of its own in a folder."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._python = folder / "python" / "python.exe"
+        kept = {name: value for name, value in clean_environment().items() if not name.startswith(("PIP_", "VIRTUAL"))}
+        self._environment = kept | {
+            "WINEPREFIX": str(folder / "wine"),
+            "WINEDEBUG": "-all",
+            # No downloads of .NET and a browser, no debugger, no menus, and no WMI, whose queries can fail.
+            "WINEDLLOVERRIDES": "mscoree=;mshtml=;winedbg.exe=;winemenubuilder.exe=;wbemprox=",
+            "LC_ALL": os.environ.get("NACOS_TEST_WINDOWS_LOCALE", "C.UTF-8"),  # it selects the code page
+            "PYTHONPATH": to_windows(HERE.parent / "support" / "offline"),
+            "DISPLAY": "",
+        }
+
+    def run_python(self, *arguments: str, **environment: str) -> int:
+        """Run the interpreter. Its output passes through a pipe, because Wine cannot use all kinds of files for it."""
+        with subprocess.Popen(
+            ["wine", str(self._python), *arguments],
+            env=self._environment | environment,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        ) as process:
+            assert process.stdout is not None
+            while piece := os.read(process.stdout.fileno(), 4096):
+                sys.stdout.buffer.write(piece)
+                sys.stdout.flush()
+        return process.returncode
+
+    def install(self) -> None:
+        """Install the interpreter and the test tools unless they are there, and the wheel of the working tree."""
+        built, downloads, stamp = (self._folder / name for name in ("built", "downloads", "installed"))
+        shutil.rmtree(built, ignore_errors=True)
+        build = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", str(built)]
+        subprocess.run(build, cwd=HERE.parents[1], check=True)
+        (wheel,) = built.iterdir()
+        tools = HERE / "requirements.txt"
+        wanted = f"{PYTHON_VERSION}\n{tools.read_text()}{(HERE.parents[1] / 'pyproject.toml').read_text()}"
+        if not stamp.exists() or stamp.read_text() != wanted:
+            stamp.unlink(missing_ok=True)
+            shutil.rmtree(self._python.parent, ignore_errors=True)
+            conda = ["micromamba", "create", "--quiet", "--yes", "--channel", "conda-forge", "--platform", "win-64"]
+            subprocess.run([*conda, "--prefix", str(self._python.parent), f"python={PYTHON_VERSION}"], check=True)
+            download = [sys.executable, "-m", "pip", "download", "--quiet", "--dest", str(downloads)]
+            download += ["--platform", "win_amd64", "--python-version", PYTHON_VERSION, "--only-binary", ":all:"]
+            subprocess.run([*download, "--requirement", str(tools), str(wheel), *ONLY_ON_WINDOWS], check=True)
+            self._run_module("ensurepip")
+            self._pip("--find-links", to_windows(downloads), "--requirement", to_windows(tools), to_windows(wheel))
+            stamp.write_text(wanted)
+        else:
+            self._pip("--force-reinstall", "--no-deps", "--no-compile", to_windows(wheel))
+
+    def _pip(self, *arguments: str) -> None:
+        self._run_module("pip", "install", "--quiet", "--no-index", "--no-warn-script-location", *arguments)
+
+    def _run_module(self, *arguments: str) -> None:
+        if self.run_python("-m", *arguments):
+            raise SystemExit(f"make: `python -m {arguments[0]}` has failed in Wine")
+
+
+def main(folder: str, *arguments: str) -> int:
+    Path(folder).mkdir(parents=True, exist_ok=True)
+    wine = Wine(Path(folder).absolute())
+    wine.install()
+    with tempfile.TemporaryDirectory() as data, create_node(Path(data)) as node:
+        options = ["-c", to_windows(HERE / "windows.ini"), to_windows(HERE), *arguments]
+        return wine.run_python("-m", "pytest", *options, **{NODE_VARIABLE: node.address})
+
+
+if __name__ == "__main__":
+    raise SystemExit(main(*sys.argv[1:]))
