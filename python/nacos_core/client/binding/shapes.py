@@ -190,7 +190,7 @@ class Shapes:
             record.fields = self._list_pydantic_fields(origin)
             self.has_settings_class |= _is_settings_class(origin)
             extra = _configure_pydantic(origin).get("extra")
-            is_default = _is_settings_class(origin) and extra == "forbid"  # nobody has asked for that refusal
+            is_default = _is_settings_class(origin) and extra == "forbid"  # the default of BaseSettings
             record.others = "kept" if extra == "allow" else "dropped" if is_default else "shown"
         elif issubclass(origin, msgspec.Struct):
             fields = msgspec.structs.fields(origin)
