@@ -38,6 +38,7 @@ def test_clients_repair_everything_after_a_restart(nacos: Nacos, caplog: pytest.
     caplog.set_level(logging.INFO, "nacos_core.client")
     with ExitStack() as stack:
         client, *providers = (stack.enter_context(nacos.connect()) for _ in range(5))
+        names = stack.enter_context(client.naming.watch("web*"))
         for port, provider in enumerate(providers, 1):
             provider.naming.register(f"web{port}", "127.0.0.1", port)
             provider.naming.register("db", "127.0.0.1", port)
@@ -46,7 +47,6 @@ def test_clients_repair_everything_after_a_restart(nacos: Nacos, caplog: pytest.
         settings = client.config.live("a.yaml", dict, optional=True, on_change=events.append, on_error=events.append)
         configs = stack.enter_context(client.config.watch("a.yaml"))
         services = stack.enter_context(client.naming.subscribe("db"))
-        names = stack.enter_context(client.naming.watch("web*"))
         wait_for(names, lambda found: len(found) == 4)
 
         with nacos.restart():
