@@ -21,12 +21,11 @@ COMMAND = ("-m", "nacos_core")
 PATIENTLY = ("--timeout", str(PATIENCE_S))
 
 _PRESS = """
-import ctypes, signal, sys, time
+import ctypes, signal, sys
 signal.signal(signal.SIGINT, signal.SIG_IGN)
-signal.signal(signal.SIGBREAK, signal.SIG_IGN)
 system = ctypes.windll.kernel32
 system.FreeConsole()
-if not (system.AttachConsole(int(sys.argv[1])) and system.GenerateConsoleCtrlEvent(int(sys.argv[2]), 0)):
+if not (system.AttachConsole(int(sys.argv[1])) and system.GenerateConsoleCtrlEvent(signal.CTRL_C_EVENT, 0)):
     raise ctypes.WinError()
 """
 """Only a process in the same console can send its events."""
@@ -96,7 +95,7 @@ class Program:
 
     def press_ctrl_c(self) -> None:
         if IS_WINDOWS:
-            self._press(signal.CTRL_C_EVENT)
+            subprocess.run([sys.executable, "-c", _PRESS, str(self.process.pid)], check=True)
         else:
             self.process.send_signal(signal.SIGINT)
 
@@ -104,6 +103,3 @@ class Program:
         """Wait for the end. Return the exit code and the rest of the output."""
         code = self.process.wait(PATIENCE_S)
         return code, self.output.read().decode(errors="replace")
-
-    def _press(self, event: int) -> None:
-        subprocess.run([sys.executable, "-c", _PRESS, str(self.process.pid), str(int(event))], check=True)

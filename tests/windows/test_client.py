@@ -89,10 +89,11 @@ def test_settings_and_instances_return_after_an_outage(client: nacos_core.Blocki
         application.naming.register("orders", "10.0.0.7", 80)
         assert settings.value == Shop("hi", 1)
         relay.cut()
-        wait_until(lambda: not client.naming.list("orders").hosts)
+        wait_until(lambda: settings.is_stale and not client.naming.list("orders").hosts)
         client.config.publish("shop.properties", "greeting=你好\r\nsize=2\r\n")
         relay.is_cut = False
         wait_until(lambda: settings.value == Shop("你好", 2) and client.naming.list("orders").hosts)
+        wait_until(lambda: not settings.is_stale)
 
 
 def test_cache_keeps_names_that_windows_reserves_or_folds(closed_port: int) -> None:

@@ -115,3 +115,12 @@ def test_skill_is_published_without_ignored_files() -> None:
     copied = {each.relative_to("copy").as_posix() for each in Path("copy").rglob("*") if each.is_file()}
     assert copied - {".gitignore"} == {"SKILL.md", "docs/说明.md"}
     assert Path("copy/docs/说明.md").read_bytes() == b"c\r\n"
+
+
+def test_skill_with_the_name_of_a_device_is_not_saved_on_windows() -> None:
+    with zipfile.ZipFile("notes.zip", "w") as archive:
+        archive.writestr("SKILL.md", "---\nname: notes\ndescription: Notes\n---\nText\n")
+        archive.writestr("docs/aux.md", "a")
+    assert run("ai", "publish", "skill", "notes.zip").code == 0
+    done = run("ai", "get", "skill", "notes", "--output", "copy")
+    assert (done.code, Path("copy").exists()) == ((2, False) if IS_WINDOWS else (0, True)), done.errors

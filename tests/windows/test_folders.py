@@ -5,6 +5,7 @@ from __future__ import annotations
 import codecs
 import os
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -12,6 +13,11 @@ import nacos_core
 from nacos_core.common.windows_names import is_reserved
 from support.patience import PATIENCE_S
 from windows.programs import IS_WINDOWS, Done, run
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from windows.programs import Program
 
 AUTO = () if IS_WINDOWS else ("--line-ends", "auto")
 """The default of Windows."""
@@ -72,7 +78,7 @@ def test_checkout_with_crlf_changes_only_edited_lines(client: nacos_core.Blockin
     assert {name: folder.read()[name].decode() for name in contents} == contents
     folder.check_out_with_crlf()
     plan = folder.run("plan", "--exit-code", *AUTO)
-    assert (plan.code, "2 of the files count with other line ends" in plan.errors) == (0, True)
+    assert (plan.code, "line ends of 2 of the files" in plan.errors) == (0, True)
     exact = folder.run("plan", "--exit-code", "--line-ends", "exact")
     assert (exact.code, exact.errors.count("differs only in its line ends")) == (5, 2)
 
@@ -131,3 +137,24 @@ def test_prune_keeps_what_the_checkout_cannot_have(client: nacos_core.BlockingCl
     assert folder.run("apply", "--prune", "--yes").code == 0
     assert [bool(client.config.get(name, group="G")) for name in ("local.env", "old.txt")] == [True, False]
     assert {bool(client.config.get(name, group=group)) for group, name in RESERVED} == {IS_WINDOWS}
+
+
+IN_A_TERMINAL = """
+import os, sys
+from nacos_core.cli import main
+sys.stdin = open(os.open("CONIN$", os.O_RDWR) if sys.platform == "win32" else os.openpty()[1])
+sys.exit(main(["config", "apply", "nacos", "--prune", "--timeout", "60"]))
+"""
+
+
+def test_ctrl_c_at_the_question_applies_nothing(
+    client: nacos_core.BlockingClient, folder: Folder, start: Callable[..., Program]
+) -> None:
+    client.config.publish("old.txt", "a")
+    folder.write({"new.txt": b"a"})
+    program = start("-c", IN_A_TERMINAL)
+    program.read_until("The apply removes it")
+    assert program.output.read(len("Remove 1")) == b"Remove 1"
+    program.press_ctrl_c()
+    assert program.finish() == (130, " from the server? [y/N] ")
+    assert (client.config.get("old.txt").content, client.config.get("new.txt")) == ("a", None)

@@ -40,7 +40,7 @@ class Wine:
         self._environment = kept | {
             "WINEPREFIX": str(folder / "wine"),
             "WINEDEBUG": "-all",
-            # No downloads of .NET and a browser, no debugger, no menus, and no WMI, whose queries can fail.
+            # No downloads of .NET and a browser, no debugger, no menus, and no WMI, which crashes the module ``platform``.
             "WINEDLLOVERRIDES": "mscoree=;mshtml=;winedbg.exe=;winemenubuilder.exe=;wbemprox=",
             "LC_ALL": os.environ.get("NACOS_TEST_WINDOWS_LOCALE", "C.UTF-8"),  # it selects the code page
             "PYTHONPATH": to_windows(HERE.parent / "support" / "offline"),

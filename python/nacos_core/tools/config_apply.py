@@ -167,7 +167,7 @@ def _find_accidents(found: Plan) -> Iterator[str]:
             remedy = "`* -text` in .gitattributes keeps them, and `--line-ends auto` ignores them"
             yield f"{step.name} differs only in its line ends: {remedy}"
     if count := found.other_line_ends_count:
-        yield f"{count} of the files count with other line ends than they have: `--line-ends exact` keeps theirs"
+        yield f"the line ends of {count} of the files are converted: `--line-ends exact` keeps them"
 
 
 async def _find_releases(server: Server, found: Plan) -> list[str]:

@@ -348,9 +348,7 @@ def check_target(path: Path) -> None:
 async def confirm(question: str) -> bool:
     """Ask in the terminal, and return whether the answer is yes. Unlike ``input``, this ends at a signal."""
     print(f"{question} [y/N] ", end="", file=sys.stderr, flush=True)
-    if sys.platform != "win32":  # there, Ctrl-C ends the read itself
-        await anyio.wait_readable(sys.stdin.fileno())
-    return sys.stdin.readline().strip().lower() in ("y", "yes")
+    return (await signals.read_line()).strip().lower() in ("y", "yes")
 
 
 def print_line(text: str) -> None:

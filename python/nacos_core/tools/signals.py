@@ -9,6 +9,9 @@ import anyio
 
 if sys.platform == "win32":
     import asyncio
+    import os
+    import threading
+    from concurrent.futures import Future
 
     @contextmanager
     def open_receiver() -> Iterator[AsyncIterator[int]]:
@@ -29,11 +32,30 @@ if sys.platform == "win32":
             for each, handler in earlier.items():
                 signal.signal(each, handler)
 
+    async def read_line() -> str:
+        """Read a short answer from the console. Only a thread can wait for it, which must not delay the exit."""
+        line = Future[bytes]()
+        line.set_running_or_notify_cancel()
+
+        def read() -> None:
+            try:  # not through ``sys.stdin``, whose lock the interpreter needs at its end
+                line.set_result(os.read(sys.stdin.fileno(), 1024))
+            except OSError as error:
+                line.set_exception(error)
+
+        threading.Thread(target=read, daemon=True).start()
+        return (await asyncio.wrap_future(line)).decode(errors="replace")
+
 else:
 
     def open_receiver() -> AbstractContextManager[AsyncIterator[int]]:
         """Receive the signals."""
         return anyio.open_signal_receiver(signal.SIGINT, signal.SIGTERM)
+
+    async def read_line() -> str:
+        """Read a line from the terminal, so that a signal can cancel the wait."""
+        await anyio.wait_readable(sys.stdin.fileno())
+        return sys.stdin.readline()
 
 
 async def wait_for_signal() -> None:
