@@ -62,8 +62,8 @@ class Program:
 
             ctypes.windll.kernel32.SetConsoleCtrlHandler(None, False)  # children inherit that Ctrl-C is ignored
             options["creationflags"] = subprocess.CREATE_NO_WINDOW
-        else:  # a shell ignores SIGINT in its background jobs
-            options["preexec_fn"] = lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)
+        elif signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # in a background job of a shell
+            signal.signal(signal.SIGINT, signal.default_int_handler)
         self.process = subprocess.Popen(
             [sys.executable, "-u", *arguments],
             stdin=subprocess.DEVNULL,

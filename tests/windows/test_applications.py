@@ -93,9 +93,9 @@ def test_application_is_called_by_name_until_ctrl_c(
             wait_until(lambda: http.get("http://orders/").json() == "hi")
     finally:
         server.press_ctrl_c()  # a kill would leave the workers
+        _, output = server.finish()
+    assert "Finished server process" in output
     wait_until(lambda: not client.naming.list("orders").hosts)
-    server.read_until("Finished server process")
-    server.finish()
 
 
 def test_application_serves_on_after_it_has_left(

@@ -5,6 +5,7 @@ The first argument is the folder that keeps Wine's drive and the interpreter. Fu
 
 from __future__ import annotations
 
+import locale
 import os
 import shutil
 import subprocess
@@ -17,6 +18,8 @@ from windows.programs import NODE_VARIABLE, PASSWORD
 
 HERE = Path(__file__).parent
 PYTHON_VERSION = "3.12"
+LOCALE = os.environ.get("NACOS_TEST_WINDOWS_LOCALE", "C.UTF-8")
+"""It selects the code page."""
 ONLY_ON_WINDOWS = ("colorama", "cffi")
 """Dependencies of the test tools that pip does not download on another system."""
 
@@ -40,9 +43,9 @@ class Wine:
         self._environment = kept | {
             "WINEPREFIX": str(folder / "wine"),
             "WINEDEBUG": "-all",
-            # No downloads of .NET and a browser, no debugger, no menus, and no WMI, which crashes the module ``platform``.
+            # No .NET, browser, debugger or menus, and no WMI, which crashes the module ``platform``.
             "WINEDLLOVERRIDES": "mscoree=;mshtml=;winedbg.exe=;winemenubuilder.exe=;wbemprox=",
-            "LC_ALL": os.environ.get("NACOS_TEST_WINDOWS_LOCALE", "C.UTF-8"),  # it selects the code page
+            "LC_ALL": LOCALE,
             "PYTHONPATH": to_windows(HERE.parent / "support" / "offline"),
             "DISPLAY": "",
         }
@@ -94,6 +97,10 @@ class Wine:
 
 
 def main(folder: str, *arguments: str) -> int:
+    try:
+        locale.setlocale(locale.LC_CTYPE, LOCALE)
+    except locale.Error:  # Wine would allow only ASCII in file names
+        raise SystemExit(f"make: the locale {LOCALE} is not installed: generate it with locale-gen") from None
     Path(folder).mkdir(parents=True, exist_ok=True)
     wine = Wine(Path(folder).absolute())
     wine.install()
