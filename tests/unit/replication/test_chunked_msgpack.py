@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 import pytest
 
+from nacos_core import _core
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.replication import chunked_msgpack
 from nacos_core.replication.stream import PIECE_BYTES, Stream
@@ -54,10 +55,8 @@ def test_values_of_every_type_are_read_one_by_one_or_as_a_list() -> None:
 
 
 def test_long_list_is_never_read_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    lengths, find = [], chunked_msgpack.find_whole_values
-    monkeypatch.setattr(
-        chunked_msgpack, "find_whole_values", lambda data, count: lengths.append(len(data)) or find(data, count)
-    )
+    lengths, find = [], _core.find_whole_values
+    monkeypatch.setattr(_core, "find_whole_values", lambda data, count: lengths.append(len(data)) or find(data, count))
     items = [bytes(1000)] * 5000
     assert len(chunked_msgpack.read_value(Stream.of(msgspec.msgpack.encode(items)), list[bytes])) == len(items)
     assert max(lengths) == PIECE_BYTES
