@@ -6,6 +6,7 @@ import os
 import random
 import subprocess
 import sys
+import threading
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -135,6 +136,20 @@ def test_trio_schedules_deterministically() -> None:
     orders = {run_once() for _ in range(10)}
     assert len(orders) == 1
     assert (getattr(_run, scheduling.SWITCH), getattr(_run, scheduling.RNG)) == before
+
+
+def test_trio_in_another_thread_draws_no_seeded_numbers() -> None:
+    """The server of the pytest fixtures runs in such a thread until the last test has ended."""
+    rng = random.Random(1)
+
+    async def main() -> bool:
+        before = rng.getstate()
+        other = threading.Thread(target=trio.run, args=(trio.lowlevel.checkpoint,))
+        other.start()
+        other.join()
+        return rng.getstate() == before
+
+    assert scheduling.run(main, rng, trio.abc.Instrument())
 
 
 class IsolatedLeader:

@@ -1,5 +1,6 @@
 """Deterministic scheduling of trio tasks by a seed, with simulated time."""
 
+import threading
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
 from random import Random
@@ -19,11 +20,22 @@ SWITCH, RNG = "_ALLOW_DETERMINISTIC_SCHEDULING", "_r"
 """Internal names of trio for deterministic scheduling. The tests of trio use them, too."""
 
 
+class _ThreadRandom:
+    """Gives only this thread the seeded numbers. All loops of trio in a process share one generator."""
+
+    def __init__(self, seeded: Random, others: Random) -> None:
+        self._seeded, self._others = seeded, others
+        self._thread = threading.get_ident()
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self._seeded if threading.get_ident() == self._thread else self._others, name)
+
+
 def run(main: Callable[[], Awaitable[Result]], rng: Random, instrument: trio.abc.Instrument) -> Result:
     """Run ``main`` like ``trio.run``, with simulated time from 0. ``rng`` determines the order of ready tasks."""
     before = {name: getattr(_run, name) for name in (SWITCH, RNG)}
     setattr(_run, SWITCH, True)
-    setattr(_run, RNG, rng)
+    setattr(_run, RNG, _ThreadRandom(rng, before[RNG]))
     try:
         clock = trio.testing.MockClock(autojump_threshold=0.0)
         return trio.run(main, clock=clock, instruments=[_Pauses(), instrument])
