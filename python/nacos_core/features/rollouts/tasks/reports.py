@@ -66,7 +66,7 @@ class Reporter:
         await self._add_outcomes(report, rollout)
         self._notes.note_running(now := trio.current_time())  # a pause may have begun during this report
         report.was_disturbed, report.is_unsettled = notes.was_disturbed, self._notes.is_unsettled(now)
-        return [(msgspec.json.encode(report).decode(),)]
+        return [(msgspec.json.encode(report, order="deterministic").decode(),)]  # simulations compare the bytes
 
     async def _add_readers(self, report: Report, rollout: Rollout, notes: RoundNotes) -> None:
         """Add the clients that have got the new version, but are not in the baseline."""
