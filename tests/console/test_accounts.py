@@ -93,7 +93,8 @@ def test_access_token_is_shown_once_and_revoked(guarded: NodeProcess, accounts: 
     enter(page, "nacos", ADMINISTRATOR_PASSWORD)
     page.get_by_role("button", name="New token").click()
     dialog = page.get_by_role("dialog")
-    page.keyboard.type(name)  # the first field has the focus
+    expect(dialog.locator("input").first).to_be_focused()
+    page.keyboard.type(name)
     dialog.get_by_label("Role").fill("ROLE_READ_ALL")
     assert accessibility_errors(page) == []
     page.keyboard.press("Tab")

@@ -2,7 +2,7 @@
 
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useEffect, useId, useRef, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { titleOf, toApiError } from "./data";
 import { TextField } from "./fields";
 import { IconButton } from "./icon_button";
@@ -30,7 +30,8 @@ interface DialogProps {
 export function Dialog({ title, namespace, onClose, children, actions, isWide }: DialogProps) {
   const element = useRef<HTMLDialogElement>(null);
   const id = useId();
-  useEffect(() => {
+  // An ordinary effect would run a frame later, and keys that are pressed meanwhile would be lost.
+  useLayoutEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
     // The browser would choose the close button.
