@@ -209,6 +209,7 @@ class Node:
             send=self._cluster.send_now if self._cluster is not None else lambda messages: None,
             process_events=self._process_events,
             synced=self._remember_cluster,
+            send_responses=self._flush if self._cluster is None else None,
             run_in_thread=runtime.run_in_thread,
             supervisor=self._supervisor,
             stalls=self._stalls,

@@ -179,8 +179,9 @@ class Writes:
             unchecked = [step.handle for step in passed if step.handle and not step.check_all]
             self._after_bulk_checks[origin] = unchecked + log
         of_requests = [step for step in self._steps if step.handle and "request" in STAGES[step.stage]]
-        self._batch_checks = [step.passes_batch for step in of_requests if step.passes_batch]
-        self.takes_batches = len(self._batch_checks) == len(of_requests)
+        batch_checks = [step.passes_batch for step in of_requests if step.passes_batch]
+        self.takes_batches = len(batch_checks) == len(of_requests)
+        self._batch_checks = [check for check in batch_checks if check is not passes_every_batch]
 
     def stop(self) -> None:
         """End the writes that wait in a step. Call this after Raft has stopped."""

@@ -82,6 +82,8 @@ class RaftDriver:
         send: passes messages, each with its receiver, to the transport; they may be lost.
         process_events: calls ``process_events`` of this driver, and then notifies clients of the changes.
         synced: called after each sync, before the messages that waited for it are sent.
+        send_responses: writes the waiting responses to their clients. With it, writes are completed as soon as they are
+            applied, and the remaining work overlaps with the responses. None in a cluster, where they must be visible.
         run_in_thread: runs slow functions.
         supervisor: handles unexpected errors.
         stalls: receives the times of timers, syncs and writes, to explain delays.
@@ -99,6 +101,7 @@ class RaftDriver:
         send: "Callable[[list[tuple[str, ReplicaMessage]]], None]",
         process_events: Callable[[], None],
         synced: Callable[[], None],
+        send_responses: Callable[[], None] | None,
         run_in_thread: "ThreadRunner",
         supervisor: "Supervisor",
         stalls: "Stalls | None" = None,
@@ -113,6 +116,7 @@ class RaftDriver:
         self._send = send
         self._process_events = process_events
         self._synced = synced
+        self._send_responses = send_responses
         self._stalls = stalls
         self._has_listeners = has_listeners
         self._now = trio.lowlevel.current_clock().current_time  # a third of the cost of trio.current_time
@@ -172,7 +176,7 @@ class RaftDriver:
             self.replica.propose_all(entries, completes, self._now())
 
     def take_results(self, writes: "Sequence[PendingWrite]", results: "Sequence[Outcome | NacosCoreError]") -> None:
-        """Complete writes that have failed. Those that were applied wait until they are visible. See ``Deliver``."""
+        """Complete writes, or keep them until the other members have applied them too. See ``Deliver``."""
         since, proposed = self._applying_since, writes[0].expires_at - WRITE_WAIT_SECONDS
         if since - proposed >= limits.DELAY_SECONDS and since != self._delay_recorded_at:
             self._delay_recorded_at = since  # the first command of a batch has waited longest
@@ -180,8 +184,12 @@ class RaftDriver:
         pairs = zip(writes, results, strict=True)
         if isinstance(results[0], NacosCoreError):
             _complete_all(pairs)
-        else:
+        elif self._send_responses is None:
             self._invisible_outcomes.append((self.replica.last_applied, pairs, since))
+        else:
+            self.completed_write_applied_at = since
+            _complete_all(pairs)
+            self._supervisor.attempt("clients", self._send_responses)
 
     def read(self, confirmed: Callable[[NacosCoreError | None], None]) -> None:
         """Queue a linearizable read until ``flush``. Read the stores when ``confirmed`` is called with None."""

@@ -218,6 +218,8 @@ class Leader:
         return index >= self.term_start_index
 
     def _majority_match_index(self) -> int:
+        if not self.progress:
+            return self._synced_index
         server = self._server
         own_id = server.state.node_id
         matches = [

@@ -142,9 +142,9 @@ class Machine:
                 self._handle_message(event.sender_id, event.message, now)
             case LogSynced():
                 self._log_synced(event.index, event.ticket, now)
-            case Proposed(payloads):
+            case Proposed():
                 if self.leading is not None:
-                    self.leading.propose(payloads, now)
+                    self.leading.propose(event.payloads, now)
                 else:
                     server.effects.append(ProposalRefused())
             case Tick():

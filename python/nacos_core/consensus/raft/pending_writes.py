@@ -54,7 +54,8 @@ def deliver_at_once(writes: Sequence[PendingWrite], results: Sequence[Outcome | 
 class PendingWrites:
     """The pending writes of this node, in order of their sequence numbers.
 
-    The methods for several writes loop with ``map``, which runs no Python code for each write.
+    The methods for several writes loop with ``map``, which runs no Python code for each write. For a lone write, making
+    these iterators costs more than the method for one.
     """
 
     def __init__(self, deliver: Deliver = deliver_at_once) -> None:
@@ -81,6 +82,9 @@ class PendingWrites:
 
     def add_all(self, commands: Sequence[bytes], completes: Sequence[Complete], now: float) -> None:
         """Queue all these writes, or refuse them all."""
+        if len(commands) == 1:
+            self.add(commands[0], completes[0], now)
+            return
         writes = map(PendingWrite, map(msgspec.Raw, commands), completes, repeat(now + WRITE_WAIT_SECONDS))
         waiting_bytes = self._waiting_bytes + sum(map(len, commands))
         if waiting_bytes > PROPOSALS_BYTES_MAX:
@@ -158,6 +162,9 @@ class PendingWrites:
 
     def applied_all(self, sequences: Sequence[int], outcomes: Sequence[Outcome]) -> None:
         """Complete those of these writes that are still pending."""
+        if len(sequences) == 1:
+            self.applied(sequences[0], outcomes[0])
+            return
         found = list(map(self.open.pop, sequences, repeat(None)))
         if writes := list(filter(None, found)):
             self._waiting_bytes -= sum(map(len, map(_command_of, writes)))

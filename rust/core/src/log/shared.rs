@@ -315,8 +315,8 @@ impl Shared {
             let closing = inner.closing;
             drop(inner);
             if has_result {
+                self.raise(); // first, because clients wait for it, and each of the two is a system call
                 self.done.notify_all();
-                self.raise();
             }
             match work {
                 // `work` is dropped here, before the log evicts its chunks. So the log is the last owner of the buffers
