@@ -318,6 +318,11 @@ class Node:
         """Return the replicated state of this node, for tests."""
         return self._state_machine
 
+    @property
+    def pushes(self) -> Pushes:
+        """Return the notifications of this node's clients, for tests."""
+        return self._pushes
+
     def process_events(self) -> None:
         """Notify clients of changes that were made directly in ``hub`` or ``state_machine``."""
         self._process_events()

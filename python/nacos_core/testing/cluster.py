@@ -159,6 +159,16 @@ class RunningCluster:
         ):
             raise TimeoutError(f"the members did not agree on a leader within {_PATIENCE_SECONDS:g} s")
 
+    async def reveal_changes(self) -> None:
+        """Settle, and wait until each member tells its listeners of all changes that it has applied."""
+        await self.settle()
+        if not await self.clock.skip_pauses(
+            lambda: not any(node.pushes.holds_changes_back for node in self.nodes.nodes),
+            skipped_seconds=_SKIPPED_SECONDS,
+            real_seconds=_PATIENCE_SECONDS,
+        ):
+            raise TimeoutError(f"the members did not apply all changes within {_PATIENCE_SECONDS:g} s")
+
     def _is_settled(self) -> bool:
         return all(self._is_member_settled(number) for number in self.nodes.numbers)
 
@@ -271,7 +281,7 @@ class Cluster:
         from nacos_core.client import catching_up  # a cluster starts faster without the client
 
         __tracebackhide__ = True
-        self._background.wait_for(self._running.settle())
+        self._background.wait_for(self._running.reveal_changes())
         catching_up.wait_for_clients(self.addresses, timeout_seconds)
 
 

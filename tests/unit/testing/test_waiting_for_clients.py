@@ -10,6 +10,7 @@ import pytest
 
 import nacos_core
 import nacos_core.testing
+from nacos_core.server.push.driver import Pushes
 from support.client_runs import run
 from support.patience import PATIENCE_S
 from support.ports import closed_address
@@ -82,11 +83,15 @@ def test_asynchronous_test_waits_in_a_thread(nacos_server, wait, backend: str) -
     run(backend, work)
 
 
-def test_clients_of_a_cluster_have_the_change_of_another_member(nacos_cluster) -> None:
-    with nacos_core.connect(nacos_cluster.addresses[2], request_timeout_seconds=PATIENCE_S) as client:
+@pytest.mark.parametrize("is_watch_late", [False, True])
+def test_clients_of_a_cluster_have_the_change_of_another_member(nacos_cluster, monkeypatch, is_watch_late) -> None:
+    if is_watch_late:  # a follower without listeners learns only from the next heartbeat that it may tell them
+        monkeypatch.setattr(Pushes, "has_listeners", lambda pushes: False)
+    follower = (nacos_cluster.leader() + 1) % 3
+    with nacos_core.connect(nacos_cluster.addresses[follower], request_timeout_seconds=PATIENCE_S) as client:
         settings = client.config.live("a.yaml", dict, optional=True)
         for number in range(10):
-            nacos_cluster[number % 2].config.publish("a.yaml", f"fee: {number}")
+            nacos_cluster[(follower + 1 + number % 2) % 3].config.publish("a.yaml", f"fee: {number}")
             nacos_cluster.wait_for_clients(timeout_seconds=PATIENCE_S)
             assert settings.value == {"fee": number}
 

@@ -246,6 +246,11 @@ class Pushes:
         self._hold_back(grays, contents)
         return bool(self._watchers or self._long_polls or self._hub.configs.select_listened(grays + contents))
 
+    @property
+    def holds_changes_back(self) -> bool:
+        """Return whether listeners may not hear of some applied change yet."""
+        return bool(self._changed_configs)
+
     def _hold_back(self, grays: list[Key], contents: list[Key]) -> None:
         """Hide changes from listeners until all members have applied them, because they may read from any member."""
         index = self._applied_index()
