@@ -33,7 +33,7 @@ BLOCKS: dict[Any, str] = {
 """Statements for functions that return a context manager, by the type in their signature."""
 
 
-INTERNAL = ("cluster", "hub", "process_events", "raft", "standing", "state_machine")
+INTERNAL = ("cluster", "hub", "process_events", "pushes", "raft", "standing", "state_machine")
 """Members of a node that only this project uses."""
 HTTP_METHODS = ("handle_request", "handle_async_request", "close", "aclose", "send")
 HTTP_METHODS += ("build_connection_pool_key_attributes",)
