@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+
 import pytest
 
 from nacos_core.system.spinning import WASTED_SHARE_MAX, Spinner
@@ -31,6 +33,12 @@ class Machine:
             self.now += self._poll_seconds
             self.spun_seconds += self._poll_seconds
         return EVENTS if self.now >= self._due_at else []
+
+
+@pytest.fixture(autouse=True)
+def _no_real_yield(monkeypatch):
+    """On a busy machine, each real one takes a time slice."""
+    monkeypatch.setattr(os, "sched_yield", lambda: None)
 
 
 def test_early_events_need_no_sleep():
