@@ -2,6 +2,7 @@
 
 import gc
 import os
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -32,6 +33,14 @@ settings.load_profile("project")
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(support.skips, "support.skips")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _nested_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """A pytest that a test starts would otherwise delete the folders of earlier runs, which can take minutes."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path_factory.getbasetemp()))
+        yield
 
 
 @pytest.hookimpl(optionalhook=True)

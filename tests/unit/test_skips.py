@@ -38,6 +38,7 @@ def run(folder: Path, options: tuple[str, ...], ci: str) -> subprocess.Completed
     for name, text in FILES.items():
         (folder / name).write_text(text)
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    kept["PYTEST_DEBUG_TEMPROOT"] = os.environ["PYTEST_DEBUG_TEMPROOT"]
     path = os.pathsep.join([str(Path(__file__).parents[1]), kept["PYTHONPATH"]])
     return subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "support.skips", "--continue-on-collection-errors", *options],
