@@ -27,6 +27,35 @@ StartNode = Callable[..., "NodeProcess"]
 """Function that starts a node with these arguments in its own folder."""
 
 
+class _Output:
+    """Standard output of one process. After a restart, its reader may still run beside that of the next process."""
+
+    def __init__(self, descriptor: int) -> None:
+        self.lines: list[str] = []
+        self._has_ended = False
+        self._changed = threading.Condition()
+        self.reader = threading.Thread(target=self._read, args=(descriptor,), daemon=True)
+        self.reader.start()
+
+    def wait_until_ready(self) -> bool:
+        """Return whether the process has reported in time that it is ready, and has not ended since."""
+        with self._changed:
+            is_in_time = self._changed.wait_for(
+                lambda: any("ready in" in line for line in self.lines) or self._has_ended, PATIENCE_S
+            )
+            return is_in_time and not self._has_ended
+
+    def _read(self, descriptor: int) -> None:
+        with open(descriptor, "rb") as lines:
+            for line in lines:
+                with self._changed:
+                    self.lines.append(line.decode(errors="replace").rstrip("\n"))
+                    self._changed.notify_all()
+        with self._changed:
+            self._has_ended = True
+            self._changed.notify_all()
+
+
 class NodeProcess:
     """`python -m nacos_core` in its own folder. Ports and data stay the same after restarts."""
 
@@ -52,7 +81,6 @@ class NodeProcess:
         self._command = list(command)
         """Empty: fork a process that has imported the package, which saves most of a start."""
         self._process: subprocess.Popen[bytes] | ForkedProcess | None = None
-        self._printed = threading.Condition()
 
     @property
     def data(self) -> Path:
@@ -94,12 +122,9 @@ class NodeProcess:
         """Start the node and wait until it reports that it is ready."""
         began = time.monotonic()
         self.launch()
-        with self._printed:
-            ready = self._printed.wait_for(
-                lambda: any("ready in" in line for line in self.lines) or self._ended, PATIENCE_S
-            )
+        is_ready = self._output.wait_until_ready()
         self.start_s = time.monotonic() - began
-        if not ready or self._ended:
+        if not is_ready:
             self.kill()
             raise RuntimeError(f"not ready; printed {self.lines}; errors: {self.errors[-3000:]}")
         if not self.port:
@@ -127,20 +152,8 @@ class NodeProcess:
                     streams = [stream.fileno() for stream in (nothing, output, errors)]
                     arguments = command[len(COMMAND) :]
                     self._process = ForkedProcess(arguments, self.folder, self.environment, streams)
-        self.lines = []
-        self._ended = False
-        self._reader = threading.Thread(target=self._read, args=(reading,), daemon=True)
-        self._reader.start()
-
-    def _read(self, output: int) -> None:
-        with open(output, "rb") as lines:
-            for line in lines:
-                with self._printed:
-                    self.lines.append(line.decode(errors="replace").rstrip("\n"))
-                    self._printed.notify_all()
-        with self._printed:
-            self._ended = True
-            self._printed.notify_all()
+        self._output = _Output(reading)
+        self.lines = self._output.lines
 
     def kill(self) -> None:
         """Kill the process with SIGKILL, so that it writes nothing more."""
@@ -149,7 +162,7 @@ class NodeProcess:
 
     def _reap(self, within_s: float) -> int:
         code = self.process.wait(within_s)
-        self._reader.join(PATIENCE_S)
+        self._output.reader.join(PATIENCE_S)
         return code
 
     def end(self, by: signal.Signals = signal.SIGTERM, within_s: float = PATIENCE_S) -> tuple[int, float]:
