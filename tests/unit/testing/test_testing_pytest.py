@@ -22,8 +22,9 @@ def run_pytest(folder: Path, *options: str, code: int = 0, **files: str) -> str:
     """Run pytest in a new project that consists of these test files, and return its output."""
     for name, text in files.items():
         (folder / f"{name}.py").write_text(text)
+    # Without a temporary folder of its own, pytest cleans up after other runs, and their files can cause warnings.
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "-W", "error", *options],
+        [sys.executable, "-m", "pytest", "-W", "error", f"--basetemp={folder / '.temporary'}", *options],
         cwd=folder,
         env=os.environ | {"PYTEST_ADDOPTS": " ".join(f"-pno:{name}" for name in _UNUSED)},  # also for the workers
         capture_output=True,
