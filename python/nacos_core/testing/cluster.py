@@ -272,7 +272,10 @@ class Cluster:
         self._background.wait_for(self._running.partition([]))
 
     def advance(self, *, seconds: float) -> None:
-        """Let time pass for the data of the cluster, as ``Server.advance`` does. A minute takes about two seconds."""
+        """Let time pass for the data of the cluster, as ``Server.advance`` does. A minute takes about two seconds.
+
+        The members answer requests meanwhile, so clients can renew their locks.
+        """
         steps = max(ceil(seconds / _STEP_SECONDS), 1)
         self._background.wait_for(self._running.clock.pass_time(seconds, steps))
 

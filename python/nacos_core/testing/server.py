@@ -58,7 +58,10 @@ class RunningNode:
             ValueError: the time is negative.
         """
         # At least 1 s in each step, because many timeouts are checked every second.
-        await self.clock.pass_time(seconds, steps=min(max(int(seconds), 1), _STEPS_COUNT))
+        steps = min(max(int(seconds), 1), _STEPS_COUNT)
+        await wait_until_idle()  # requests that have arrived belong to the time before
+        with self.traffic.holding_requests():  # a renewal between two steps would outlast the skipped time
+            await self.clock.pass_time(seconds, steps)
 
     async def reset(self) -> None:
         """Restore the data with which the node started."""
@@ -162,7 +165,8 @@ class Server(ServerNode):
     def advance(self, *, seconds: float) -> None:
         """Let time pass for the data of the server, without waiting.
 
-        Beats, locks, tokens and other timeouts expire before this method returns. Connections of clients stay open.
+        Beats, locks, tokens and other timeouts expire before this method returns. Connections of clients stay open,
+        and their requests wait until the time has passed.
         """
         self._background.wait_for(self._running.advance(seconds))
 

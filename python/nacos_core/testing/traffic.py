@@ -4,6 +4,7 @@ import os
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
@@ -50,7 +51,7 @@ _WITHOUT_LEADER: Final = frozenset({Effect.NO_LEADER})
 class Traffic:
     """The requests of one node, oldest first, and its faults. Pass it to the node as ``Runtime(traffic=...)``.
 
-    All methods may be called from any thread.
+    Tests may call its methods from any thread.
     """
 
     def __init__(self) -> None:
@@ -115,6 +116,17 @@ class Traffic:
         else:
             confirm(confirmed)
 
+    @contextmanager
+    def holding_requests(self) -> Iterator[None]:
+        """Keep new requests waiting until the block ends. Only the event loop of the node may call this."""
+        node = self._attached_node()
+        node.hold_requests()
+        try:
+            yield
+        finally:
+            node.release_requests()
+            node.process_events()
+
     def _require_leader(self, write: Write) -> bool:
         if any(self.faults.take(_WITHOUT_LEADER)):
             raise NotReady("no leader accepts writes at the moment, try again later")
@@ -142,9 +154,12 @@ class Traffic:
         return "\n  ".join([f"{title}. The latest of {len(self._requests)} requests:", *map(str, latest)])
 
     def _expire_tokens(self) -> None:
+        self._attached_node().expire_tokens()
+
+    def _attached_node(self) -> "_Interceptor":
         if self._node is None:
             raise RuntimeError("no node uses this object yet: pass it as Runtime(traffic=...)")
-        self._node.expire_tokens()
+        return self._node
 
 
 class _Interceptor:
@@ -163,14 +178,14 @@ class _Interceptor:
         self._context = context
         self._connections = context.hub.connections
         self._nursery = nursery
-        self._process_events = process_events
+        self.process_events = process_events
         self._thread = threading.get_ident()
         self._loop = trio.lowlevel.current_trio_token()
         self._clients: dict[int, ConnectionReady] = {}
         self._pushes: dict[tuple[int, int], Request] = {}
         """Latest pushes without an acknowledgement, by connection and request id."""
-        self._held: list[RequestShown] | None = None
-        """Requests that arrived while the key of the tokens changes; None: it does not change."""
+        self._holds_count = 0
+        self._held: list[RequestShown] = []
         handlers[_core.RequestShown] = self._receive
         handlers[_core.PushShown] = self._push
         _filter(handlers, _core.PushAcknowledged, self._keeps_acknowledgement)
@@ -193,16 +208,14 @@ class _Interceptor:
         done = threading.Event()
 
         def complete(result: object) -> None:
-            held, self._held = self._held, None
-            for event in held or ():
-                self._receive(event)
+            self.release_requests()
             results.append(result)
             done.set()
 
         def propose() -> None:
-            self._held = []
+            self.hold_requests()
             self._context.writes.propose_as("node", command, complete)
-            self._process_events()
+            self.process_events()
 
         if self.is_own_thread():
             propose()
@@ -215,8 +228,19 @@ class _Interceptor:
 
     # --- requests
 
+    def hold_requests(self) -> None:
+        """Keep new requests waiting. Each call needs its own ``release_requests``."""
+        self._holds_count += 1
+
+    def release_requests(self) -> None:
+        """End one hold. After the last one, pass the requests on in their order."""
+        self._holds_count -= 1
+        held, self._held = self._held, []
+        for event in held:
+            self._receive(event)
+
     def _receive(self, event: "RequestShown") -> None:
-        if self._held is not None:
+        if self._holds_count:
             self._held.append(event)
             return
         sent = event.request
@@ -248,7 +272,7 @@ class _Interceptor:
     async def _apply_later(self, seconds: float, sent: Sent, faults: Iterator[Fault]) -> None:
         await trio.sleep(seconds)
         self._apply(sent, faults)
-        self._process_events()
+        self.process_events()
 
     def _refuse(self, sent: Sent, message: str) -> None:
         if isinstance(sent, _core.HttpRequest):

@@ -7,6 +7,9 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
+from contextlib import closing
+from http.client import HTTPConnection
+from itertools import count
 from typing import TYPE_CHECKING
 
 import pytest
@@ -90,6 +93,24 @@ def test_locks_expire(server) -> None:
     server.advance(seconds=2)
     assert server.locks.holder("report") is None
     assert server.locks.acquire("report") > token
+
+
+def test_request_during_an_advance_arrives_after_it(server, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A renewal or a beat in the middle would keep alive what the test wants to expire."""
+    clock = server._running.clock
+    postpone, skips, before_ms = clock.on_skip, count(), clock.wall_ms()
+
+    def send_after_first_skip(milliseconds: int) -> None:
+        postpone(milliseconds)
+        if next(skips) == 0:
+            connection.request("GET", "/nacos/v1/cs/configs?dataId=a&group=g")
+            time.sleep(0.2)  # the event loop finds the request before it skips again
+
+    with closing(HTTPConnection(server.address, timeout=PATIENCE_S)) as connection:
+        monkeypatch.setattr(clock, "on_skip", send_after_first_skip)
+        server.advance(seconds=3600)
+        assert connection.getresponse().status == 403
+    assert server.wait_for("config.get").time_ms >= before_ms + 3_600_000
 
 
 def test_tokens_expire(server) -> None:
