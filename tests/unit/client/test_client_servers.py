@@ -148,9 +148,10 @@ async def ask_to_leave(server: str | None) -> None:
         assert answer.status_code == 200, answer.text
 
 
-async def wait_for_new_connection(client: Client) -> None:
-    """Wait without a pause, so that the caller sees the state directly after the change."""
-    before = client._session._current
+async def make_move(client: Client) -> None:
+    """Let its server send the client away. Wait without a pause, so that the caller sees the state directly after."""
+    before = client._session._current  # the client may have moved before the server responds
+    await ask_to_leave(client.server)
     with anyio.fail_after(PATIENCE_S):
         while client._session._current is before:
             await anyio.lowlevel.checkpoint()
@@ -165,8 +166,7 @@ def test_client_moves_when_server_rebalances(backend: str, node: NodeThread, tmp
             await client.naming.register_batch("t", [Instance(ip="10.0.0.1", port=port) for port in (80, 81)])
             for _ in range(4):
                 before = client.server
-                await ask_to_leave(before)
-                await wait_for_new_connection(client)
+                await make_move(client)
                 assert client.server not in (None, before)
                 assert set(addresses(await client.naming.list("s"))) == {"10.0.0.1:80"}
                 assert set(addresses(await client.naming.list("t"))) == {"10.0.0.1:80", "10.0.0.1:81"}
@@ -182,8 +182,7 @@ def test_change_after_move_reaches_both_servers(backend: str, node: NodeThread, 
             readers = [await stack.enter_async_context(open_client(each.url)) for each in (node, other)]
             await client.naming.register("s", "10.0.0.1", 80)
             await client.naming.register("s", "10.0.0.1", 81)
-            await ask_to_leave(client.server)
-            await wait_for_new_connection(client)
+            await make_move(client)
             for port, rest in ((80, ["10.0.0.1:81"]), (81, [])):
                 assert [len((await reader.naming.list("s")).hosts) for reader in readers] == [len(rest) + 1] * 2
                 await client.naming.deregister("s", "10.0.0.1", port)
@@ -199,8 +198,8 @@ def test_client_stays_if_other_server_refuses_its_instances(backend: str, node: 
             await owner.naming.register("s", "10.0.0.9", 80, ephemeral=False)
         async with open_client([node.url, other.url], chance=random.Random(1)) as client:
             await client.naming.register("s", "10.0.0.1", 80)
-            await ask_to_leave(node.url)
-            await wait_for_new_connection(client)
+            assert client.server == node.url
+            await make_move(client)
             assert client.server == node.url
             assert set(addresses(await client.naming.list("s"))) == {"10.0.0.1:80"}
 
