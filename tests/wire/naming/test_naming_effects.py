@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from support.patience import PATIENCE_S
+from support.stopped_clock import stopped_clock
 from wire import phrases
 from wire.client import call_http
 from wire.naming.test_naming_administration import IP, V1, V3, Operator, succeeded
@@ -191,7 +192,7 @@ def test_udp_push_waits_for_the_acknowledgement(timed: Operator, timed_node: Tim
             timed.register(weight=weight, metadata=LONG_LIFE)
             timed_node.server.advance(seconds=0.6)
 
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
+    with stopped_clock(timed_node.server), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
         listener.bind(("127.0.0.1", 0))
         listener.settimeout(PATIENCE_S)
         query = {"serviceName": timed.name, "udpPort": listener.getsockname()[1]}
