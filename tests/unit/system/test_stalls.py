@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -60,7 +61,7 @@ def test_slow_sync_is_measured_from_the_write(caplog: pytest.LogCaptureFixture, 
 
 
 HALTED = """
-import os, sys, threading, trio
+import sys, trio
 
 from nacos_core import open_cluster
 import logging
@@ -69,21 +70,23 @@ async def main():
     async with open_cluster(3) as cluster:
         await cluster.leader()
         print("ready", flush=True)
-        await trio.sleep(0.6)
-        print("over", flush=True)
+        await trio.to_thread.run_sync(sys.stdin.read)
+        await trio.sleep(0.6)  # for the late timers
 trio.run(main)
 """
 
 
 @pytest.mark.skipif(not hasattr(signal, "SIGSTOP"), reason="there is no such signal on this system")
 def test_paused_process_logs_a_warning() -> None:
-    with subprocess.Popen([sys.executable, "-c", HALTED], stdout=subprocess.PIPE, text=True) as process:
+    command = [sys.executable, "-c", HALTED]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         while (line := process.stdout.readline()) != "ready\n":
             assert "stall" in line, "only stall warnings are expected, on a busy machine"
         os.kill(process.pid, signal.SIGSTOP)
-        subprocess.run(["sleep", "0.5"], check=True)
+        os.waitpid(process.pid, os.WUNTRACED)
+        time.sleep(1)
         os.kill(process.pid, signal.SIGCONT)
-        output = process.stdout.read()
+        output, _ = process.communicate()
     assert process.returncode == 0
     assert "the process did not run for" in output
