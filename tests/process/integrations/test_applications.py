@@ -73,7 +73,8 @@ async def plain(scope, receive, send):
 asgi = Registration(plain, "payments", client=client)
 """
 GUNICORN = "gunicorn payments:wsgi --bind 127.0.0.1:0 --no-control-socket --timeout 120"
-UVICORN = "uvicorn --port 0 --no-access-log --timeout-worker-healthcheck 60 --timeout-keep-alive 600"
+UVICORN = "uvicorn --port 0 --no-access-log --timeout-worker-healthcheck 25 --timeout-keep-alive 600"
+"""If uvicorn checks a worker as it exits, it replaces it only after the timeout. Both must fit in PATIENCE_S."""
 HOOK = "from nacos_core.integrations.gunicorn import register\nwhen_ready = register('payments')\n"
 PATCH = "from gevent import monkey\nmonkey.patch_all()\n"
 
