@@ -17,6 +17,7 @@ pytest.importorskip("opentelemetry.sdk")
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
+from nacos_core.features.telemetry.tasks import traces
 from nacos_core.node import run_node
 from nacos_core.node.embedded_cluster import cluster_settings, run_cluster
 from nacos_core.settings import Settings
@@ -63,7 +64,8 @@ class Receiver(http.server.BaseHTTPRequestHandler):
 
 
 @pytest.fixture
-def collector() -> Iterator[Collector]:
+def collector(monkeypatch: pytest.MonkeyPatch) -> Iterator[Collector]:
+    monkeypatch.setattr(traces, "TRACES_CLOSE_SECONDS", PATIENCE_S)  # a node does not wait for a slow collector
     with Collector() as collector:
         thread = threading.Thread(target=collector.serve_forever)
         thread.start()
