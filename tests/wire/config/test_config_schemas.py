@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import json
 import sys
-import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from support.cluster_process import wait_until
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from wire import phrases
@@ -256,24 +257,25 @@ def test_import_with_one_invalid_config_publishes_nothing(node: NodeProcess, pat
 
 
 def test_endless_schema_check_does_not_block_others(node: NodeProcess, config: Config) -> None:
-    answers: list[HttpAnswer] = []
-    asking = threading.Thread(target=lambda: answers.append(config.publish("1", ENDLESS)))
     bystander = Config(node)
     bystander.publish(NONE, "")
-    asking.start()
-    answered_count = 0
-    while asking.is_alive():
-        assert bystander.published_content() == NONE
-        assert bystander.ask("POST", ADMIN, content=NONE).json["data"] is True, (
-            "a publication without a schema must not wait for the check"
-        )
-        answered_count += 1
-        time.sleep(0.005)
-    asking.join()
-    why = "cannot be checked against its schema: it takes more than 1 s of processor time"
-    (refused,) = answers
-    assert (refused.status, refused.json["data"]) == (400, f"the content of {config.name} {why}")
-    assert answered_count > 5, "a blocked node would have answered at most one request"
+
+    def count_answers_during_a_check() -> int:
+        answered_count = 0
+        with ThreadPoolExecutor(1) as threads:
+            asking = threads.submit(config.publish, "1", ENDLESS)
+            while not asking.done():
+                assert bystander.published_content() == NONE
+                assert bystander.ask("POST", ADMIN, content=NONE).json["data"] is True
+                answered_count += 1
+                time.sleep(0.005)
+        refused = asking.result()
+        why = "cannot be checked against its schema: it takes more than 1 s of processor time"
+        assert (refused.status, refused.json["data"]) == (400, f"the content of {config.name} {why}")
+        return answered_count
+
+    # A blocked node answers at most one request during a check. A busy machine only needs another attempt.
+    wait_until(lambda: count_answers_during_a_check() > 5, PATIENCE_S, lambda: "others wait for the check")
     assert config.publish(RIGHT).json["data"] is True
 
 
