@@ -8,6 +8,10 @@ from typing import Final
 # Requests
 LISTEN_BACKLOG_COUNT: Final = 65_535
 """The system lowers this to its own limit (net.core.somaxconn)."""
+CLUSTER_PORTS: Final = tuple(port for first in range(20_000, 28_000, 2000) for port in range(first, first + 1000, 4))
+"""HTTP ports of embedded clusters. Neither outgoing connections nor other nodes take the ports of a killed one."""
+FREE_PORTS: Final = range(28_000, 60_000)
+"""HTTP ports of nodes with port 0."""
 FREE_PAIR_TRIES_COUNT: Final = 200
 """Number of random ports to try until port + 1000 is free as well."""
 GRPC_PORT_OFFSET: Final = 1000

@@ -2,10 +2,12 @@
 
 import random
 import socket
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
+from typing import Final
 
 import trio
 
@@ -16,9 +18,9 @@ from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.settings import Settings
 from nacos_core.system.supervision import only_error
 
-_PORTS = (20_000, 31_000)
-"""Below the ports of outgoing connections, which could take the port of a killed node."""
-_TRIES_COUNT = 200
+RESERVATION_OFFSET: Final = 3
+"""A socket on this further port tells the other clusters of the machine that the ports of a node are taken."""
+_PORT_OFFSETS: Final = (0, limits.GRPC_PORT_OFFSET, limits.PEER_PORT_OFFSET, RESERVATION_OFFSET)
 
 
 class EmbeddedCluster:
@@ -217,31 +219,37 @@ async def run_cluster(
     """Run a cluster inside the block. The block must start its nodes. Each start calls ``runtime_of``."""
     failure: Exception | None = None
     try:
-        async with trio.open_nursery() as nursery:
-            try:
-                yield EmbeddedCluster(settings, nursery, runtime_of)
-            except Exception as error:
-                failure = error  # raised below, outside the exception group of the nursery
-            nursery.cancel_scope.cancel()
+        with _reserving([each.port for each in settings if each.port]):
+            async with trio.open_nursery() as nursery:
+                try:
+                    yield EmbeddedCluster(settings, nursery, runtime_of)
+                except Exception as error:
+                    failure = error  # raised below, outside the exception group of the nursery
+                nursery.cancel_scope.cancel()
     except BaseExceptionGroup as group:
         raise only_error(group) from None
     if failure is not None:
         raise failure
 
 
+@contextmanager
+def _reserving(ports: list[int]) -> Iterator[None]:
+    """Keep other clusters away from these nodes inside the block, also while a node is down."""
+    with ExitStack() as reservations:
+        for port in ports:
+            with suppress(OSError):  # a taken port keeps them away, too
+                reservations.enter_context(socket.socket()).bind(("127.0.0.1", port + RESERVATION_OFFSET))
+        yield
+
+
 def _free_ports(count: int) -> list[int]:
-    """Return HTTP ports whose gRPC and peer ports are free as well."""
-    choose = random.Random()
-    ports: list[int] = []
-    for _ in range(_TRIES_COUNT):
-        port = choose.randrange(*_PORTS, 4)
-        wanted = (port, port + limits.GRPC_PORT_OFFSET, port + limits.PEER_PORT_OFFSET)
-        near = any(abs(port - other) in (0, limits.GRPC_PORT_OFFSET, limits.PEER_PORT_OFFSET) for other in ports)
-        if not near and all(_is_free(one) for one in wanted):
-            ports.append(port)
-            if len(ports) == count:
-                return ports
-    raise StartError(f"found no free ports for {count} nodes")
+    """Return HTTP ports whose other ports are free as well, and which no running cluster has reserved."""
+    candidates = random.Random().sample(limits.CLUSTER_PORTS, len(limits.CLUSTER_PORTS))
+    free = (port for port in candidates if all(_is_free(port + offset) for offset in _PORT_OFFSETS))
+    ports = list(islice(free, count))
+    if len(ports) < count:
+        raise StartError(f"found no free ports for {count} nodes")
+    return ports
 
 
 def _is_free(port: int) -> bool:

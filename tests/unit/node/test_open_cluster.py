@@ -15,10 +15,11 @@ from nacos_core.consensus.raft.messages import Heartbeat
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import ConfigRefused, OverQuota
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.node.embedded_cluster import EmbeddedCluster, _free_ports
+from nacos_core.node.embedded_cluster import EmbeddedCluster
 from nacos_core.options import Strictness
 from nacos_core.settings import Settings
 from support.patience import PATIENCE_S
+from support.ports import free_ports
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
@@ -308,7 +309,7 @@ async def test_new_cluster_with_authentication_requires_a_password() -> None:
 
 
 async def test_new_cluster_is_ready_before_it_has_a_leader(tmp_path: Path) -> None:
-    ports = _free_ports(3)
+    ports = free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)
     settings = [
         Settings(port=port, data=tmp_path / str(port), cluster=listed, election_timeout_ms=60_000) for port in ports
@@ -327,7 +328,7 @@ async def test_new_cluster_is_ready_before_it_has_a_leader(tmp_path: Path) -> No
 
 async def test_schema_is_checked_only_by_the_receiving_node(tmp_path: Path) -> None:
     """The settings of the leader and of the nodes that apply the entry do not matter."""
-    ports = _free_ports(3)
+    ports = free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)
     settings = [
         Settings(port=port, data=tmp_path / str(port), cluster=listed, config_validation=strictness)
@@ -350,7 +351,7 @@ async def test_schema_is_checked_only_by_the_receiving_node(tmp_path: Path) -> N
 
 
 async def test_quotas_of_the_leader_apply_to_all_nodes(tmp_path: Path) -> None:
-    ports = _free_ports(3)
+    ports = free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)
     settings = [
         Settings(port=port, data=tmp_path / str(port), cluster=listed, config_quota=True, config_quota_namespace=5)

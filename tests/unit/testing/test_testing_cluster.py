@@ -11,7 +11,8 @@ import pytest
 
 import nacos_core
 import nacos_core.testing
-from nacos_core.node.embedded_cluster import cluster_settings
+from nacos_core import limits
+from nacos_core.node.embedded_cluster import RESERVATION_OFFSET, cluster_settings
 from support.accounts import log_in
 from support.patience import PATIENCE_S
 
@@ -105,6 +106,21 @@ def test_cluster_starts_on_other_ports_if_one_is_taken(monkeypatch: pytest.Monke
         with nacos_core.testing.cluster(3) as cluster:
             assert cluster.running == [0, 1, 2]
     assert settings == []
+
+
+def test_other_clusters_leave_the_ports_of_a_killed_member(cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster.kill(0)
+    monkeypatch.setattr(limits, "CLUSTER_PORTS", [int(cluster.addresses[0].split(":")[1])])
+    with pytest.raises(nacos_core.errors.StartError, match="no free ports"):
+        cluster_settings(1, election_timeout_ms=1000)
+    cluster.restart(0)
+
+
+def test_nodes_on_free_ports_cannot_overlap() -> None:
+    offsets = (0, limits.GRPC_PORT_OFFSET, limits.PEER_PORT_OFFSET, RESERVATION_OFFSET)
+    used = [port + offset for port in limits.CLUSTER_PORTS for offset in offsets]
+    assert len(set(used)) == len(used)
+    assert max(used) < min(limits.FREE_PORTS)
 
 
 def test_member_whose_port_is_taken_does_not_start(cluster) -> None:

@@ -13,12 +13,11 @@ import nacos_core
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.node import run_node
-from nacos_core.node.embedded_cluster import _free_ports
 from nacos_core.settings import Settings
 from nacos_core.tools import cluster as tool
 from nacos_core.tools import remote
 from support.patience import PATIENCE_S
-from support.ports import closed_address
+from support.ports import closed_address, free_ports
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
@@ -120,7 +119,7 @@ async def test_joining_node_becomes_voter_and_can_be_removed(
     cluster: EmbeddedCluster, tmp_path: Any, capsys: pytest.CaptureFixture[str]
 ) -> None:
     await cluster[0].config.publish("a", "1")
-    (port,) = _free_ports(1)
+    (port,) = free_ports(1)
     settings = Settings(port=port, data=tmp_path, join=cluster.addresses[1])
     async with run_node(settings) as fourth:
         assert fourth.config.get("a") is not None, "a joining node becomes ready after it has caught up"

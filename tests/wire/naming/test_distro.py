@@ -11,6 +11,7 @@ import trio
 import nacos_core
 from nacos_core.consensus.distro.timing import Timing
 from support.patience import PATIENCE_S
+from support.ports import free_ports
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
@@ -314,10 +315,9 @@ async def test_consistency_endpoint_works_on_a_single_node() -> None:
 
 async def test_instances_survive_a_graceful_node_shutdown(tmp_path: Any) -> None:
     from nacos_core.node import run_node
-    from nacos_core.node.embedded_cluster import _free_ports
     from nacos_core.settings import Settings
 
-    ports = _free_ports(3)
+    ports = free_ports(3)
     settings = [
         Settings(port=port, data=tmp_path / str(port), cluster=",".join(f"127.0.0.1:{each}" for each in ports))
         for port in ports

@@ -9,10 +9,8 @@ import msgspec
 
 from nacos_core._core import Hub, Reactor
 from nacos_core.errors import StartError
-from nacos_core.limits import FREE_PAIR_TRIES_COUNT, GRPC_PORT_OFFSET, LISTEN_BACKLOG_COUNT
+from nacos_core.limits import FREE_PAIR_TRIES_COUNT, FREE_PORTS, GRPC_PORT_OFFSET, LISTEN_BACKLOG_COUNT
 from nacos_core.system.hosts import Place, resolve
-
-_FREE_PORTS = (20_000, 60_000)
 
 
 class Listeners(msgspec.Struct):
@@ -48,7 +46,7 @@ def bind_pair(host: str, port: int, choose: random.Random) -> Listeners:
         return _bind(families, port)
     for _ in range(FREE_PAIR_TRIES_COUNT):
         try:
-            return _bind(families, choose.randrange(*_FREE_PORTS))
+            return _bind(families, choose.choice(FREE_PORTS))
         except StartError:
             continue
     raise StartError(f"found no free pair of ports (p, p + {GRPC_PORT_OFFSET}) on {host}")
