@@ -47,13 +47,20 @@ def lead(cluster: ClusterProcess, node: NodeProcess) -> None:
     wait_until(leads, WITHIN_S, lambda: "another member leads")
 
 
+def remove_during_a_release(node: NodeProcess) -> Config:
+    config = Config(node)
+    config.publish_with_beta()
+    assert config.ask("DELETE", CONFIG, changeMessage="unused").json == DONE
+    return config
+
+
 def change_releases(new: NodeProcess, old: NodeProcess) -> list[Config]:
     """Remove one configuration through each version, and create the second one again."""
-    ended, orphaned = Config(new), Config(old)
-    for config in (ended, orphaned):
-        config.publish_with_beta()
-        assert config.ask("DELETE", CONFIG, changeMessage="unused").json == DONE
-    assert (ended.listed(), orphaned.listed()) == ([], ["beta"])
+    ended = remove_during_a_release(new)
+    assert ended.listed() == []
+    # The new member ends the release at once if it happens to write at the same time, as for its webhooks.
+    attempts = (remove_during_a_release(old) for _ in range(20))
+    orphaned = next(each for each in attempts if each.listed() == ["beta"])
     orphaned.node = new
     assert orphaned.publish("again").json == DONE
     assert (orphaned.listed(), orphaned.read(INSIDE).text) == ([], "again")
