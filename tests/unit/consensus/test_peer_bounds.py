@@ -70,7 +70,7 @@ async def test_call_to_a_silent_peer_times_out(
     assert trio.current_time() - begun == pytest.approx(limits.PEER_DIAL_SECONDS)
 
 
-async def test_unauthenticated_peer_can_send_at_most_4_kb(network: MemoryNetwork) -> None:
+async def test_unauthenticated_peer_can_send_at_most_4_kb(network: MemoryNetwork, autojump_clock: MockClock) -> None:
     b = PeerNode(network, "b")
     async with b.running():
         stream = (await network.dial(b.address)).stream
@@ -117,7 +117,7 @@ async def test_remembered_log_messages_are_limited(caplog: pytest.LogCaptureFixt
     assert len(warnings_of(caplog)) == 2 * limits.PEER_COMPLAINTS_COUNT_MAX
 
 
-async def test_closed_wire_refuses_messages_and_requests(network: MemoryNetwork) -> None:
+async def test_closed_wire_refuses_messages_and_requests(network: MemoryNetwork, autojump_clock: MockClock) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         await connected(a, b)
@@ -137,7 +137,9 @@ async def test_closed_wire_refuses_messages_and_requests(network: MemoryNetwork)
             await wire.ask(Question("?"))
 
 
-async def test_accepted_connections_are_limited(network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_accepted_connections_are_limited(
+    network: MemoryNetwork, autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("nacos_core.consensus.peers.transport.PEER_ACCEPTED_COUNT_MAX", 1)
     a, b, c = PeerNode(network, "a"), PeerNode(network, "b"), PeerNode(network, "c")
     async with a.running(), b.running(), c.running():
@@ -160,7 +162,7 @@ async def test_accepted_connections_are_limited(network: MemoryNetwork, monkeypa
     ],
 )
 async def test_invalid_frame_closes_only_its_connection(
-    data: bytes, reason: str, network: MemoryNetwork, caplog: pytest.LogCaptureFixture
+    data: bytes, reason: str, network: MemoryNetwork, autojump_clock: MockClock, caplog: pytest.LogCaptureFixture
 ) -> None:
     a, b, c = PeerNode(network, "a"), PeerNode(network, "b"), PeerNode(network, "c")
     async with a.running(), b.running(), c.running():

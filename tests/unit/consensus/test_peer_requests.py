@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.peers.handshake import Identity
 
 
-async def test_request_gets_a_response(network: MemoryNetwork) -> None:
+async def test_request_gets_a_response(network: MemoryNetwork, autojump_clock: MockClock) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         with pytest.raises(PeerUnreachable, match="no connection to node b"):

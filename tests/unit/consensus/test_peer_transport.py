@@ -29,7 +29,9 @@ if TYPE_CHECKING:
     from nacos_core.consensus.peers.network import Connection
 
 
-async def test_messages_arrive_in_order_and_are_processed_together(network: MemoryNetwork) -> None:
+async def test_messages_arrive_in_order_and_are_processed_together(
+    network: MemoryNetwork, autojump_clock: MockClock
+) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         assert not a.peers.send("b", Note(0)), "not a member"
@@ -49,7 +51,7 @@ async def test_messages_arrive_in_order_and_are_processed_together(network: Memo
     assert a.of("lost") == [Event("lost", "b")]
 
 
-async def test_all_members_connect_to_each_other(network: MemoryNetwork) -> None:
+async def test_all_members_connect_to_each_other(network: MemoryNetwork, autojump_clock: MockClock) -> None:
     talkers = [PeerNode(network, name) for name in "abcde"]
     async with AsyncExitStack() as stack:
         await start(stack, *talkers)
@@ -122,7 +124,9 @@ async def test_nodes_do_not_retry_in_step(network: MemoryNetwork, autojump_clock
     assert len(set(times)) == len(times)
 
 
-async def test_set_members_adds_removes_and_moves_connections(network: MemoryNetwork) -> None:
+async def test_set_members_adds_removes_and_moves_connections(
+    network: MemoryNetwork, autojump_clock: MockClock
+) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     moved = PeerNode(network, "b", address=PeerAddress("elsewhere", 1))
     async with a.running(), b.running(), moved.running():
@@ -144,7 +148,7 @@ async def test_set_members_adds_removes_and_moves_connections(network: MemoryNet
 
 
 async def test_full_queue_drops_messages_to_one_peer_only(
-    network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch
+    network: MemoryNetwork, autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     a, b, c = PeerNode(network, "a"), PeerNode(network, "b"), PeerNode(network, "c")
     monkeypatch.setattr("nacos_core.consensus.peers.outbox.PEER_QUEUE_COUNT_MAX", 10)
@@ -167,7 +171,7 @@ async def test_full_queue_drops_messages_to_one_peer_only(
 
 
 async def test_message_being_written_counts_for_the_queue_limit(
-    network: MemoryNetwork, monkeypatch: pytest.MonkeyPatch
+    network: MemoryNetwork, autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     monkeypatch.setattr("nacos_core.consensus.peers.outbox.PEER_QUEUE_BYTES_MAX", 1000)
@@ -186,7 +190,7 @@ async def test_message_being_written_counts_for_the_queue_limit(
         assert a.peers.send("b", Note(3, bytes(900)))
 
 
-async def test_long_queue_is_written_in_portions(network: MemoryNetwork) -> None:
+async def test_long_queue_is_written_in_portions(network: MemoryNetwork, autojump_clock: MockClock) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     writes_count = 0
     async with a.running(), b.running():
@@ -283,7 +287,7 @@ async def test_nodes_without_a_secret_connect_only_locally() -> None:
                     await a.peers.call(b.address, Question("?"))
 
 
-async def test_error_in_a_callback_is_raised(network: MemoryNetwork) -> None:
+async def test_error_in_a_callback_is_raised(network: MemoryNetwork, autojump_clock: MockClock) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
 
     def fail(sender: str, message: msgspec.Struct) -> None:
@@ -297,7 +301,7 @@ async def test_error_in_a_callback_is_raised(network: MemoryNetwork) -> None:
             await trio.sleep(5)
 
 
-async def test_message_of_a_non_member_is_received(network: MemoryNetwork) -> None:
+async def test_message_of_a_non_member_is_received(network: MemoryNetwork, autojump_clock: MockClock) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         await connected(a, b)
@@ -307,7 +311,7 @@ async def test_message_of_a_non_member_is_received(network: MemoryNetwork) -> No
         assert b.of("connected") == []
 
 
-async def test_message_to_a_non_member_uses_its_connection(network: MemoryNetwork) -> None:
+async def test_message_to_a_non_member_uses_its_connection(network: MemoryNetwork, autojump_clock: MockClock) -> None:
     """A removed node that reconnects must be notified, although no member dials it any more."""
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
@@ -319,7 +323,9 @@ async def test_message_to_a_non_member_uses_its_connection(network: MemoryNetwor
     assert not b.peers.send("a", Note(2)), "the connection is closed"
 
 
-async def test_message_to_an_unreached_member_uses_its_connection(network: MemoryNetwork) -> None:
+async def test_message_to_an_unreached_member_uses_its_connection(
+    network: MemoryNetwork, autojump_clock: MockClock
+) -> None:
     a, b = PeerNode(network, "a"), PeerNode(network, "b")
     async with a.running(), b.running():
         b.peers.set_members({"a": PeerAddress("nowhere", 1)})
