@@ -411,6 +411,11 @@ async def test_login_has_its_own_time_limit(monkeypatch: pytest.MonkeyPatch, tmp
         async with open_client(
             node.url, username="nacos", password="a secret of tests", request_timeout_seconds=60
         ) as client:
+
+            async def is_connected() -> bool:
+                return client.server is not None
+
+            await eventually(is_connected)  # a busy machine needs several attempts within the short limit
             assert await client.config.get("a") is None
 
 

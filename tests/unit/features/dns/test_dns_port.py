@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import socket
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 from types import SimpleNamespace
 from typing import Any
 
@@ -87,7 +87,8 @@ async def test_silent_connection_is_closed_after_the_timeout(monkeypatch: pytest
         assert node.dns_port is not None
         for sent in (b"", b"\x00", b"\x00\x20half of a query"):
             async with await trio.open_tcp_stream("127.0.0.1", node.dns_port) as stream:
-                with trio.fail_after(PATIENCE_S):
+                # If this test sends late, the closed connection responds with a reset.
+                with trio.fail_after(PATIENCE_S), suppress(trio.BrokenResourceError):
                     if sent:
                         await stream.send_all(sent)
                     assert await stream.receive_some() == b""
