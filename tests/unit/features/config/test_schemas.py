@@ -182,11 +182,25 @@ async def test_schema_references_are_never_fetched() -> None:
 async def test_expensive_check_ends_the_process_and_the_next_one_works(
     type: str, schema: str, content: str, why: str
 ) -> None:
+    """Other tasks of the node continue during the check. Its process is paused until one has run."""
     assert len(schema) <= ATTRIBUTES["schema"].characters_max
-    async with a_process() as process:
+    turns = 0
+
+    async def stand_by(paused: int) -> None:
+        nonlocal turns
+        while turns <= 5:
+            await trio.sleep(0.001)
+            turns += 1
+        os.kill(paused, signal.SIGCONT)
+
+    async with a_process() as process, trio.open_nursery() as nursery:
+        await process.check(subject("json", PORT, '{"port": 1}'))
+        os.kill(pid_of(process), signal.SIGSTOP)
+        nursery.start_soon(stand_by, pid_of(process))
         verdict, reason = await process.check(subject(type, schema, content))
         assert verdict is ValidationResult.UNKNOWN
         assert why in reason
+        assert turns > 5, "the check blocked the event loop"
         assert await process.check(subject("json", PORT, '{"port": 1}')) == (ValidationResult.FITS, "")
 
 
