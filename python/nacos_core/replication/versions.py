@@ -19,7 +19,7 @@ import msgspec
 
 from nacos_core.errors import DECODING_ERRORS, ApplyFailed, CommandRefused
 
-RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0")
+RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0")
 """The first release of each version. Add a release if it has a new command, or applies an old one differently."""
 
 VERSION: Final = len(RELEASES) - 1

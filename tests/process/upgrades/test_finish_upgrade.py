@@ -102,7 +102,7 @@ def test_way_back_to_0_2_0_ends_only_with_the_step(
         assert a.ask("ACQUIRE", expiredTime=14_000)["result"]
         restart(second, sys.executable)
         cluster.leader()
-    assert upgrade(last) == {"release": "0.3.0", "isFinished": False, "olderMembers": [], "oldestRelease": "0.2.0"}
+    assert upgrade(last) == {"release": "0.4.0", "isFinished": False, "olderMembers": [], "oldestRelease": "0.2.0"}
     assert restore_with_0_2(back_up(first, tmp_path / "before.backup"), tmp_path / "restored" / "data").returncode == 0
     restored = NodeProcess(tmp_path / "restored")
     restored.use(RELEASED_0_2)
@@ -124,7 +124,7 @@ def test_way_back_to_0_2_0_ends_only_with_the_step(
     refused = restore_with_0_2(back_up(second, tmp_path / "after.backup"), tmp_path / "refused")
     assert (refused.returncode, "upgrade it" in refused.stderr) == (1, True)
     last.launch()
-    wait_for_log(last, "before 0.3.0 is no longer possible", WITHIN_S)
+    wait_for_log(last, "before 0.4.0 is no longer possible", WITHIN_S)
     last.end(within_s=WITHIN_S)
     last.use(RELEASED_0_2)
     last.launch()
@@ -133,7 +133,7 @@ def test_way_back_to_0_2_0_ends_only_with_the_step(
     shutil.rmtree(last.data)
     shutil.move(folder_before, last.data)
     last.launch()
-    wait_for_log(last, "cluster version 3: upgrade node", WITHIN_S)
+    wait_for_log(last, "cluster version 4: upgrade node", WITHIN_S)
     restart(last, sys.executable)
     assert (upgrade(last)["isFinished"], messages(last.port)) == (True, ["old", "new"])
 

@@ -88,8 +88,9 @@ class Versions:
         founding_version = self._replica.machine.state.founding_version
         try:
             if not state.allows(needed, founding_version) and not isinstance(command, FinishUpgrade):
-                older_members = versions.find_older(self.by_address(), needed)
-                reason = versions.explain_unfinished(needed, older_members)
+                # The step finishes the upgrade to this program, also if an earlier version would do for the command.
+                older_members = versions.find_older(self.by_address(), versions.VERSION)
+                reason = versions.explain_unfinished(versions.VERSION, older_members)
                 raise versions.UpgradeUnfinished(f"this change needs a newer cluster version, and {reason}")
             return versions.admit(encoded, needed, state.used, self.by_address())
         except versions.MembersTooOld:
