@@ -23,6 +23,10 @@ class NotReached(Exception):
     """A request has no response. The message contains neither the path of the URL nor its credentials."""
 
 
+class NoAnswer(NotReached):
+    """The receiver has accepted the connection, but has not answered in time."""
+
+
 class Allowed(NamedTuple):
     """The networks that requests may reach."""
 
@@ -87,24 +91,33 @@ class Caller:
         """Return the response to one request. Raise ``NotReached`` if none arrives within ``seconds``."""
         import httpx
 
+        failure = NotReached
+
+        async def trace(event: str, details: object) -> None:
+            nonlocal failure
+            if event == "http11.send_request_headers.started":
+                failure = NoAnswer
+
         try:
             with trio.fail_after(seconds):
-                return await self._call(method, httpx.URL(url), dict(headers), body)
+                return await self._call(method, httpx.URL(url), dict(headers), body, trace)
         except trio.TooSlowError:
-            raise NotReached(f"it does not answer within {seconds:g} s") from None
+            raise failure(f"it does not answer within {seconds:g} s") from None
         except (httpx.ConnectError, httpx.ConnectTimeout, ssl.SSLError) as error:
             raise NotReached(f"no connection: {_explain(error)}") from None
         except (httpx.HTTPError, httpx.InvalidURL, UnicodeError) as error:
             raise NotReached(f"the request has failed: {type(error).__name__}") from None
 
-    async def _call(self, method: str, url: "httpx.URL", headers: dict[str, str], body: bytes) -> Response:
+    async def _call(
+        self, method: str, url: "httpx.URL", headers: dict[str, str], body: bytes, trace: object
+    ) -> Response:
         import httpx
 
         host = url.raw_host.decode()
         headers |= {"host": url.netloc.decode(), "user-agent": f"nacos-core/{self._version}"}
         if url.userinfo:
             headers["authorization"] = "Basic " + b64encode(f"{url.username}:{url.password}".encode()).decode()
-        extensions = {"sni_hostname": host, "timeout": {"connect": _CONNECT_SECONDS}}
+        extensions = {"sni_hostname": host, "timeout": {"connect": _CONNECT_SECONDS}, "trace": trace}
         addresses = await resolve(self._allowed, host)  # for each request: names can move
         while True:
             checked = url.copy_with(host=str(addresses.pop(0)))

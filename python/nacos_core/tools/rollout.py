@@ -75,7 +75,7 @@ def _add_check_options(start: argparse.ArgumentParser) -> None:
     add("--health-path", metavar="PATH", help="must stay good on the instances of a step: /PATH or :PORT/PATH")
     add("--health-service", metavar="NAME", help="only the instances of this service have the health path")
     add("--prometheus", metavar="URL", help="the Prometheus server for --query")
-    add("--query", metavar="PROMQL", help="must stay 1, as in 'sum(rate(errors_total[1m])) < bool 0.1'")
+    add("--query", metavar="PROMQL", help="must stay 1, as in '(sum(rate(errors[1m])) or vector(0)) < bool 1'")
     add("--check-url", metavar="URL", help="its status must stay 2xx")
 
 

@@ -68,6 +68,7 @@ const PHRASES: readonly (readonly [RegExp, string])[] = [
   [/(--[\w-]+) lists no network: give every member the networks of the receivers/g, "`$1` 未列出任何网络"],
   [/Prometheus refuses the query/g, "Prometheus 拒绝了该查询"],
   [/the answer is too long, or no result of an instant query/g, "响应过长，或不是即时查询的结果"],
+  [/the answer is partial: run the query to see its warnings/g, "响应不完整，请执行该查询以查看其警告"],
   [/the result is empty/g, "结果为空"],
   [/the result is neither 0 nor 1: compare with `bool`/g, "结果既不是 0 也不是 1，请使用 `bool` 进行比较"],
   [/the result is 0/g, "结果为 0"],

@@ -45,7 +45,10 @@ export const t = textsOf({
   plan: ["Steps: {steps} %, each watched for {seconds} s", "步骤：{steps} %，每步观察 {seconds} 秒"],
   prometheus: ["Prometheus", "Prometheus"],
   prometheusQuery: ["Prometheus query", "Prometheus 查询"],
-  prometheusQueryHelp: ["It must stay 1, as in sum(errors) < bool 5", "结果须保持为 1，例如 sum(errors) < bool 5"],
+  prometheusQueryHelp: [
+    "It must stay 1, as in (sum(errors) or vector(0)) < bool 5",
+    "结果须保持为 1，例如 (sum(errors) or vector(0)) < bool 5",
+  ],
   prometheusUrl: ["Prometheus server", "Prometheus 服务器"],
   prometheusUrlHelp: ["As in http://prometheus:9090", "例如 http://prometheus:9090"],
   receivers: ["Clients", "客户端"],

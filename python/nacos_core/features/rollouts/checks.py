@@ -12,6 +12,8 @@ from nacos_core.features.webhooks.rules import check_url, show_url
 PATH_CHARACTERS_MAX: Final = 512
 QUERY_CHARACTERS_MAX: Final = 2000
 _HEALTH_PATH: Final = re.compile(r"(?::(?P<port>[0-9]{1,5}))?(?P<path>/[!-\"$-\[\]-~]*)")
+_HINT: Final = "PromQL info:"
+"""Start of a warning that concerns only the style of a query. Prometheus 3 lists these apart."""
 
 Kind: TypeAlias = Literal["health", "prometheus", "url"]
 State: TypeAlias = Literal["good", "bad", "unknown"]
@@ -90,6 +92,8 @@ class Reading(msgspec.Struct, frozen=True):
     state: State
     detail: str = ""
     """Why it is not good. It contains no text of the answer."""
+    silence: Literal["hanging", "unreached"] | None = None
+    """Why there is no answer. ``hanging``: the connection was accepted, so the network is not the cause."""
 
 
 def read_status(status: int) -> Reading:
@@ -112,9 +116,13 @@ class _Scalar(msgspec.Struct, tag_field="resultType", tag="scalar"):
     result: tuple[float, str]
 
 
-class _QueryAnswer(msgspec.Struct):
+class _QueryAnswer(msgspec.Struct, rename="camel"):
     status: Literal["success"]
     data: _Vector | _Scalar
+    warnings: list[str] | None = None
+    """Prometheus and Thanos report here that a source of data has failed, or that samples were left out."""
+    is_partial: bool | None = None
+    """The mark of VictoriaMetrics for the same."""
 
 
 def read_query(status: int, body: bytes) -> Reading:
@@ -124,11 +132,14 @@ def read_query(status: int, body: bytes) -> Reading:
     if status != 200:
         return Reading("unknown", read_status(status).detail or f"it answers with status {status}")
     try:
-        data = msgspec.json.decode(body, type=_QueryAnswer).data
+        answer = msgspec.json.decode(body, type=_QueryAnswer)
+        data = answer.data
         samples = [data.result] if isinstance(data, _Scalar) else [each.value for each in data.result]
         values = {float(text) for _, text in samples}
     except (ValueError, RecursionError):
         return Reading("unknown", "the answer is too long, or no result of an instant query")
+    if answer.is_partial or not all(each.startswith(_HINT) for each in answer.warnings or ()):
+        return Reading("unknown", "the answer is partial: run the query to see its warnings")
     if not values:
         return Reading("unknown", "the result is empty")
     if not values <= {0, 1}:

@@ -81,23 +81,29 @@ def _assess_health(rollout: Rollout, readings: Readings, good_before: Container[
     targets, others = (sample.selected, sample.others) if rollout.step else (sample.others, ())
     if not targets:
         return Verdict("health", "unknown", "the health path has no instance to probe")
-    failing = [each for each in targets if found[each].state == "bad"]
-    unread = [each for each in targets if found[each].state == "unknown"]
-    good_count = len(targets) - len(failing) - len(unread)
-    counts = good_count, len({each.rpartition(":")[0] for each in failing}) if rollout.step else 0
     compared = [each for each in targets if each in good_before]
     controls = [each for each in others if each in good_before]
-    failed_controls_count = sum(found[each].state == "bad" for each in controls)
-    share = failed_controls_count / len(controls) if controls else 0
-    turned_count = sum(each in good_before for each in failing)
-    is_worse = is_clearly_worse(turned_count, len(compared), share, rollout.tolerance_percent)
+    bad = {each for each in (*targets, *others) if found[each].state == "bad"}
+    # Silence may be a fault of the leader's network. The others show that; without them, only a connection does.
+    silences = ("hanging", "unreached") if others else ("hanging",)
+    troubled = bad.union(each for each in (*compared, *others) if found[each].silence in silences)
+    is_worse = _is_worse(rollout, bad, compared, controls) or _is_worse(rollout, troubled, compared, controls or others)
+    failing = [each for each in targets if each in troubled]
+    unread = [each for each in targets if found[each].state == "unknown" and each not in troubled]
+    good_count = len(targets) - len(failing) - len(unread)
+    counts = good_count, len({each.rpartition(":")[0] for each in failing}) if rollout.step else 0
     if not is_worse and good_count * 100 >= len(targets) * (100 - rollout.tolerance_percent):
         return Verdict("health", "good", "", *counts)
     named, verb = (failing, "fails") if failing else (unread, "cannot be read")
     text = f"the health path {verb} on {len(named)} of {len(targets)} instances ({name_some(sorted(named))})"
     text += f": {found[named[0]].detail}"
     if failing and controls:
-        text += f"; {failed_controls_count} of {len(controls)} others had troubles"
+        text += f"; {len(troubled.intersection(controls))} of {len(controls)} others had troubles"
     if rollout.step and not any(each in good_before for each in named):
         text += _NOT_GOOD_BEFORE
     return Verdict("health", "bad" if is_worse else "unknown", text, *counts)
+
+
+def _is_worse(rollout: Rollout, failing: set[str], canaries: Sequence[str], controls: Sequence[str]) -> bool:
+    share = len(failing.intersection(controls)) / len(controls) if controls else 0
+    return is_clearly_worse(len(failing.intersection(canaries)), len(canaries), share, rollout.tolerance_percent)

@@ -59,9 +59,9 @@ def test_only_a_server_error_is_bad(status: int, state: str) -> None:
     check_translated(read_status(status).detail)
 
 
-def vector(*values: str) -> bytes:
+def vector(*values: str, **more: object) -> bytes:
     result = [{"metric": {}, "value": [1.5, each]} for each in values]
-    return json.dumps({"status": "success", "data": {"resultType": "vector", "result": result}}).encode()
+    return json.dumps({"status": "success", "data": {"resultType": "vector", "result": result}} | more).encode()
 
 
 @pytest.mark.parametrize(
@@ -70,6 +70,12 @@ def vector(*values: str) -> bytes:
         (200, vector("1", "1"), "good"),
         (200, vector("1", "0"), "bad"),
         (200, vector(), "unknown"),
+        (200, vector("1", warnings=["remote_read: connection refused"]), "unknown"),
+        (200, vector("0", warnings=["PromQL info: a hint", "PromQL warning: samples were dropped"]), "unknown"),
+        (200, vector("1", warnings="no list"), "unknown"),
+        (200, vector("1", isPartial=True), "unknown"),
+        (200, vector("1", isPartial=False, warnings=None, infos=["a hint"]), "good"),
+        (200, vector("1", warnings=["PromQL info: metric might not be a counter"]), "good"),
         (200, vector("NaN"), "unknown"),
         (200, vector("0.3"), "unknown"),
         (200, vector("1")[:-1], "unknown"),
@@ -97,3 +103,32 @@ def test_failing_instance_counts_only_if_it_was_good(good_before: list[str], sta
     readings = Readings(0, Sample(["a:1", "b:1"]), {"a:1": Reading("good"), "b:1": read_status(503)})
     (verdict,) = assess(ROLLOUT, Checks("/health"), readings, good_before)
     assert (verdict.state, verdict.good_count, verdict.failing_count) == (state, 1, 1)
+
+
+GOOD, BAD = Reading("good"), read_status(503)
+HANGING, UNREACHED = Reading("unknown", "", "hanging"), Reading("unknown", "", "unreached")
+
+
+@pytest.mark.parametrize(
+    ("canary", "control", "good_before", "state"),
+    [
+        (HANGING, GOOD, "ab", "bad"),
+        (UNREACHED, GOOD, "ab", "bad"),
+        (HANGING, GOOD, "a", "bad"),
+        (HANGING, GOOD, "b", "unknown"),
+        (HANGING, HANGING, "ab", "unknown"),
+        (HANGING, HANGING, "a", "unknown"),
+        (HANGING, BAD, "ab", "unknown"),
+        (UNREACHED, UNREACHED, "ab", "unknown"),
+        (BAD, HANGING, "ab", "bad"),
+        (HANGING, None, "a", "bad"),
+        (UNREACHED, None, "a", "unknown"),
+        (read_status(401), GOOD, "ab", "unknown"),
+    ],
+)
+def test_silence_of_canaries_alone_is_bad(
+    canary: Reading, control: Reading | None, good_before: str, state: str
+) -> None:
+    others = {"b": control} if control else {}
+    readings = Readings(0, Sample(["a"], list(others)), {"a": canary} | others)
+    assert assess(ROLLOUT, Checks("/health"), readings, list(good_before))[0].state == state

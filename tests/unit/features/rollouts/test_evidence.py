@@ -11,14 +11,17 @@ import pytest
 import trio
 
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.rollouts.tasks.probes import ANSWER_SECONDS
 from nacos_core.features.webhooks.state import Webhooks
-from nacos_core.system.outbound import Caller, NotReached, Response
+from nacos_core.system.outbound import Caller, NoAnswer, NotReached, Response
 from support.distro_nodes import NAMES
 from support.rollout_fleet import KEY, OLD, Application, Fleet, call_http, story
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+HANGS = -1
+"""In place of a status: the request times out."""
 URL = "http://ann:hunter2@10.1.0.1/t0ken"
 with_networks = partial(story, webhook_networks="10.1.0.0/16", health_check_networks="10.0.0.0/16")
 
@@ -152,12 +155,15 @@ async def test_pause_of_a_member_is_not_held_against_it(fleet: Fleet, is_leader:
 
 @pytest.fixture
 def answer(monkeypatch: pytest.MonkeyPatch) -> Callable[[Callable[[str], int]], None]:
-    """Return a function that sets the status of each host. The status 0 means no answer."""
+    """Return a function that sets the status of each host. The status 0 refuses the connection."""
 
     def set_answers(find_status: Callable[[str], int]) -> None:
         async def call(self: Caller, method: str, url: str, *more: object) -> Response:
             await trio.sleep(0.1)
-            if status := find_status(urlsplit(url).hostname):
+            if (status := find_status(urlsplit(url).hostname)) == HANGS:
+                await trio.sleep(ANSWER_SECONDS)
+                raise NoAnswer("it does not answer within 5 s")
+            if status:
                 return Response(status, b"", {})
             raise NotReached("no connection: it is refused")
 
@@ -224,20 +230,21 @@ async def test_check_that_fails_once_repeats_the_step(fleet: Fleet, answer: Call
 
 
 @pytest.mark.parametrize(
-    ("failing", "state", "words"),
+    ("failing", "status", "state", "words"),
     [
-        ("none", "finished", "the health path: passed on 4 instances"),
-        ("selected", "taken-back", "the health path fails on 1 of 1 instances"),
-        ("all", "waiting", "3 of 3 others had troubles"),
+        ("none", 503, "finished", "the health path: passed on 4 instances"),
+        ("selected", 503, "taken-back", "the health path fails on 1 of 1 instances"),
+        ("all", 503, "waiting", "3 of 3 others had troubles"),
+        ("selected", HANGS, "taken-back", "it does not answer within 5 s; 0 of 3 others had troubles"),
     ],
 )
 @with_networks
 async def test_health_path_is_compared_with_the_others(
-    fleet: Fleet, answer: Callable, failing: str, state: str, words: str
+    fleet: Fleet, answer: Callable, failing: str, status: int, state: str, words: str
 ) -> None:
     def find_status(host: str) -> int:
         selected = [each.ip for each in fleet.having_seen("new")]
-        return 503 if {"none": False, "selected": host in selected, "all": selected}[failing] else 200
+        return status if {"none": False, "selected": host in selected, "all": selected}[failing] else 200
 
     for each in await fleet.add(4):
         for service in ("orders", "without-http"):

@@ -11,7 +11,7 @@ from nacos_core.features.rollouts.checks import NAMES, Checks, Kind, Reading, re
 from nacos_core.features.rollouts.verdicts import Readings, Sample
 from nacos_core.server.context import Context
 from nacos_core.system.networks import NotAllowed, parse_networks
-from nacos_core.system.outbound import Allowed, Caller, NotReached, resolve
+from nacos_core.system.outbound import Allowed, Caller, NoAnswer, NotReached, resolve
 
 ANSWER_SECONDS: Final = 5.0
 REQUESTS_COUNT_MAX: Final = 32
@@ -108,5 +108,5 @@ class Prober:
             async with self._slots:
                 response = await self._callers[kind].call("GET", url, {"connection": "close"}, b"", ANSWER_SECONDS)
         except NotReached as error:
-            return Reading("unknown", str(error))
+            return Reading("unknown", str(error), "hanging" if isinstance(error, NoAnswer) else "unreached")
         return read_query(response.status, response.body) if kind == "prometheus" else read_status(response.status)
