@@ -44,7 +44,7 @@ def add_grpc(recording: RecordedNacos, patch: pytest.MonkeyPatch) -> None:
         return await anyio.connect_tcp(real.hostname, real.port + limits.GRPC_PORT_OFFSET)
 
     class Recording(Connection):
-        async def call(self, type: str, fields: object, headers: Mapping[str, str]) -> bytes:
+        async def call(self, type: str, fields: object, headers: Mapping[str, str], **options: bool) -> bytes:
             exchange = recording.begin(_describe(type, fields, headers))
             exchange.body = await super().call(type, fields, headers)
             if type != "HealthCheckRequest" or json.loads(exchange.body)["success"]:  # others only delay the start
@@ -55,7 +55,7 @@ def add_grpc(recording: RecordedNacos, patch: pytest.MonkeyPatch) -> None:
         async def run(self) -> None:
             await self.ended.wait()
 
-        async def call(self, type: str, fields: object, headers: Mapping[str, str]) -> bytes:
+        async def call(self, type: str, fields: object, headers: Mapping[str, str], **options: bool) -> bytes:
             await anyio.lowlevel.checkpoint()
             exchange = recording.replay(_describe(type, fields, headers))
             if exchange.status != 200:

@@ -77,6 +77,8 @@ class Connection:
         self._has_output = anyio.Event()
         self._has_output.set()
         self._is_draining = False
+        self.responses_count = 0
+        """Calls that the server has answered."""
         self.ended = anyio.Event()
         """Set when the connection has ended."""
         self.reason = ""
@@ -106,8 +108,10 @@ class Connection:
                 self._shut_down()
             tasks.cancel_scope.cancel()
 
-    async def call(self, type: str, fields: object, headers: Mapping[str, str]) -> bytes:
+    async def call(self, type: str, fields: object, headers: Mapping[str, str], *, is_urgent: bool = False) -> bytes:
         """Send a request and return the response as JSON. If the task is cancelled, the server is informed.
+
+        An urgent request passes the calls that wait for their turn.
 
         Raises:
             ConnectionLost: there was no response.
@@ -115,7 +119,7 @@ class Connection:
         """
         if not self.is_usable:
             raise ConnectionLost(self.reason or "the server is shutting down", was_sent=False)
-        call = self._engine.call(type, headers, to_json(fields))
+        call = self._engine.call(type, headers, to_json(fields), is_urgent=is_urgent)
         if call is None:
             raise ConnectionLost("the connection accepts no more calls", was_sent=False)
         pending = self._calls[call] = _PendingCall()
@@ -206,6 +210,7 @@ class Connection:
             case Ended():
                 if pending := self._calls.pop(event.call, None):
                     if event.status == Status.OK:
+                        self.responses_count += 1
                         pending.done.set()
                     elif event.status == Status.RESOURCE_EXHAUSTED:
                         pending.fail(ServerRefused(event.message))

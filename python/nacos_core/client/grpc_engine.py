@@ -17,6 +17,7 @@ from h2.connection import H2Connection
 from h2.errors import ErrorCodes
 from h2.exceptions import ProtocolError, StreamClosedError
 from h2.settings import SettingCodes, Settings
+from h2.stream import StreamClosedBy
 
 import nacos_core
 from nacos_core.client.grpc_messages import (
@@ -34,6 +35,10 @@ _STREAM_WINDOW_BYTES: Final = 256 * 1024
 _CONNECTION_WINDOW_BYTES: Final = 1024 * 1024
 _OPEN_CALLS_COUNT_MAX: Final = 1024
 """Further calls wait, even if the server has no limit: ``h2`` scans all open calls whenever it opens one."""
+_URGENT_CALLS_COUNT: Final = 8
+"""Open calls that are reserved for urgent ones, but at most a quarter of all."""
+_RESETS_COUNT_MAX: Final = 100
+"""Reset calls, minus the answered ones. Servers take many resets for an attack, and close the connection."""
 _STATUS_MESSAGE_BYTES_MAX: Final = 1024
 
 _FRAME_HEAD_BYTES: Final = 9
@@ -82,6 +87,10 @@ Event = Message | Ended | GoingAway | Closed
 @dataclass(slots=True)
 class _Call:
     path: bytes
+    is_urgent: bool = False
+    number: int = 0
+    stream_id: int = 0
+    """0 while it waits. HTTP/2 numbers streams in the order in which they open, and urgent calls overtake others."""
     unsent: deque[memoryview] = field(default_factory=deque)
     reader: MessageReader = field(default_factory=MessageReader)
     last_headers: dict[bytes, bytes] = field(default_factory=dict)
@@ -90,6 +99,11 @@ class _Call:
 class _Http2(H2Connection):
     MAX_CLOSED_STREAMS = 4 * _OPEN_CALLS_COUNT_MAX
     """Ended calls whose late frames are recognized. With the default, a client would grow by megabytes."""
+
+    def _stream_closed_by(self, stream_id: int) -> StreamClosedBy | None:
+        """Take a forgotten call for a reset one, so that its late frames are ignored (RFC 9113, section 5.1)."""
+        was_opened = stream_id % 2 == 1 and stream_id <= self.highest_outbound_stream_id
+        return super()._stream_closed_by(stream_id) or (StreamClosedBy.SEND_RST_STREAM if was_opened else None)
 
 
 class GrpcEngine:
@@ -111,35 +125,54 @@ class GrpcEngine:
         self._input = bytearray()
         self._events: list[Event] = []
         self._next_call = 1
+        self._calls: dict[int, _Call] = {}
+        """By number: the calls that have neither ended nor been cancelled."""
         self._waiting: dict[int, _Call] = {}
-        """Calls above the limit of open calls, in the order of their numbers."""
+        """By number: ordinary calls above the limit of open calls, the oldest first."""
+        self._urgent: dict[int, _Call] = {}
+        """The same for urgent calls."""
         self._open: dict[int, _Call] = {}
+        """By stream id."""
+        self._abandoned: dict[int, _Call] = {}
+        """By stream id: cancelled calls that stay open until their response arrives, or a reset is allowed."""
+        self._resets_count = 0
         self._has_server_settings = False
         self._is_going_away = False
         self._is_closed = False
 
-    def call(self, type: str, headers: Mapping[str, str], body: bytes) -> int | None:
-        """Start a call with one request. Return its number, or None if the connection accepts no more calls."""
-        return self._start(_Call(_CALL_PATH, deque([memoryview(encode_message(type, headers, body))])))
+    def call(self, type: str, headers: Mapping[str, str], body: bytes, *, is_urgent: bool = False) -> int | None:
+        """Start a call with one request. Return its number, or None if the connection accepts no more calls.
+
+        An urgent call passes the waiting calls and their data.
+        """
+        message = memoryview(encode_message(type, headers, body))
+        return self._start(_Call(_CALL_PATH, is_urgent, unsent=deque([message])))
 
     def open_stream(self) -> int | None:
         """Open the stream for pushes. Return its number, or None if the connection accepts no more calls."""
-        return self._start(_Call(_STREAM_PATH))
+        return self._start(_Call(_STREAM_PATH, is_urgent=True))
 
     def send(self, stream: int, type: str, headers: Mapping[str, str], body: bytes) -> None:
         """Send a message on the stream. It is dropped if the stream has ended."""
-        if call := self._open.get(stream) or self._waiting.get(stream):
+        if call := self._calls.get(stream):
             call.unsent.append(memoryview(encode_message(type, headers, body)))
-            if stream in self._open:
-                self._send_data(stream, call)
+            if call.stream_id:
+                self._send_data(call)
 
     def cancel(self, call: int) -> None:
-        """Cancel a call and drop its response."""
-        self._waiting.pop(call, None)
-        if self._open.pop(call, None):
-            with suppress(StreamClosedError):  # both sides have ended it
-                self._http2.reset_stream(call, ErrorCodes.CANCEL)
-            self._open_waiting_calls()
+        """Cancel a call and drop its response.
+
+        Its place is given away only in ``take_output``, because the waiting calls are often cancelled next.
+        """
+        cancelled = self._calls.pop(call, None)
+        if cancelled is None:
+            return
+        if not cancelled.stream_id:
+            del (self._urgent if cancelled.is_urgent else self._waiting)[call]
+        elif cancelled.unsent:  # no response will come
+            self._reset(cancelled)
+        else:
+            self._abandoned[cancelled.stream_id] = cancelled
 
     def feed(self, data: bytes) -> list[Event]:
         """Process received bytes and return the events."""
@@ -166,6 +199,9 @@ class GrpcEngine:
 
     def take_output(self) -> bytes:
         """Return the bytes to send."""
+        while self._abandoned and self._resets_count < _RESETS_COUNT_MAX:
+            self._reset(next(iter(self._abandoned.values())))
+        self._open_waiting_calls()
         return self._http2.data_to_send()
 
     def _start(self, call: _Call) -> int | None:
@@ -173,29 +209,45 @@ class GrpcEngine:
         if self._is_closed or self._is_going_away or number > _Http2.HIGHEST_ALLOWED_STREAM_ID:
             return None
         self._next_call += 2
-        self._waiting[number] = call
+        call.number = number
+        self._calls[number] = (self._urgent if call.is_urgent else self._waiting)[number] = call
         self._open_waiting_calls()
         return number
 
     def _open_waiting_calls(self) -> None:
         limit = min(self._http2.remote_settings.max_concurrent_streams, _OPEN_CALLS_COUNT_MAX)
-        while self._waiting and len(self._open) < limit and not self._is_going_away:
-            number = next(iter(self._waiting))
-            call = self._open[number] = self._waiting.pop(number)
-            self._http2.send_headers(number, [(b":path", call.path), *self._headers])
-            self._send_data(number, call)
+        while self._urgent and len(self._open) < limit:
+            self._open_call(self._urgent.pop(next(iter(self._urgent))))
+        limit -= min(_URGENT_CALLS_COUNT, limit // 4)
+        # Without a window, a call would open only to wait, and its cancellation would need a reset.
+        while self._waiting and len(self._open) < limit and self._http2.outbound_flow_control_window > 0:
+            self._open_call(self._waiting.pop(next(iter(self._waiting))))
 
-    def _send_data(self, number: int, call: _Call) -> None:
+    def _open_call(self, call: _Call) -> None:
+        call.stream_id = self._http2.get_next_available_stream_id()
+        self._open[call.stream_id] = call
+        self._http2.send_headers(call.stream_id, [(b":path", call.path), *self._headers])
+        self._send_data(call)
+
+    def _reset(self, call: _Call) -> None:
+        """Free the place of an open call, and reset it unless both sides have ended it."""
+        del self._open[call.stream_id]
+        self._abandoned.pop(call.stream_id, None)
+        with suppress(StreamClosedError):
+            self._http2.reset_stream(call.stream_id, ErrorCodes.CANCEL)
+            self._resets_count += 1
+
+    def _send_data(self, call: _Call) -> None:
         """Send the messages of a call as far as the server's windows allow."""
         while call.unsent:
-            size = min(self._http2.local_flow_control_window(number), self._http2.max_outbound_frame_size)
+            size = min(self._http2.local_flow_control_window(call.stream_id), self._http2.max_outbound_frame_size)
             if size <= 0:
                 return
             message = call.unsent.popleft()
             if len(message) > size:
                 call.unsent.appendleft(message[size:])
             is_last = call.path == _CALL_PATH and not call.unsent
-            self._http2.send_data(number, bytes(message[:size]), end_stream=is_last)
+            self._http2.send_data(call.stream_id, bytes(message[:size]), end_stream=is_last)
 
     def _take_frame(self) -> bytes | None:
         """Remove the next frame from the input. Return None if it is incomplete."""
@@ -228,6 +280,7 @@ class GrpcEngine:
                     is_first = isinstance(event, h2_events.ResponseReceived)
                     self._receive_headers(event.stream_id, dict(event.headers), is_first=is_first)
                 case h2_events.StreamEnded() if call := self._open.get(event.stream_id):
+                    self._resets_count = max(0, self._resets_count - 1)
                     self._end(event.stream_id, *_final_status(call))
                 case h2_events.StreamReset() if event.error_code == ErrorCodes.REFUSED_STREAM:
                     self._end(event.stream_id, Status.UNAVAILABLE, "the server refused the call")
@@ -235,48 +288,53 @@ class GrpcEngine:
                     reason = f"the server reset the call with HTTP/2 error code {event.error_code:d}"
                     self._end(event.stream_id, Status.INTERNAL, reason)
                 case h2_events.WindowUpdated() | h2_events.RemoteSettingsChanged():
-                    for number, call in self._open.items():
-                        self._send_data(number, call)
-                    self._open_waiting_calls()
+                    unsent = [each for each in self._open.values() if each.unsent]
+                    for call in sorted(unsent, key=lambda each: not each.is_urgent):
+                        self._send_data(call)
                 case h2_events.RequestReceived():
                     raise ProtocolError("received a frame for a call that was never opened")
 
-    def _receive_headers(self, number: int, headers: dict[bytes, bytes], *, is_first: bool) -> None:
+    def _receive_headers(self, stream_id: int, headers: dict[bytes, bytes], *, is_first: bool) -> None:
         if is_first and (refusal := _explain_refusal(headers)):
-            self._end(number, Status.UNAVAILABLE, refusal)
-        elif call := self._open.get(number):
+            self._end(stream_id, Status.UNAVAILABLE, refusal)
+        elif call := self._open.get(stream_id):
             call.last_headers = headers
 
-    def _receive_data(self, number: int, data: bytes) -> None:
-        if call := self._open.get(number):
+    def _receive_data(self, stream_id: int, data: bytes) -> None:
+        if (call := self._open.get(stream_id)) and stream_id not in self._abandoned:
             call.last_headers = {}  # a status counts only after the last message
             try:
                 for message in call.reader.feed(data):
-                    self._events.append(Message(number, *decode_payload(message)))
+                    self._events.append(Message(call.number, *decode_payload(message)))
             except UnreadableMessage as error:
-                self._end(number, error.status, str(error))
+                self._end(stream_id, error.status, str(error))
 
     def _go_away(self, payload: bytes) -> None:
         if len(payload) < _GOAWAY_NUMBERS.size:
             raise ProtocolError("a GOAWAY frame is too short")
         last_accepted = _GOAWAY_NUMBERS.unpack_from(payload)[0] & _Http2.HIGHEST_ALLOWED_STREAM_ID
         is_first, self._is_going_away = not self._is_going_away, True
-        for number in [*(number for number in self._open if number > last_accepted), *self._waiting]:
-            self._end(number, Status.UNAVAILABLE, "the server is going away")
+        reason = "the server is going away"
+        for stream_id in [each for each in self._open if each > last_accepted]:
+            self._end(stream_id, Status.UNAVAILABLE, reason)
+        for number in [*self._urgent, *self._waiting]:
+            self._events.append(Ended(number, Status.UNAVAILABLE, reason))
+            self.cancel(number)
         if is_first:
             self._events.append(GoingAway(payload[_GOAWAY_NUMBERS.size :].decode(errors="replace")))
 
-    def _end(self, number: int, status: int, message: str) -> None:
-        if number in self._open or number in self._waiting:
-            self._events.append(Ended(number, status, message))
-            self.cancel(number)
+    def _end(self, stream_id: int, status: int, message: str) -> None:
+        if call := self._open.get(stream_id):
+            if self._calls.pop(call.number, None):
+                self._events.append(Ended(call.number, status, message))
+            self._reset(call)
 
     def _close(self, reason: str | None) -> None:
         if not self._is_closed:
             self._is_closed = True
             self._input.clear()
-            self._open.clear()
-            self._waiting.clear()
+            for calls in (self._calls, self._waiting, self._urgent, self._open, self._abandoned):
+                calls.clear()
             self._events.append(Closed(reason))
 
     def _take_events(self) -> list[Event]:

@@ -56,6 +56,7 @@ class FallbackSession(Session):
         response_type: type[Response],
         *,
         is_repeatable: bool = True,
+        is_urgent: bool = False,
         at: Connected | None = None,
     ) -> Response:
         """Send a request as ``Session.request`` does."""

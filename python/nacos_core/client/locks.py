@@ -195,7 +195,9 @@ class _Claim:
     async def _send(self, operation: str, request_id: str, *, is_repeatable: bool = True, **more: object) -> _Response:
         lock = self._fields | {"waitTime": -1, **more} | ({"fencingToken": self.lock.token} if self.lock.token else {})
         fields = {"module": "lock", "requestId": request_id, "lockOperationEnum": operation, "lockInstance": lock}
-        return await self._session.request("LockOperationRequest", fields, _Response, is_repeatable=is_repeatable)
+        return await self._session.request(
+            "LockOperationRequest", fields, _Response, is_repeatable=is_repeatable, is_urgent=operation == "RENEW"
+        )
 
     async def _pause(self, seconds: float) -> None:
         if self._is_wanted:

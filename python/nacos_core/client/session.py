@@ -217,12 +217,14 @@ class Session:
         response_type: type[Response],
         *,
         is_repeatable: bool = True,
+        is_urgent: bool = False,
         at: Connected | None = None,
     ) -> Response:
         """Send a request and return the response. If the connection is lost, try again until the request times out.
 
         Args:
             is_repeatable: the server may process the request twice without harm.
+            is_urgent: it passes the requests that wait for their turn.
             at: use only this connection. If it is lost, raise ``ConnectionLost``.
 
         Raises:
@@ -237,7 +239,7 @@ class Session:
                 try:
                     headers = await self._headers(current.server)
                     was_sent = not is_repeatable
-                    body = await current.connection.call(type, fields, headers)
+                    body = await current.connection.call(type, fields, headers, is_urgent=is_urgent)
                     return self._read(current, body, response_type)
                 except ConnectionLost as error:
                     if at is not None:
@@ -505,7 +507,7 @@ class Session:
         raise Unreachable("the server did not register the connection")
 
     async def _check(self, connection: Connection, type: str) -> None:
-        body = await connection.call(type, {"module": "internal"}, {})
+        body = await connection.call(type, {"module": "internal"}, {}, is_urgent=True)
         try:
             status = msgspec.json.decode(body, type=GrpcResponse)
         except msgspec.MsgspecError:
@@ -519,10 +521,13 @@ class Session:
             with anyio.move_on_after(CLIENT_HEALTH_SECONDS):
                 await connection.ended.wait()
                 return
+            responses_count = connection.responses_count
             try:
                 with anyio.fail_after(CLIENT_HEALTH_ANSWER_SECONDS):
                     await self._check(connection, "HealthCheckRequest")
             except (TimeoutError, ClientError) as error:
+                if isinstance(error, TimeoutError) and connection.responses_count > responses_count:
+                    continue  # the server is answering the calls that were sent before
                 connection.drain(f"health check failed: {str(error) or 'no response in time'}")
                 return
 

@@ -27,7 +27,7 @@ class RecordedConnection(Connection):
     def open_push_stream(self, setup: Any) -> None:
         self.labels = setup["labels"]
 
-    async def call(self, type: str, fields: object, headers: Mapping[str, str]) -> bytes:
+    async def call(self, type: str, fields: object, headers: Mapping[str, str], **options: bool) -> bytes:
         await anyio.lowlevel.checkpoint()
         answers = RECORDED["answers"]
         if self.labels != RECORDED["labels_of_a_naming_client"]:
@@ -52,7 +52,7 @@ async def test_registration_waits_until_nacos_knows_the_connection(monkeypatch: 
     refusals = [json.dumps({"resultCode": -401, "errorCode": -401, "message": message}).encode()] * 2
 
     class EarlyConnection(RecordedConnection):
-        async def call(self, type: str, fields: object, headers: Mapping[str, str]) -> bytes:
+        async def call(self, type: str, fields: object, headers: Mapping[str, str], **options: bool) -> bytes:
             return (
                 refusals.pop() if type == "InstanceRequest" and refusals else await super().call(type, fields, headers)
             )

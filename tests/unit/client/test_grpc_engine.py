@@ -142,9 +142,48 @@ def test_calls_above_the_limit_of_the_server_wait() -> None:
     assert [each.stream_id for each in written(engine, frames.HeadersFrame)] == [1, 3]
     engine.cancel(5)
     assert engine.feed(respond(1)) == answered(1)
-    assert [each.stream_id for each in written(engine, frames.HeadersFrame)] == [7]
+    assert [each.stream_id for each in written(engine, frames.HeadersFrame)] == [5]
     engine.cancel(3)
-    assert [each.stream_id for each in written(engine, frames.HeadersFrame)] == [9]
+    assert [each.stream_id for each in written(engine, frames.HeadersFrame)] == [7]
+    assert engine.feed(respond(5) + respond(7)) == answered(7) + answered(9)
+
+
+def test_urgent_call_passes_the_waiting_ones() -> None:
+    engine = connected(20, {MAX_CONCURRENT_STREAMS: 8})
+    first, second, third = (engine.call("Empty", {}, b"{}", is_urgent=True) for _ in range(3))
+    assert len(written(engine, frames.HeadersFrame)) == 8
+    assert engine.feed(respond(13) + respond(15)) == answered(first) + answered(second)
+    engine.take_output()
+    assert engine.feed(respond(17)) == answered(third)
+
+
+def test_urgent_call_gets_the_window_first() -> None:
+    engine = connected(settings={INITIAL_WINDOW_SIZE: 2**20})
+    engine.call("Large", {}, bytes(200_000))
+    urgent = engine.call("Empty", {}, b"{}", is_urgent=True)
+    engine.take_output()
+    engine.feed(frames.WindowUpdateFrame(0, 1000).serialize())
+    assert written(engine, frames.DataFrame)[0].stream_id == urgent
+
+
+def test_burst_of_cancellations_resets_few_calls_and_opens_none() -> None:
+    engine = connected(400, {MAX_CONCURRENT_STREAMS: 208})
+    engine.take_output()
+    for call in range(1, 800, 2):
+        engine.cancel(call)
+    assert [type(each) for each in written(engine, frames.Frame)] == [frames.RstStreamFrame] * 100
+    assert engine.feed(respond(1) + respond(399)) == []
+    assert len(written(engine, frames.RstStreamFrame)) > 0, "each response allows another reset"
+
+
+def test_late_response_to_a_forgotten_call_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("nacos_core.client.grpc_engine._Http2.MAX_CLOSED_STREAMS", 2)
+    engine = connected()
+    for _ in range(10):
+        engine.cancel(engine.call("Empty", {}, b"{}"))
+        engine.take_output()
+    last = engine.call("Empty", {}, b"{}")
+    assert engine.feed(respond(1) + respond(last)) == answered(last)
 
 
 def test_cancelled_call_is_reset_and_its_response_ignored() -> None:
