@@ -139,6 +139,27 @@ def test_cache_replaces_a_file_that_a_reader_has_open(
     assert (b'"new"' in file.read_bytes(), list(file.parent.iterdir())) == (True, [file])
 
 
+@pytest.mark.parametrize(("denied", "tries_count_max"), [("open", 3), ("replace", 13)])
+def test_cache_without_write_access_delays_no_read(
+    client: nacos_core.BlockingClient, denied: str, tries_count_max: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Windows denies access alike if a name is in use. Only the first read may wait for the end of such a use."""
+    tries, real = [], getattr(os, denied)
+
+    def deny(path: Any, *more: Any, **options: Any) -> Any:
+        if ".a.txt-" not in str(path) or len(tries) > tries_count_max:
+            return real(path, *more, **options)
+        tries.append(path)
+        raise PermissionError(13, "Access is denied")
+
+    client.config.publish("a.txt", "1")
+    monkeypatch.setattr(os, denied, deny)
+    with nacos_core.connect(cache="cache", request_timeout_seconds=PATIENCE_S) as cached:
+        assert [cached.config.get("a.txt").content for _ in range(3)] == ["1"] * 3
+    assert 3 <= len(tries) <= tries_count_max
+    assert list(Path("cache").glob("*/*")) == []
+
+
 def test_failed_replacement_leaves_only_the_old_file() -> None:
     file = Path("a.zip")
     file.write_bytes(b"old")

@@ -45,6 +45,8 @@ class Cache:
     def __init__(self, folder: Path | None) -> None:
         self._folder = folder and folder.absolute()  # the program may change its folder
         self._lock = anyio.Lock()
+        self._is_writable = True
+        """Whether the last write has succeeded. If not, waiting for a file would only delay each read."""
 
     @property
     def is_on(self) -> bool:
@@ -86,20 +88,22 @@ class Cache:
             readable = f"_{readable}"
         return self._folder / kind / f"{readable}-{digest}.json"
 
-    async def _run_serialized(self, action: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
+    async def _run_serialized(self, action: Callable[[bool, *Arguments], None], *arguments: *Arguments) -> None:
         """Run one action at a time, so that the latest value is kept."""
         async with self._lock:
             try:
-                await anyio.to_thread.run_sync(action, *arguments)
+                await anyio.to_thread.run_sync(action, self._is_writable, *arguments)
+                self._is_writable = True
             except OSError as error:
+                self._is_writable = False
                 _logger.warning("cannot write to the cache in %s: %s", self._folder, error)
 
 
-def _replace(path: Path, content: bytes) -> None:
+def _replace(may_wait: bool, path: Path, content: bytes) -> None:
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with replace_atomically(path) as file:
+    with replace_atomically(path, may_wait=may_wait) as file:
         file.write(content)
 
 
-def _remove(path: Path) -> None:
-    retry_while_in_use(lambda: path.unlink(missing_ok=True))
+def _remove(may_wait: bool, path: Path) -> None:
+    retry_while_in_use(lambda: path.unlink(missing_ok=True), may_wait)

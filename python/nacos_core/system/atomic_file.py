@@ -16,33 +16,36 @@ _RETRY_PAUSES_SECONDS: Final = tuple(0.002 * 2**each for each in range(10)) if s
 
 
 @contextmanager
-def replace_atomically(path: Path) -> Iterator[IO[bytes]]:
+def replace_atomically(path: Path, *, may_wait: bool = True) -> Iterator[IO[bytes]]:
     """Open a new file that replaces ``path`` at the end of the block. Only its owner can read it.
 
     The new content is durable then. If the block raises, the old file remains. A symbolic link stays, and its target is
-    replaced.
+    replaced. ``may_wait``: see ``retry_while_in_use``.
     """
-    import tempfile
-
     path = path.resolve()
-    with tempfile.NamedTemporaryFile(dir=path.parent, prefix=temporary_prefix(path.name), delete=False) as file:
+    # Not with ``tempfile``: on Windows it takes "access denied" for a used name, and tries two billion others.
+    temporary = path.parent / (temporary_prefix(path.name) + os.urandom(4).hex())
+    with open(temporary, "x+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
         try:
             yield file
             file.flush()
             os.fsync(file.fileno())
             file.close()  # Windows neither renames nor deletes an open file
-            retry_while_in_use(lambda: os.replace(file.name, path))
+            retry_while_in_use(lambda: os.replace(temporary, path), may_wait)
         except BaseException:
             with suppress(OSError):  # on a full disk, closing fails like the write before it
                 file.close()
-            os.unlink(file.name)
+            os.unlink(temporary)
             raise
     _sync_folder(path.parent)
 
 
-def retry_while_in_use(action: Callable[[], Result]) -> Result:
-    """Read, replace or delete a file. Windows denies that while another process, such as a virus scanner, uses it."""
-    for pause_seconds in _RETRY_PAUSES_SECONDS:
+def retry_while_in_use(action: Callable[[], Result], may_wait: bool = True) -> Result:
+    """Read, replace or delete a file. Windows denies that while another process, such as a virus scanner, uses it.
+
+    A missing permission gives the same error. A caller that expects one passes ``may_wait=False``, and gets one try.
+    """
+    for pause_seconds in _RETRY_PAUSES_SECONDS if may_wait else ():
         with suppress(PermissionError):
             return action()
         threading.Event().wait(pause_seconds)

@@ -87,4 +87,6 @@ def open_temporary() -> IO[bytes]:
     try:
         return tempfile.TemporaryFile()
     except FileNotFoundError:
+        if sys.platform == "win32":  # there, ``tempfile`` never gives up on a folder that it has not tested itself
+            raise
         return tempfile.TemporaryFile(dir=os.environ.get("NACOS_CORE_DATA"))
