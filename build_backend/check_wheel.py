@@ -29,8 +29,10 @@ EXTRAS = sorted(PROJECT["optional-dependencies"].keys() - {"ldap"})  # python-ld
 COMMAND = Path(sys.executable).with_name("nacos-core")
 TIMEOUT_SECONDS = 120
 PURE_SUFFIX = "-py3-none-any.whl"
-ONLY_NATIVE = re.compile(r"nacos_core/(_core\.abi3\.so|features/console/site/.*)|.*\.dist-info/sboms/.*")
-"""The core, the web console that it serves, and the list of its crates."""
+ONLY_NATIVE = re.compile(
+    r"nacos_core(/_core\.abi3\.so|\.(dy)?libs/.*|/features/console/site/.*)|.*\.dist-info/sboms/.*"
+)
+"""The core, the libraries that maturin copies for it (`libgcc_s` with musl), the web console, and the crates."""
 
 
 def find_python(version: str, folder: Path) -> str:
@@ -88,7 +90,7 @@ def check_in_new_environments(native: Path, pure: Path | None, version: str) -> 
                 sys.exit(f"{wheel.name} fails with Python {version}: {' '.join(map(str, command))}")
 
         def check(wheel: Path, python: Path, extras: str, *options: str | Path) -> None:
-            run(wheel, python, "-m", "pip", "install", *quietly, "--no-compile", f"{wheel}{extras}")
+            run(wheel, python, "-m", "pip", "install", *quietly, "--no-compile", "--prefer-binary", f"{wheel}{extras}")
             run(wheel, python, "-I", Path(__file__).resolve(), wheel, *options)
 
         base, quietly = find_python(version, folder / "python"), ("--quiet", "--disable-pip-version-check")

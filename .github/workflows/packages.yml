@@ -77,7 +77,8 @@ jobs:
       - run: docker build --tag nacos-core --file deploy/container/Dockerfile .
       - name: Check the image
         run: |
-          docker run --detach --name node --network none --env MODE=standalone --env NACOS_CORE_AUTH=off nacos-core
+          docker run --detach --name node --network none --env MODE=standalone \
+            --env NACOS_CORE_AUTH=off --env NACOS_CORE_INSECURE=on nacos-core
           trap 'docker logs node' EXIT
           timeout 60 sh -c 'until docker exec node python3 -m nacos_core.container.health; do sleep 1; done'
           docker exec node nacos-core config set greeting hello

@@ -1,8 +1,12 @@
-"""The workflow that builds the packages. It has never run, so these checks are all that it gets."""
+"""The workflow that builds the packages. It has never run on GitHub, so these checks are all that it gets."""
 
 from __future__ import annotations
 
+import os
 import re
+import shlex
+import subprocess
+import sys
 import tomllib
 from pathlib import Path
 
@@ -10,11 +14,39 @@ import pytest
 import yaml
 
 from harness import run
+from support.node_process import clean_environment
+from support.patience import PATIENCE_S
 from support.tools import need
 
 ROOT = Path(__file__).parents[2]
 WORKFLOW = ROOT / ".github" / "workflows" / "packages.yml"
 ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"
+
+DOCKER = """#!/bin/bash
+case $1 in
+run) { cat image.env; grep -oP -- '--env \\K\\S+' <<<"$*"; echo NACOS_CORE_DATA=data; } >node.env
+    env $(cat node.env) python3 -m nacos_core.container >node.log 2>&1 & ;;
+exec) shift 2; exec env $(cat node.env) "$@" ;;
+logs) cat node.log ;;
+esac
+"""
+"""Stands in for Docker: the container is the entry point of this checkout, with the variables of the image."""
+
+
+@pytest.mark.external
+def test_check_of_the_image_passes(tmp_path: Path) -> None:
+    """The step runs as written, in namespaces without a network that end with it."""
+    need("unshare", "ip")
+    steps = yaml.safe_load(WORKFLOW.read_text())["jobs"]["image"]["steps"]
+    (script,) = (each["run"] for each in steps if each.get("name") == "Check the image")
+    variables = re.findall(r"NACOS_CORE_\w+=\S+", (ROOT / "deploy" / "container" / "Dockerfile").read_text())
+    (tmp_path / "image.env").write_text("\n".join([*variables, ""]))
+    (tmp_path / "docker").write_text(DOCKER)
+    (tmp_path / "docker").chmod(0o700)
+    path = os.pathsep.join((str(tmp_path), str(Path(sys.executable).parent), os.environ["PATH"]))
+    unshare = shlex.split("unshare --net --pid --fork --kill-child --mount-proc --map-root-user")
+    command = [*unshare, "bash", "-eo", "pipefail", "-c", f"ip link set lo up\n{script}"]
+    subprocess.run(command, cwd=tmp_path, env=clean_environment() | {"PATH": path}, check=True, timeout=2 * PATIENCE_S)
 
 
 @pytest.mark.slow

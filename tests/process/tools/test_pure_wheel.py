@@ -114,6 +114,7 @@ def test_release_refuses_wheels_that_differ(
     compare = runpy.run_path(str(ROOT / "build_backend" / "check_wheel.py"))["compare_wheels"]
     with zipfile.ZipFile(wheel) as source, zipfile.ZipFile(tmp_path / "native.whl", "w") as native:
         native.writestr("nacos_core/_core.abi3.so", "")
+        native.writestr("nacos_core.libs/libgcc_s-f685abf1.so.1", "")  # as in a wheel for musl
         for each in source.namelist():
             native.writestr(each, source.read(each).replace(old, new) if each.endswith(name) else source.read(each))
     with pytest.raises(SystemExit, match=rf"differ in \S*{difference}$"):
