@@ -301,3 +301,12 @@ def test_damaged_query_does_not_raise(damage: bytes, place: int) -> None:
     query = bytearray(dns.message.make_query("orders.DEFAULT_GROUP.public.nacos", "A", use_edns=True).to_wire())
     query[place : place + len(damage)] = damage
     world.answers.answer(bytes(query), over_udp=True)
+
+
+def test_target_of_srv_is_not_compressed() -> None:
+    """RFC 2782 forbids that, and strict resolvers refuse such a record."""
+    world, name = World(), "orders.default_group.public.nacos."
+    world.register("orders", at("10.0.0.1"))
+    ((record,),) = world.ask(name, "SRV").answer
+    answer = world.answers.answer(dns.message.make_query(name, "SRV").to_wire(), over_udp=True)
+    assert (80).to_bytes(2) + record.target.to_wire() in answer
