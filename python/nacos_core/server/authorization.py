@@ -131,13 +131,20 @@ def may_read_all(context: "Context", request: "Request") -> bool:
     return context.authenticator is None or _roles(context).may_read_all(request.user or "")
 
 
+def explain_no_login(context: "Context") -> str:
+    """Return why nobody can log in yet; empty if logins are checked."""
+    if context.authenticator is None or context.authenticator.has_administrator:
+        return ""
+    return "Nobody can log in until a leader with authentication has set the administrator's password."
+
+
 def refuse_busy(context: "Context", request: "HttpRequest", retry_seconds: int) -> None:
-    """Answer that there are too many logins to check, or too many wrong ones from this address."""
-    page = responses.error_page(
-        429, "Too many logins, try again later.", request.path, context.wall_clock(), responses.JSON
-    )
+    """Answer that there are too many logins to check, or too many wrong ones from this address, or no users yet."""
+    reason = explain_no_login(context)
+    status, message = (503, reason) if reason else (429, "Too many logins, try again later.")
+    page = responses.error_page(status, message, request.path, context.wall_clock(), responses.JSON)
     headers = (*page.headers, ("Retry-After", str(retry_seconds)))
-    context.hub.connections.reply_http(request.connection, request.call, 429, headers, page.body)
+    context.hub.connections.reply_http(request.connection, request.call, status, headers, page.body)
 
 
 def _roles(context: "Context") -> "Roles":

@@ -48,6 +48,10 @@ class Guard(Protocol):
     def accounts(self) -> Roles:
         """The known users."""
 
+    @property
+    def has_administrator(self) -> bool:
+        """Whether the administrator has a password. Until then, nobody can log in."""
+
     def admit(
         self,
         request: Request,

@@ -5,7 +5,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import DECODING_ERRORS, Denied
-from nacos_core.server.authorization import check_administrator
+from nacos_core.server.authorization import check_administrator, explain_no_login
 from nacos_core.server.call import INTERNAL_ERROR
 from nacos_core.server.context import Context
 from nacos_core.server.grpc_responses import (
@@ -107,5 +107,5 @@ def _is_sdk(context: Context, request: "GrpcRequest") -> bool:
 
 
 def _refuse_busy(context: Context, request: "GrpcRequest", response_type: str, retry_seconds: int) -> None:
-    message = f"Too many logins, try again in {retry_seconds} s."
+    message = explain_no_login(context) or f"Too many logins, try again in {retry_seconds} s."
     fail(context, request, response_type, OVER_THRESHOLD, message)

@@ -28,7 +28,7 @@ def _open(host: Host) -> None:
             host.settings.admin_password,
             accounts=accounts,
             proposer=host.proposer,
-            replica=host.raft.replica,
+            raft=host.raft,
             random_bytes=host.random_bytes,
             run_in_thread=host.run_in_thread,
         )

@@ -41,14 +41,14 @@ class Login(Parameters):
     access="open",
     response=Token,
     content="bare",
-    statuses=(403, 429),
+    statuses=(403, 429, 503),
 )
 def log_in_v1(call: Call, asked: Login) -> Reply | Deferred:
     """Return a token for the password of a user. Errors are plain texts."""
     return _log_in(call, asked, Reply(403, responses.TEXT, _WRONG.encode()))
 
 
-@endpoint(POST("/nacos/v3/auth/user/login"), access="open", response=Token, content="bare", statuses=(403, 429))
+@endpoint(POST("/nacos/v3/auth/user/login"), access="open", response=Token, content="bare", statuses=(403, 429, 503))
 def log_in(call: Call, asked: Login) -> Reply | Deferred:
     """Return a token for the password of a user."""
     return _log_in(call, asked, Reply(403, responses.JSON, responses.failure(responses.ACCESS_DENIED, _WRONG)))

@@ -14,7 +14,7 @@ from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password, verify_password
 
 if TYPE_CHECKING:
-    from nacos_core.consensus.raft.replica import Replica
+    from nacos_core.consensus.raft.driver import RaftDriver
     from nacos_core.features.accounts.state import Accounts
     from nacos_core.replication.proposals import Proposer
     from nacos_core.system.services import ThreadRunner
@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 ADMINISTRATOR_INTERVAL_SECONDS: Final = 0.2
 """Interval at which a member checks whether it leads and has to set the administrator's password."""
+ADMINISTRATOR_WAIT_SECONDS: Final = 20.0
+"""How long a starting member waits for the first password. A leader without authentication never sets one."""
 
 
 class AdministratorPassword:
@@ -38,7 +40,7 @@ class AdministratorPassword:
         *,
         accounts: "Accounts",
         proposer: "Proposer",
-        replica: "Replica",
+        raft: "RaftDriver",
         random_bytes: Callable[[int], bytes],
         run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
     ) -> None:
@@ -47,16 +49,18 @@ class AdministratorPassword:
         self._given = given
         self._accounts = accounts
         self._proposer = proposer
-        self._replica = replica
+        self._raft, self._replica = raft, raft.replica
         self._random_bytes = random_bytes
         self._run_in_thread = run_in_thread
 
     async def start(self, nursery: "Starter") -> None:
-        """Set the password. A single node must have it before it serves clients. A member does not wait."""
+        """Set the password. A node must have it before it is ready, because nobody could log in."""
         if self._replica.machine.is_alone:
             self.generated = await self._ensure()
         elif self._given is not None:
             nursery.start_soon(self._run)
+            with trio.move_on_after(ADMINISTRATOR_WAIT_SECONDS):
+                await self._raft.wait_applied(lambda: self._accounts.administrator is not None)
 
     async def _run(self) -> None:
         """Set the password on the leader, once per term."""

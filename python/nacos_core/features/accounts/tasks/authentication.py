@@ -94,6 +94,11 @@ class Authenticator:
         self._being_checked: dict[Password, list[_Waiter]] = {}
         """Requests that wait for the same hash: some clients send a password with each of many requests."""
 
+    @property
+    def has_administrator(self) -> bool:
+        """See ``Guard``."""
+        return self.accounts.administrator is not None
+
     def admit(
         self,
         request: "HttpRequest | GrpcRequest",
