@@ -53,12 +53,26 @@ def test_compose_file_starts_three_members() -> None:
     assert [each.notes for each in found] == [[]] * 3
 
 
-def render(*options: str, chart: Path = CHART) -> list[dict[str, Any]]:
+def render(*options: str, chart: Path = CHART, release: str = "nacos-core") -> list[dict[str, Any]]:
     need("helm")
-    command = ["helm", "template", "nacos-core", str(chart), "--namespace", "prod", *options]
+    command = ["helm", "template", release, str(chart), "--namespace", "prod", *options]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     return [each for each in yaml.safe_load_all(done.stdout) if each]
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("name", ["2024", "no"])
+def test_names_that_look_like_other_types_stay_texts(name: str) -> None:
+    named = "fullnameOverride auth.existingSecret tls.secret encryption.secret priorityClassName image.tag"
+    named += " persistence.storageClass serviceMonitor.tokenSecret.name serviceMonitor.tokenSecret.key"
+
+    def render_with(text: str) -> str:
+        values = ",".join(f"{each}={text}" for each in named.split())
+        options = ("--namespace", text, "--set-string", values, "--set", "serviceMonitor.enabled=true")
+        return json.dumps(render(*options, release=text))
+
+    assert render_with(name) == render_with("harmless").replace("harmless", name)
 
 
 @pytest.mark.external

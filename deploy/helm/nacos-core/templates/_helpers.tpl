@@ -10,8 +10,8 @@
 {{- end -}}
 
 {{- define "nacos-core.selector" -}}
-app.kubernetes.io/name: {{ .Chart.Name }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/name: {{ .Chart.Name | quote }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
 {{- /* A version as the value of a label. Flux appends +REVISION to versions. */ -}}

@@ -2,7 +2,7 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "nacos-core.name" . }}
+  name: {{ include "nacos-core.name" . | quote }}
   labels: {{- include "nacos-core.labels" . | nindent 4 }}
 spec:
   podSelector:

@@ -2,7 +2,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "nacos-core.name" . }}
+  name: {{ include "nacos-core.name" . | quote }}
   labels: {{- include "nacos-core.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1

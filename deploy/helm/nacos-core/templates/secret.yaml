@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}
+  name: {{ $name | quote }}
   labels: {{- include "nacos-core.labels" . | nindent 4 }}
   {{- if .Values.persistence.enabled }}
   # The volumes outlast `helm uninstall`, and the next installation must not change their password.
@@ -12,6 +12,6 @@ metadata:
   {{- end }}
 type: Opaque
 data:
-  admin-password: {{ get $existing "admin-password" | default (randAlphaNum 24 | b64enc) }}
-  cluster-secret: {{ get $existing "cluster-secret" | default (randAlphaNum 32 | b64enc) }}
+  admin-password: {{ get $existing "admin-password" | default (randAlphaNum 24 | b64enc) | quote }}
+  cluster-secret: {{ get $existing "cluster-secret" | default (randAlphaNum 32 | b64enc) | quote }}
 {{- end }}

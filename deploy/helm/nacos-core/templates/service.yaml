@@ -2,7 +2,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "nacos-core.name" . }}
+  name: {{ include "nacos-core.name" . | quote }}
   labels: {{- include "nacos-core.labels" . | nindent 4 }}
   annotations: {{- include "nacos-core.annotations" .Values.service.annotations | nindent 4 }}
 spec:

@@ -6,7 +6,7 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ include "nacos-core.name" . }}
+  name: {{ include "nacos-core.name" . | quote }}
   labels:
     {{- include "nacos-core.labels" . | nindent 4 }}
     {{- with .Values.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
@@ -18,7 +18,7 @@ spec:
   endpoints:
     - port: http
       path: /nacos/actuator/prometheus
-      interval: {{ .Values.serviceMonitor.interval }}
+      interval: {{ .Values.serviceMonitor.interval | quote }}
       # The alert rules select jobs that begin with nacos-core.
       relabelings:
         - { action: replace, targetLabel: job, replacement: nacos-core/{{ .Release.Namespace }}/{{ .Release.Name }} }
@@ -28,11 +28,11 @@ spec:
         {{- with .Values.serviceMonitor.tlsConfig }}
         {{- toYaml . | nindent 8 }}
         {{- else }}
-        ca: { secret: { name: {{ .Values.tls.secret }}, key: ca.crt } }
+        ca: { secret: { name: {{ .Values.tls.secret | quote }}, key: ca.crt } }
         serverName: {{ include "nacos-core.name" . }}.{{ .Release.Namespace }}.svc
         {{- end }}
       {{- end }}
       {{- if $token.name }}
-      authorization: { credentials: { name: {{ $token.name }}, key: {{ $token.key }} } }
+      authorization: { credentials: { name: {{ $token.name | quote }}, key: {{ $token.key | quote }} } }
       {{- end }}
 {{- end }}

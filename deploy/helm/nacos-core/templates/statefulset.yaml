@@ -8,7 +8,7 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ $name | quote }}
   labels: {{- include "nacos-core.labels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.replicaCount }}
@@ -24,7 +24,7 @@ spec:
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations: {{- include "nacos-core.annotations" .Values.podAnnotations | nindent 8 }}
     spec:
-      serviceAccountName: {{ $name }}
+      serviceAccountName: {{ $name | quote }}
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       securityContext: {{- include "nacos-core.podSecurityContext" . | nindent 8 }}
@@ -32,7 +32,7 @@ spec:
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
+      priorityClassName: {{ . | quote }}
       {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
@@ -73,12 +73,12 @@ spec:
             - name: POD_IPS
               valueFrom: { fieldRef: { fieldPath: status.podIPs } }
             {{- end }}
-            - { name: STATEFULSET_NAME, value: {{ $name }} }
+            - { name: STATEFULSET_NAME, value: {{ $name | quote }} }
             - { name: STATEFULSET_SERVICE, value: {{ $name }}-headless }
             - name: NACOS_CORE_ADMIN_PASSWORD
-              valueFrom: { secretKeyRef: { name: {{ include "nacos-core.secret" . }}, key: admin-password } }
+              valueFrom: { secretKeyRef: { name: {{ include "nacos-core.secret" . | quote }}, key: admin-password } }
             - name: NACOS_CORE_CLUSTER_SECRET
-              valueFrom: { secretKeyRef: { name: {{ include "nacos-core.secret" . }}, key: cluster-secret } }
+              valueFrom: { secretKeyRef: { name: {{ include "nacos-core.secret" . | quote }}, key: cluster-secret } }
             {{- if .Values.tls.secret }}
             - { name: NACOS_CORE_TLS_CERT, value: /etc/nacos-core/tls/tls.crt }
             - { name: NACOS_CORE_TLS_KEY, value: /etc/nacos-core/tls/tls.key }
@@ -148,11 +148,11 @@ spec:
           emptyDir: {}
         {{- with .Values.tls.secret }}
         - name: tls
-          secret: { secretName: {{ . }} }
+          secret: { secretName: {{ . | quote }} }
         {{- end }}
         {{- with $keys }}
         - name: data-keys
-          secret: { secretName: {{ . }}, defaultMode: {{ include "nacos-core.secretMode" $ }} }
+          secret: { secretName: {{ . | quote }}, defaultMode: {{ include "nacos-core.secretMode" $ }} }
         {{- end }}
         {{- if not .Values.persistence.enabled }}
         - name: data
@@ -168,7 +168,7 @@ spec:
       spec:
         accessModes: {{- toYaml .Values.persistence.accessModes | nindent 10 }}
         {{- with .Values.persistence.storageClass }}
-        storageClassName: {{ . }}
+        storageClassName: {{ . | quote }}
         {{- end }}
         resources: { requests: { storage: {{ .Values.persistence.size }} } }
   {{- end }}
