@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from nacos_core import _core
+from nacos_core.system.control_groups import find_memory_limits
 
 DESCRIPTORS_RESERVED_COUNT: Final = 512
 """File descriptors reserved for the log, members, health checks and DNS. Clients cannot use them."""
@@ -121,31 +122,4 @@ def _memory_limits() -> Iterator[int]:
         soft, _ = resource.getrlimit(kind)
         if soft != resource.RLIM_INFINITY:
             yield soft
-    yield from _cgroup_limits(Path("/proc/self/cgroup"), Path("/sys/fs/cgroup"))
-
-
-def _cgroup_limits(membership: Path, root: Path) -> Iterator[int]:
-    """Return the memory limits of this process's control groups and their parents, for versions 1 and 2."""
-    try:
-        lines = membership.read_text().splitlines()
-    except OSError:
-        return
-    for line in lines:
-        _, _, rest = line.partition(":")
-        controllers, _, group = rest.partition(":")
-        if not controllers:
-            top, name = root, "memory.max"
-        elif "memory" in controllers.split(","):
-            top, name = root / "memory", "memory.limit_in_bytes"
-        else:
-            continue
-        # In a container the path often has the host's name for the group, while the group itself is mounted as the
-        # root.
-        place = Path(group.lstrip("/"))
-        for folder in (place, *place.parents):
-            try:
-                text = (top / folder / name).read_text().strip()
-            except OSError:
-                continue
-            if text.isdigit():  # version 2 uses "max" for no limit
-                yield int(text)
+    yield from find_memory_limits()

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.system import resources
+from nacos_core.system.control_groups import find_memory_limits, find_processor_limits
 from nacos_core.system.resources import CLIENTS_FEW_COUNT, DESCRIPTORS_RESERVED_COUNT, UNFINISHED_REQUESTS_BYTES_MAX
 
 if TYPE_CHECKING:
@@ -44,22 +45,32 @@ def test_descriptor_limit_is_raised_to_the_hard_limit() -> None:
     assert subprocess.run([sys.executable, "-c", program], capture_output=True, check=True).stdout == b"(200, 200)\n"
 
 
-def test_memory_limits_include_all_control_groups(tmp_path: Path) -> None:
+def test_limits_include_all_control_groups(tmp_path: Path) -> None:
     membership, root = tmp_path / "cgroup", tmp_path / "fs"
     for place, text in {
         "memory.max": "max\n",
         "pods/memory.max": "4000\n",
         "pods/node/memory.max": "3000\n",
+        "pods/node/memory.high": "2500\n",
+        "cpu.max": "max 100000\n",
+        "pods/cpu.max": "400000 100000\n",
+        "pods/node/cpu.max": "150000 100000\n",
+        "cpu/cpu.cfs_quota_us": "-1\n",
+        "cpu/cpu.cfs_period_us": "100000\n",
+        "cpu/old/cpu.cfs_quota_us": "50000\n",
+        "cpu/old/cpu.cfs_period_us": "100000\n",
         "memory/memory.limit_in_bytes": "5000\n",
         "memory/old/memory.limit_in_bytes": "2000\n",
     }.items():
         (root / place).parent.mkdir(parents=True, exist_ok=True)
         (root / place).write_text(text)
     membership.write_text("0::/pods/node\n")
-    assert sorted(resources._cgroup_limits(membership, root)) == [3000, 4000]
+    assert sorted(find_memory_limits(membership, root)) == [2500, 3000, 4000]
+    assert list(find_processor_limits(membership, root)) == [2, 4]
     membership.write_text("5:cpu,cpuacct:/old\n4:memory:/old\n")
-    assert sorted(resources._cgroup_limits(membership, root)) == [2000, 5000]
-    assert list(resources._cgroup_limits(tmp_path / "missing", root)) == []
+    assert sorted(find_memory_limits(membership, root)) == [2000, 5000]
+    assert list(find_processor_limits(membership, root)) == [1]
+    assert list(find_memory_limits(tmp_path / "missing", root)) == []
 
 
 def test_incomplete_requests_get_a_quarter_of_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
