@@ -8,6 +8,7 @@ from typing import Final, Generic, NamedTuple, TypeVar
 
 from nacos_core.client import documents, reasons
 from nacos_core.client.binding.binder import Binder, Entry, Remark
+from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.notes import Note
 from nacos_core.client.binding.placeholders import Placeholders
 from nacos_core.client.binding.profiles import Profiles, has_import, is_directive
@@ -22,6 +23,7 @@ Layers = tuple[Config | None, ...]
 
 _NAMED_COUNT_MAX: Final = 100
 """Names in one warning."""
+_TOO_LARGE: Final = "it is too large for typed settings"
 _HINTS: Final = {
     Note.PLACEHOLDER: "; {} has a placeholder, which needs spring=True",
     Note.UNRESOLVED: "; a placeholder of {} has no value and no default",
@@ -103,24 +105,27 @@ class Builder(Generic[Value]):
     def build(self, layers: Layers) -> Value | Refusal:
         """Return the settings, or why there are none. This may take long, and may run in any thread."""
         sources: list[_Source] = []
+        budgets = [Budget() for _ in layers]
         for layer, config in enumerate(layers):
-            found = self._parse(layer, config)
+            found = self._parse(layer, config, budgets[layer])
             if isinstance(found, Refusal):
                 return found
             sources += found
         place, warnings = ", ".join(self.names), list[_Warning]()
+        budget = max(budgets, key=lambda each: each.spent)  # the later stages work on all layers at once
         reason = "its profiles are invalid"
         """Of a failure in the present stage."""
         try:
-            chosen = self._choose(sources, warnings)
-            binder = Binder(Placeholders([each.properties for each in chosen], os.environ), self._spring)
+            chosen = self._choose(sources, warnings, budget)
+            placeholders = Placeholders([each.properties for each in chosen], os.environ, budget)
+            binder = Binder(placeholders, self._spring, budget)
             entries = self._list_entries(chosen, binder)
             if self._section and not entries and any(layers) and not self._list_entries(sources, binder):
                 return _refuse(place, f"there is no section {self._section}", f"there is no section {self._section}")
             reason = "a list or a placeholder is invalid"
             document = binder.bind_root(entries, self._shapes.root)
         except InvalidSettings as error:
-            return _refuse(place, error, reason)
+            return _refuse(place, error, _TOO_LARGE if budget.is_exceeded else reason)
         except Exception as error:  # such as that of an enum with its own lookup; it must not end the reloading
             return _refuse_for_class(place, error)
         warnings += [_Warning(note, chosen[number].place, *names) for note, number, *names in binder.remarks]
@@ -131,7 +136,7 @@ class Builder(Generic[Value]):
             self._warn(warnings)
         return value
 
-    def _parse(self, layer: int, config: Config | None) -> list[_Source] | Refusal:
+    def _parse(self, layer: int, config: Config | None, budget: Budget) -> list[_Source] | Refusal:
         place = self.names[layer]
         if config is None:
             reason = "the application needs this configuration"
@@ -141,14 +146,16 @@ class Builder(Generic[Value]):
         except InvalidSettings as error:
             return _refuse(place, error, "its format is unknown", layer)
         try:
-            found = documents.parse(config.text, format)
+            found = documents.parse(config.text, format, budget)
         except InvalidSettings as error:
-            return _refuse(place, error, reasons.explain_syntax(error, format), layer)
+            return _refuse(
+                place, error, _TOO_LARGE if budget.is_exceeded else reasons.explain_syntax(error, format), layer
+            )
         return [_Source(place, number if len(found) > 1 else 0, each) for number, each in enumerate(found, 1)]
 
-    def _choose(self, sources: list[_Source], warnings: list[_Warning]) -> list[_Source]:
+    def _choose(self, sources: list[_Source], warnings: list[_Warning], budget: Budget) -> list[_Source]:
         """Return the documents that apply."""
-        profiles = Profiles([each.properties for each in sources], self._profiles, os.environ)
+        profiles = Profiles([each.properties for each in sources], self._profiles, os.environ, budget)
         chosen = []
         for source, applies in zip(sources, profiles.choose(), strict=True):
             name = f"document {source.number or 1}"

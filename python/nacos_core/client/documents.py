@@ -6,22 +6,26 @@ All errors are ``InvalidSettings``. Their messages name places, and never quote 
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator
-from functools import cache
+from functools import cache, partial
 from typing import Final, Literal, TypeAlias, get_args
 
+from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, split_name
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.common.properties import Entry, read_entries
-from nacos_core.features.config.parse_errors import Malformed, explain_toml
+from nacos_core.features.config.parse_errors import Malformed, check_toml_keys, explain_toml
 
 Format: TypeAlias = Literal["yaml", "json", "toml", "properties"]
 Document: TypeAlias = list[Property]
 
 FORMATS: Final[tuple[str, ...]] = get_args(Format)
-ALL_STEPS_COUNT_MAX: Final = 2_000_000
-"""The levels of all full names of a content."""
-CHARACTERS_MAX: Final = 100_000_000
-"""Of all full names and values of a content. Aliases and long lists repeat them."""
+_PARSER_WORK: Final[dict[str, dict[str, float]]] = {
+    "json": {"": 0.01, ",[{": 2},
+    "properties": {"": 0.05, "\r\n": 7, "\\": 2},
+    "toml": {"": 0.2, "\n\\": 1, ",=[{.": 8},
+    "yaml": {"": 0.4, "\n\\": 4, " \t'": 2},
+}
+"""By format: the work of its parser for each character (``""``), and in addition for each of certain ones."""
 
 
 def choose_format(data_id: str, type: str) -> str:
@@ -35,18 +39,22 @@ def choose_format(data_id: str, type: str) -> str:
     )
 
 
-def parse(text: str, format: str) -> list[Document]:
+def parse(text: str, format: str, budget: Budget) -> list[Document]:
     """Return the documents of a content that have properties."""
     text = text.removeprefix("\ufeff")
+    for characters, work in _PARSER_WORK[format].items():
+        budget.spend(work * (sum(map(text.count, characters)) if characters else len(text)))
     try:
         if format == "properties":
-            return _collect(map(_list_properties, read_entries(re.split(r"\r\n|\r|\n", text))))
-        roots = {"yaml": _parse_yaml, "json": _parse_json, "toml": _parse_toml}[format](text)
+            return _collect(map(_list_properties, read_entries(re.split(r"\r\n|\r|\n", text))), budget)
+        parsers: dict[str, Callable[[str], list[object]]]
+        parsers = {"yaml": partial(_parse_yaml, budget=budget), "json": _parse_json, "toml": _parse_toml}
+        roots = parsers[format](text)
         if roots and not any(isinstance(each, dict) for each in roots):
             raise InvalidSettings("it must contain names with values, not a single value or a list")
         named = [each if isinstance(each, dict) else {"document": each} for each in roots]  # as in Spring
         split = cache(_split_key)  # the items of a long list have the same keys
-        return _collect(_flatten((), each, split) for each in named if each)
+        return _collect((_flatten((), each, split) for each in named if each), budget)
     except InvalidSettings:
         raise
     except Malformed as error:
@@ -55,27 +63,30 @@ def parse(text: str, format: str) -> list[Document]:
         raise InvalidSettings(f"it is not valid {format}: a value is too large, too deep or no valid date") from None
 
 
-def _collect(found: Iterable[Iterable[Property]]) -> list[Document]:
-    """Return the documents that have properties. The limits bound the time and the memory of all later stages."""
+def _collect(found: Iterable[Iterable[Property]], budget: Budget) -> list[Document]:
+    """Return the documents that have properties, and pay for binding them."""
     documents: list[Document] = []
-    steps_count = characters_count = 0
     for properties in found:
         documents.append([])
+        budget.spend(10)
         for each in properties:
-            steps_count += len(each.steps)
-            characters_count += len(each.value.text) + sum([len(step.name) for step in each.steps])
-            if steps_count > ALL_STEPS_COUNT_MAX:
-                raise InvalidSettings(f"the full names of its values have more than {ALL_STEPS_COUNT_MAX:,} parts")
-            if characters_count > CHARACTERS_MAX:
-                raise InvalidSettings(f"its values and their full names have more than {CHARACTERS_MAX:,} characters")
+            budget.spend(_estimate_work(each))
             documents[-1].append(each)
     return [each for each in documents if each]
 
 
-def _parse_yaml(text: str) -> list[object]:
+def _estimate_work(property: Property) -> float:
+    """Return the work for one property. Aliases and nested keys repeat long texts, so these count each time."""
+    steps, value = property.steps, property.value
+    for_levels = 7 * len(steps) + len(steps) ** 2 / 4  # each level copies the rest of the name
+    for_value = len(value.text) / (50 if isinstance(value.spring, str) else 3)  # Python formats long numbers slowly
+    return 18 + for_levels + sum([len(each.name) for each in steps]) / 10 + for_value
+
+
+def _parse_yaml(text: str, budget: Budget) -> list[object]:
     from nacos_core.client.binding import yaml_trees  # PyYAML takes long to import
 
-    return yaml_trees.read(text)
+    return yaml_trees.read(text, budget)
 
 
 def _parse_json(text: str) -> list[object]:
@@ -91,6 +102,7 @@ def _parse_json(text: str) -> list[object]:
 def _parse_toml(text: str) -> list[object]:
     import tomllib
 
+    check_toml_keys(text)
     try:
         return [tomllib.loads(text, parse_float=_read_float)]
     except tomllib.TOMLDecodeError as error:

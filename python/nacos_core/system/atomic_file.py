@@ -45,7 +45,8 @@ def retry_while_in_use(action: Callable[[], Result], may_wait: bool = True) -> R
 
     A missing permission gives the same error. A caller that expects one passes ``may_wait=False``, and gets one try.
     """
-    for pause_seconds in _RETRY_PAUSES_SECONDS if may_wait else ():
+    pauses_seconds = _RETRY_PAUSES_SECONDS if may_wait else ()
+    for pause_seconds in pauses_seconds:
         with suppress(PermissionError):
             return action()
         threading.Event().wait(pause_seconds)

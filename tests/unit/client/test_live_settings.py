@@ -19,6 +19,7 @@ import nacos_core
 import nacos_core.testing
 from nacos_core import InvalidSettings, SettingsError
 from nacos_core.client import documents, environment
+from nacos_core.client.binding.budget import Budget
 from nacos_core.integrations.pydantic import ConfigSource
 from support.patience import PATIENCE_S
 from support.ports import closed_address, free_ports
@@ -134,7 +135,7 @@ def test_all_formats_give_the_same_settings(server, client, name, content) -> No
 )
 def test_unusable_content_is_an_error_of_one_type(format, content) -> None:
     with pytest.raises(InvalidSettings):
-        documents.parse(content, format)
+        documents.parse(content, format, Budget())
 
 
 @pytest.mark.parametrize(
@@ -148,7 +149,7 @@ def test_unusable_content_is_an_error_of_one_type(format, content) -> None:
 )
 def test_repeated_yaml_key_is_refused_with_its_line(content, line) -> None:
     with pytest.raises(InvalidSettings, match=rf"is repeated, at line {line},"):
-        documents.parse(content, "yaml")
+        documents.parse(content, "yaml", Budget())
 
 
 def test_merged_yaml_key_may_be_overridden() -> None:
@@ -162,7 +163,7 @@ def test_merged_yaml_key_may_be_overridden() -> None:
 )
 def test_syntax_error_quotes_nothing(format, content) -> None:
     with pytest.raises(InvalidSettings) as caught:
-        documents.parse(content, format)
+        documents.parse(content, format, Budget())
     assert "s3cret" not in str(caught.value)
 
 

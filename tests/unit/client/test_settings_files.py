@@ -261,6 +261,7 @@ def test_malformed_profiles_are_refused() -> None:
         ("${NONE:${base.url}}", "http://db1"),
         ("${NONE:a:b}", "a:b"),
         ("${NONE:}", ""),
+        ("${gsm://one} ${gsm://two}", "secret //two"),
         ("${base.${KEY:url}}", "http://db1"),
         ("\\${DB_HOST}", "${DB_HOST}"),
         ("${DB_HOST", "${DB_HOST"),
@@ -269,7 +270,7 @@ def test_malformed_profiles_are_refused() -> None:
 def test_placeholders_come_from_the_environment_and_all_layers(text, expected, caplog) -> None:
     layers = {
         "a.json": json.dumps({"shop.name": text, "db.host": "overridden"}),
-        "b.yaml": "base: {thePort: 80, url: 'http://${DB_HOST}'}",
+        "b.yaml": "base: {thePort: 80, url: 'http://${DB_HOST}'}\ngsm://one: secret",
     }
     assert build(layers, Shop, section="shop", spring=True).name == expected
     assert not caplog.text

@@ -9,6 +9,7 @@ from collections.abc import Iterable
 from functools import partial
 from typing import Any, Final, NamedTuple
 
+from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.conversions import Converter, is_text
 from nacos_core.client.binding.model import Property, Scalar, Step, join_steps, relax, show_name
 from nacos_core.client.binding.notes import Note
@@ -33,8 +34,8 @@ from nacos_core.common.spelling import most_similar
 _UNSET: Final = object()
 """The field keeps its default."""
 _DROPPED_BY_SPRING: Final = re.compile(r"^-|[^A-Za-z0-9_-]")
-COMMAS_COUNT_MAX: Final = 200_000
-"""In all texts that become lists. Placeholders and aliases can multiply them."""
+_ITEM_WORK: Final = 15
+"""For each item of a single value that becomes a list. Placeholders and aliases can multiply them."""
 _SUGGESTIONS_COUNT_MAX: Final = 200
 """After this many remarks, unknown names are no longer compared with the fields."""
 
@@ -82,10 +83,10 @@ class Remark(NamedTuple):
 class Binder:
     """One binding. Lists of entries are in the order of their documents, and never empty."""
 
-    def __init__(self, placeholders: Placeholders, is_spring: bool) -> None:
+    def __init__(self, placeholders: Placeholders, is_spring: bool, budget: Budget) -> None:
         self._placeholders, self._is_spring = placeholders, is_spring
         self._converter = Converter(is_spring)
-        self._commas_count = 0
+        self._budget = budget
         self.remarks: list[Remark] = []
 
     def select(self, entries: list[Entry], section: str) -> list[Entry]:
@@ -176,11 +177,10 @@ class Binder:
     def _split_commas(self, entry: Entry) -> list[list[Entry]]:
         value = self._read(entry)
         if isinstance(value.plain, set | list):  # with a tag of YAML
+            self._budget.spend(_ITEM_WORK * len(value.plain))
             values: list[Scalar] = [Scalar(str(each), each, each) for each in value.plain]
         elif isinstance(value.spring, str):
-            self._commas_count += value.spring.count(",")
-            if self._commas_count > COMMAS_COUNT_MAX:
-                raise InvalidSettings(f"its lists have more than {COMMAS_COUNT_MAX:,} commas")
+            self._budget.spend(_ITEM_WORK * value.spring.count(","))
             values = [_Resolved.of(each.strip()) for each in value.spring.split(",")] if value.text else []
         else:
             values = [value]
@@ -221,6 +221,7 @@ class Binder:
         return self._bind(entries, FREE if is_kept else shape)
 
     def _bind_record(self, entries: list[Entry], record: Record) -> object:
+        self._budget.spend(2 * len(record.fields))
         by_name = defaultdict(list)
         for number, entry in enumerate(entries):
             by_name[relax(entry.step.name)].append(number)
@@ -254,13 +255,14 @@ class Binder:
                 groups[entry.document, entry.step.name].append(entry)
         for (document, name), group in groups.items():
             first = group[0]
-            shown = _show(first.source.steps[: None if len(group) == 1 else first.position + 1])
+            shown = self._show(first.source.steps[: None if len(group) == 1 else first.position + 1])
             is_compared = len(self.remarks) < _SUGGESTIONS_COUNT_MAX
             similar = fields.get(most_similar(relax(name[:100]), fields, 0.8), "") if is_compared else ""
             self.remarks.append(Remark(Note.MISSPELLED if similar else Note.UNREAD, document, shown, similar))
         if record.others == "dropped":
             return {}
-        unread = Binder(self._placeholders, is_spring=False)  # it refuses nothing, and its remarks do not matter
+        # This binder refuses no value, and its remarks do not matter.
+        unread = Binder(self._placeholders, is_spring=False, budget=self._budget)
         return unread._bind_entries(entries, Entries(FREE, FREE))
 
     def _follow(self, entry: Entry, name: Spelling, is_first_name: bool = True) -> Entry | None:
@@ -393,10 +395,15 @@ class Binder:
     def _ignore(self, note: Note, entries: Iterable[Entry]) -> None:
         for each in entries:
             if not each.source.value.is_empty:
-                self.remarks.append(Remark(note, each.document, _show(each.source.steps)))
+                self.remarks.append(Remark(note, each.document, self._show(each.source.steps)))
 
     def _remark(self, note: Note, entry: Entry) -> None:
-        self.remarks.append(Remark(note, entry.document, _show(entry.source.steps[: entry.position])))
+        self.remarks.append(Remark(note, entry.document, self._show(entry.source.steps[: entry.position])))
+
+    def _show(self, steps: tuple[Step, ...]) -> str:
+        """Return the name for a remark. A property can get one on each of its levels."""
+        self._budget.spend(sum([4 + len(each.name) / 100 for each in steps]))
+        return _show(steps)
 
 
 class _Resolved(Scalar):

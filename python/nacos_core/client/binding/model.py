@@ -107,6 +107,9 @@ def _format_double(number: float) -> str:
         return repr(number)
     if special := {"inf": "Infinity", "-inf": "-Infinity", "nan": "NaN"}.get(repr(number)):
         return special
-    shortest = next(text for count in range(1, 18) if float(text := f"{number:.{count}e}") == number)
+    decimals_count = len(repr(abs(number)).partition("e")[0].replace(".", "").strip("0")) - 1
+    shortest = next(
+        text for count in range(max(1, decimals_count), 18) if float(text := f"{number:.{count}e}") == number
+    )
     digits, exponent = shortest.split("e")
     return f"{digits}E{int(exponent)}"

@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Final
 
+from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import Property, Scalar, relax, split_name
 from nacos_core.client.errors import InvalidSettings
 
@@ -21,8 +22,8 @@ _SEPARATOR: Final = re.compile(r"(?<!\\):|(?<!\\)\$\{")
 class Placeholders:
     """The values of placeholders. The environment overrides the documents, and later ones override earlier ones."""
 
-    def __init__(self, documents: Sequence[Sequence[Property]], environment: Mapping[str, str]) -> None:
-        self._documents, self._environment = documents, environment
+    def __init__(self, documents: Sequence[Sequence[Property]], environment: Mapping[str, str], budget: Budget) -> None:
+        self._documents, self._environment, self._budget = documents, environment, budget
         self._resolved: dict[str, tuple[str | None, bool]] = {}
         self._open: set[str] = set()
         self._characters_count = 0
@@ -43,6 +44,7 @@ class Placeholders:
             return self._count(text)
         if depth > DEPTH_MAX:
             raise InvalidSettings(f"its placeholders are nested in more than {DEPTH_MAX} levels")
+        self._pay_for_scan(text)
         ends, parts, position = _pair_braces(text), [], 0
         while (start := text.find("${", position)) >= 0:
             end = ends.get(start + 1)
@@ -57,6 +59,9 @@ class Placeholders:
                 position = end + 1
         return "".join([*parts, text[position:]])
 
+    def _pay_for_scan(self, text: str) -> None:
+        self._budget.spend(5 + len(text) / 20 + text.count("{") + text.count("}"))
+
     def _count(self, text: str) -> str:
         self._characters_count += len(text)
         if self._characters_count > CHARACTERS_MAX:
@@ -64,7 +69,10 @@ class Placeholders:
         return text
 
     def _replace(self, body: str, depth: int) -> str:
+        self._pay_for_scan(body)
         written, default = _split_default(self._count(body))
+        if default is not None and "${" not in body and (value := self._look_up(body, depth)) is not None:
+            return value  # a name with a colon, such as gsm://one
         name = self._expand(written, depth).replace("\\:", ":")
         if (value := self._look_up(name, depth)) is not None:
             return value
@@ -89,6 +97,7 @@ class Placeholders:
         return value
 
     def _find(self, name: str) -> str | None:
+        self._budget.spend(25 + len(name) / 4 + 5 * (name.count(".") + name.count("[")))
         is_canonical = _CANONICAL.fullmatch(name) is not None
         for variable in _list_variables(name, is_canonical):
             if variable in self._environment:
@@ -104,6 +113,7 @@ class Placeholders:
         exact: dict[str, tuple[int, Scalar]] = {}
         relaxed: dict[str, tuple[int, Scalar]] = {}
         for number, document in enumerate(self._documents):
+            self._budget.spend(sum(5 + 4 * len(each.steps) for each in document))
             values = {each.name: (number, each.value) for each in document if each.value.plain != {}}
             exact |= values
             relaxed |= {_relax_all(name): value for name, value in reversed(values.items())}

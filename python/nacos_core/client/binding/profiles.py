@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
+from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import Property, relax
 from nacos_core.client.binding.placeholders import Placeholders
 from nacos_core.client.errors import InvalidSettings
@@ -33,13 +34,18 @@ class Profiles:
     """Documents have conditions, and nothing has named a profile."""
 
     def __init__(
-        self, documents: Sequence[Sequence[Property]], given: Sequence[str] | None, environment: Mapping[str, str]
+        self,
+        documents: Sequence[Sequence[Property]],
+        given: Sequence[str] | None,
+        environment: Mapping[str, str],
+        budget: Budget,
     ) -> None:
         self._documents = [_select_spring(each) for each in documents]
+        budget.spend(sum(15 + 50 * len(each) for each in self._documents))
         general = [number for number, each in enumerate(self._documents) if not _has_condition(each)]
         self._general = [self._documents[number] for number in general]
-        self._placeholders = Placeholders([documents[number] for number in general], environment)
-        self._environment, self._given = environment, given
+        self._placeholders = Placeholders([documents[number] for number in general], environment, budget)
+        self._environment, self._given, self._budget = environment, given, budget
 
     def _find_active(self) -> set[str]:
         """Return the names of the profiles, with the members of their groups."""
@@ -97,7 +103,9 @@ class Profiles:
         return self._split(next(found, []))
 
     def _split(self, texts: Iterable[str]) -> list[str]:
-        items = (each.strip() for text in texts for each in self._placeholders.resolve(text)[0].split(","))
+        resolved = [self._placeholders.resolve(text)[0] for text in texts]
+        self._budget.spend(3 * sum(map(len, resolved)))  # also for evaluating them
+        items = (each.strip() for text in resolved for each in text.split(","))
         return [each for each in items if each]
 
 

@@ -4,12 +4,14 @@
 # mypy: allow-untyped-calls
 
 import re
-from typing import Final
+from functools import partial
+from typing import Any, Final
 
 import yaml
 from yaml.constructor import SafeConstructor
 from yaml.resolver import Resolver
 
+from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import Scalar
 from nacos_core.features.config.parse_errors import Malformed, explain_repeated
 from nacos_core.features.config.yaml_syntax import TAG_PREFIX, VALUES_COUNT_MAX, compose
@@ -18,31 +20,46 @@ _TAGGED: Final = re.compile(r"(?:&\S+\s+)?!")
 _TEXT_TAGS: Final = {f"{TAG_PREFIX}{each}" for each in ("str", "value", "merge")}
 _DIGITS_MAX: Final = 1024
 """As in Spring. The time for a number such as ``1:2:3`` grows with the square of its length."""
+_TOKEN_WORK: Final = 22
 _UNREADABLE: Final = (yaml.YAMLError, ValueError, LookupError, AttributeError, TypeError, OverflowError)
 
 
-def read(text: str) -> list[object]:
+def read(text: str, budget: Budget) -> list[object]:
     """Return the root of each document that is not empty.
 
     Raises:
         Malformed: the text is no YAML, repeats a key, or its aliases expand too far.
     """
     reader = _Reader(text)
-    nodes = _compose(text)
-    if sum(map(reader.count, nodes)) > VALUES_COUNT_MAX:
+    nodes = _compose(text, budget)
+    if (count := sum(map(reader.count, nodes))) > VALUES_COUNT_MAX:
         raise Malformed(f"it has more than {VALUES_COUNT_MAX:,} values once its aliases are expanded")
+    budget.spend(3 * count)
     roots = map(reader.read, nodes)
     return [each for each in roots if not (isinstance(each, Scalar) and each.plain is None)]
 
 
-def _compose(text: str) -> list[yaml.Node]:
+def _compose(text: str, budget: Budget) -> list[yaml.Node]:
     try:
-        return compose(text)
+        return compose(text, partial(_meter, budget))
     except Malformed as error:
         try:
-            return list(yaml.compose_all(text, yaml.SafeLoader))  # it allows a little more, such as the escape \/
+            budget.spend(budget.spent)  # a second pass
+            loader = _meter(budget, yaml.SafeLoader)  # it allows a little more, such as the escape \/
+            return list(yaml.compose_all(text, loader))
         except (*_UNREADABLE, RecursionError):
             raise error from None
+
+
+def _meter(budget: Budget, loader: Any) -> Any:
+    """Return a loader that pays for each token, and for each open bracket that PyYAML checks with it."""
+
+    class Metered(loader):  # type: ignore[misc]
+        def fetch_more_tokens(self) -> None:
+            budget.spend(_TOKEN_WORK + len(self.possible_simple_keys))
+            super().fetch_more_tokens()
+
+    return Metered
 
 
 class _Reader:

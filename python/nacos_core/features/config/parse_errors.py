@@ -23,6 +23,9 @@ _YAML_PROBLEMS: Final = {
     "expected ','": "a comma or a closing bracket is missing",
 }
 """Our texts, by the beginning of those of PyYAML."""
+_TOML_KEY_PARTS_MAX: Final = 100
+_TOML_NAME: Final = r"""(?:[\w\-]++|"[^"\n]*+"|'[^'\n]*+')"""
+_LONG_TOML_KEY: Final = rf"""(?<![\w\-.'"])(?:{_TOML_NAME}[ \t]*+\.[ \t]*+){{{_TOML_KEY_PARTS_MAX}}}"""
 _TOML_ERROR: Final = re.compile(r"(Expected .*|[A-Za-z ]*).*? \(at (?:(line \d+, column \d+)|end of document)\)", re.S)
 """Only texts that begin with ``Expected`` quote nothing of the content."""
 
@@ -54,6 +57,12 @@ def explain_yaml(error: "yaml.MarkedYAMLError") -> Malformed:
 def explain_repeated(key: "yaml.Node", first: "yaml.Node") -> Malformed:
     """Return the error for a key that its YAML mapping already has."""
     return Malformed.at(key.start_mark, f"the key of line {first.start_mark.line + 1} is repeated")
+
+
+def check_toml_keys(text: str) -> None:
+    """Raise ``Malformed`` for a long dotted key. The time of ``tomllib`` grows faster than the square of its names."""
+    if re.search(_LONG_TOML_KEY, text):
+        raise Malformed(f"{TOO_DEEP}: more than {_TOML_KEY_PARTS_MAX} names in a dotted key")
 
 
 def explain_toml(error: ValueError, text: str) -> Malformed:

@@ -8,6 +8,7 @@ would be faster, but differs in far more: it accepts tabs almost everywhere.
 # mypy: allow-untyped-calls
 
 import re
+from collections.abc import Callable
 from typing import Any, ClassVar, Final
 
 import yaml
@@ -39,15 +40,15 @@ _IMPLICIT_TYPES: Final = re.compile(
 _IMPLICIT_CHARACTERS_MAX: Final = 1024
 
 
-def compose(text: str) -> list[yaml.Node]:
-    """Return the root of each document. No node contains itself.
+def compose(text: str, adapt: Callable[[Any], Any] = lambda loader: loader) -> list[yaml.Node]:
+    """Return the root of each document. No node contains itself. ``adapt`` may subclass the loader.
 
     Raises:
         Malformed: SnakeYAML refuses the text, or its aliases expand too far.
     """
     text = text.removeprefix("\ufeff")
     try:
-        return list(yaml.compose_all(text, _Composer))
+        return list(yaml.compose_all(text, adapt(_Composer)))
     except ReaderError as error:
         raise Malformed(f"a control character is not allowed, at {describe_place(text[: error.position])}") from None
     except yaml.MarkedYAMLError as error:

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 import msgspec
 
 from nacos_core.common.properties import find_malformed_escape
-from nacos_core.features.config.parse_errors import TOO_DEEP, Malformed, describe_place, explain_toml
+from nacos_core.features.config.parse_errors import TOO_DEEP, Malformed, check_toml_keys, describe_place, explain_toml
 
 if TYPE_CHECKING:
     import jsonschema_rs
@@ -35,8 +35,6 @@ _REASON_CHARACTERS_MAX: Final = 300
 _PATTERN_HINT: Final = ": patterns must be small, without look-around and backreferences"
 _SCHEMAS_COUNT: Final = 8
 """Number of compiled schemas to cache. An import often has many contents with the same schema."""
-_TOML_KEY_PARTS_MAX: Final = 100
-"""Maximum number of names in a dotted key. Parsing time grows faster than the square of this number."""
 _YAML_BYTES_PER_SECOND: Final = 64 * 1024
 """Parsing gets one more second of processor time for this much YAML."""
 _WINDOWS_SECONDS: Final = 15.0
@@ -184,16 +182,11 @@ def _parse_toml(content: bytes) -> Iterable[Any]:
     return [_as_json(_read_toml(content))]
 
 
-_TOML_NAME: Final = r"""(?:[\w\-]++|"[^"\n]*+"|'[^'\n]*+')"""
-_has_long_key = re.compile(rf"""(?<![\w\-.'"])(?:{_TOML_NAME}[ \t]*+\.[ \t]*+){{{_TOML_KEY_PARTS_MAX}}}""").search
-
-
 def _read_toml(content: bytes) -> dict[str, Any]:
     import tomllib
 
     text = content.decode()
-    if _has_long_key(text):
-        raise Malformed(f"{TOO_DEEP}: more than {_TOML_KEY_PARTS_MAX} names in a dotted key")
+    check_toml_keys(text)
     try:
         return tomllib.loads(text)
     except ValueError as error:
