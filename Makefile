@@ -137,13 +137,15 @@ test-windows:
 	@$(OTHER_MAKE) test-build .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m windows.wine $(TARGET)/windows $(ARGS)
 
-# The releases 0.1.0 and 0.2.0. Without optimization each compiles in two minutes.
+# The releases 0.1.0, 0.2.0 and 0.3.0. Without optimization each compiles in two minutes.
 RELEASE_0_1 := $(TARGET)/release-ec5e1eb
 RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
+RELEASE_0_3 := $(TARGET)/release-48fd8a68
 test-upgrade test-all python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
 test-upgrade test-all python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
+test-upgrade test-all python-tests: export NACOS_CORE_RELEASED_0_3 ?= $(RELEASE_0_3)/bin/python
 
-previous-version: $(RELEASE_0_1)/installed $(RELEASE_0_2)/installed
+previous-version: $(RELEASE_0_3)/installed $(RELEASE_0_2)/installed $(RELEASE_0_1)/installed
 
 $(RELEASE_0_1)/installed: BUILD_OPTIONS := --config-settings build-args='--features tls'
 $(TARGET)/release-%/installed:
@@ -156,11 +158,11 @@ $(TARGET)/release-%/installed:
 
 ## test-upgrade: upgrade clusters of the releases member by member, and go back; needs the git history
 test-upgrade: test-build .venv/.tests previous-version
-	$(PYTEST) -m upgrade
+	$(PYTEST) -m "upgrade and not slow"
 
-## test-all: linters and all tests; the slow ones cover old SDKs, frameworks, packages, mutants, the whole API
+## test-all: linters and all tests; the slow ones cover old SDKs and releases, frameworks, packages, mutants, the whole API
 test-all: verify test test-external test-upgrade
-	@$(call test_both,--ignored mutants,-m "slow and not upgrade")
+	@$(call test_both,--ignored mutants,-m slow)
 
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
 chaos: test-build .venv/.test-tools

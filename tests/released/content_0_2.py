@@ -15,13 +15,16 @@ import tempfile
 import time
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from released import content
 from released.content import AUTH, CONFIG, HISTORY, LOCK_MS, RAFT, Server
 from support.accounts import ADMINISTRATOR_PASSWORD, log_in
 from support.node_process import NodeProcess
 from wire.client import GrpcConnection, call_http
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 ADMIN = "/nacos/v3/admin"
 PROD = {"namespaceId": "prod", "groupName": "shop"}
@@ -104,7 +107,9 @@ def read(port: int) -> dict[str, Any]:
     }
 
 
-def record(command: str, folder: Path) -> None:
+def record(
+    command: str, folder: Path, write: Callable[[int, str], None], read: Callable[[int], dict[str, Any]]
+) -> None:
     """Write the files with another version of the program."""
     key = folder / "sample.key"
     subprocess.run([command, "key", "new", str(key)], check=True)
@@ -141,9 +146,13 @@ def _pack(node: NodeProcess, file: Path) -> None:
         archive.add(node.data, "data", filter=content._anonymous)
 
 
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
+def main(description: str | None, write: Callable[[int, str], None], read: Callable[[int], dict[str, Any]]) -> None:
+    parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--command", required=True, help="the program, of any version")
     parser.add_argument("folder", type=Path)
     given = parser.parse_args()
-    record(given.command, given.folder)
+    record(given.command, given.folder, write, read)
+
+
+if __name__ == "__main__":
+    main(__doc__, write, read)

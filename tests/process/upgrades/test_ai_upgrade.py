@@ -7,7 +7,7 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from nacos_core.replication.versions import VERSION
-from process.upgrades.test_rolling_upgrade import RELEASED, pytestmark, restart, wait_for_version
+from process.upgrades.test_rolling_upgrade import RELEASED, SLOW_MARKS, restart, wait_for_version
 from wire.ai.test_ai_registry import DIRECT, Registry
 
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from support.cluster_process import ClusterProcess
 
-__all__ = ["pytestmark"]
+pytestmark = SLOW_MARKS
 
 
 def documents(version: str, tool: str) -> dict[str, str]:

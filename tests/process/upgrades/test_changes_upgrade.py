@@ -3,14 +3,14 @@
 import sys
 
 from process.upgrades.test_finish_upgrade import ALARMS, UPGRADE, start
-from process.upgrades.test_rolling_upgrade import RELEASED_0_2, WITHIN_S, pytestmark, restart
+from process.upgrades.test_rolling_upgrade import RELEASED_0_2, SLOW_MARKS, WITHIN_S, restart
 from support.changes import ADDRESS, INSTANCE, apply_contents, import_configs, list_changes, read_instances, undo
 from support.cluster_process import wait_until
 from support.commands import Commands
 from support.reviews import User
 from support.values import done
 
-__all__ = ["pytestmark"]
+pytestmark = SLOW_MARKS
 
 
 def test_members_list_the_same_changes_through_an_upgrade(cluster_of):

@@ -10,13 +10,17 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from nacos_core.replication import versions
 from nacos_core.replication.versions import VERSION
 from nacos_core.tools import cluster as cluster_tool
 from process.config.test_change_messages import ADMIN, KEY, messages, publish
 from process.upgrades.test_rolling_upgrade import (
     RELEASED,
     RELEASED_0_2,
+    RELEASED_0_3,
+    RELEASES,
     WITHIN_S,
+    each_release,
     gauge,
     pytestmark,
     restart,
@@ -60,8 +64,8 @@ def back_up(node: NodeProcess, file: Path) -> Path:
     return file
 
 
-def restore_with_0_2(backup: Path, folder: Path) -> subprocess.CompletedProcess[str]:
-    command = [RELEASED_0_2, "-m", "nacos_core", "restore", str(backup), "--data", str(folder)]
+def restore_with(interpreter: str, backup: Path, folder: Path) -> subprocess.CompletedProcess[str]:
+    command = [interpreter, "-m", "nacos_core", "restore", str(backup), "--data", str(folder)]
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 
@@ -80,17 +84,19 @@ def wait_compared(nodes: list[NodeProcess]) -> None:
     assert [gauge(each, "repairs_total") for each in nodes] == [0] * len(nodes)
 
 
-def test_way_back_to_0_2_0_ends_only_with_the_step(
-    cluster_of: Callable[..., ClusterProcess], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+@each_release("0.2.0")
+def test_way_back_ends_only_with_the_step(
+    cluster_of: Callable[..., ClusterProcess], release: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    cluster = cluster_of()
-    first, second, last = start(cluster, *[RELEASED_0_2] * 3)
+    cluster, released = cluster_of(), RELEASES[release]
+    first, second, last = start(cluster, *[released] * 3)
     publish(first.port, "1", "old")
-    assert finish(first) == 1
-    assert "upgrade all members" in capsys.readouterr().err
+    if release == "0.2.0":  # it has no such step
+        assert finish(first) == 1
+        assert "upgrade all members" in capsys.readouterr().err
     for node in (first, second):
         restart(node, sys.executable)
-    wait_for_version([first, second], 2)
+    wait_for_version([first, second], versions.RELEASES.index(release))
     assert finish(first) == 1
     assert f"upgrade and start {last.address}" in capsys.readouterr().err
 
@@ -102,13 +108,16 @@ def test_way_back_to_0_2_0_ends_only_with_the_step(
         assert a.ask("ACQUIRE", expiredTime=14_000)["result"]
         restart(second, sys.executable)
         cluster.leader()
-    assert upgrade(last) == {"release": "0.4.0", "isFinished": False, "olderMembers": [], "oldestRelease": "0.2.0"}
-    assert restore_with_0_2(back_up(first, tmp_path / "before.backup"), tmp_path / "restored" / "data").returncode == 0
+    assert upgrade(last) == {"release": "0.4.0", "isFinished": False, "olderMembers": [], "oldestRelease": release}
+    assert (
+        restore_with(released, back_up(first, tmp_path / "before.backup"), tmp_path / "restored" / "data").returncode
+        == 0
+    )
     restored = NodeProcess(tmp_path / "restored")
-    restored.use(RELEASED_0_2)
+    restored.use(released)
     with restored:
         assert messages(restored.port) == ["old", "new"]
-    for interpreter in (RELEASED_0_2, sys.executable):
+    for interpreter in (released, sys.executable):
         for node in cluster.nodes:
             restart(node, interpreter)
             assert messages(node.port) == ["old", "new"]
@@ -121,12 +130,12 @@ def test_way_back_to_0_2_0_ends_only_with_the_step(
     folder_before = shutil.copytree(last.data, tmp_path / "folder")
     cluster.leader()
     assert finish(second) == 0
-    refused = restore_with_0_2(back_up(second, tmp_path / "after.backup"), tmp_path / "refused")
+    refused = restore_with(released, back_up(second, tmp_path / "after.backup"), tmp_path / "refused")
     assert (refused.returncode, "upgrade it" in refused.stderr) == (1, True)
     last.launch()
     wait_for_log(last, "before 0.4.0 is no longer possible", WITHIN_S)
     last.end(within_s=WITHIN_S)
-    last.use(RELEASED_0_2)
+    last.use(released)
     last.launch()
     assert last.process.wait(WITHIN_S) != 0
     assert "upgrade it, or restore a backup" in last.errors
@@ -138,18 +147,20 @@ def test_way_back_to_0_2_0_ends_only_with_the_step(
     assert (upgrade(last)["isFinished"], messages(last.port)) == (True, ["old", "new"])
 
 
+@each_release("0.2.0")
 @pytest.mark.parametrize("old_at", [0, 2])
 def test_cluster_founded_by_both_versions_needs_the_step(
-    cluster_of: Callable[..., ClusterProcess], old_at: int
+    cluster_of: Callable[..., ClusterProcess], release: str, old_at: int
 ) -> None:
     cluster = cluster_of()
     cluster.nodes.sort(key=lambda node: node.address)  # the first one founds the cluster
-    nodes = start(cluster, *(RELEASED_0_2 if at == old_at else sys.executable for at in range(3)))
+    nodes = start(cluster, *(RELEASES[release] if at == old_at else sys.executable for at in range(3)))
     restart(nodes[old_at], sys.executable)
     wait_for_version(nodes, VERSION)
     assert [upgrade(node)["isFinished"] for node in nodes] == [False] * 3
 
 
+@pytest.mark.slow
 def test_empty_member_that_joins_an_old_cluster_finishes_nothing(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of()
     *_, last = start(cluster, *[RELEASED_0_2] * 3)
@@ -162,6 +173,7 @@ def test_empty_member_that_joins_an_old_cluster_finishes_nothing(cluster_of: Cal
     restart(last, RELEASED_0_2)
 
 
+@pytest.mark.slow
 def test_refused_writes_leave_the_way_back_to_0_1_0(cluster_of: Callable[..., ClusterProcess]) -> None:
     """One member runs 0.2.0, which takes every wrapped command for used, also a refused one."""
     cluster = cluster_of()
@@ -186,6 +198,7 @@ def test_refused_writes_leave_the_way_back_to_0_1_0(cluster_of: Callable[..., Cl
     assert [text for node in cluster.nodes for text in ALARMS[1:3] if text in node.errors] == []
 
 
+@pytest.mark.slow
 def test_member_of_0_2_0_learns_of_a_change_that_ends_the_way_back(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of()
     new, other, middle = start(cluster, sys.executable, sys.executable, RELEASED_0_2)
@@ -199,7 +212,7 @@ def test_member_of_0_2_0_learns_of_a_change_that_ends_the_way_back(cluster_of: C
 
 def test_step_of_a_single_node_is_for_administrators_and_audited(tmp_path: Path) -> None:
     node = NodeProcess(tmp_path, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD})
-    node.use(RELEASED_0_2)
+    node.use(RELEASED_0_3)
     with node:
         token = Accounts(node.port).add("app", public="rw")
     node.use(sys.executable)

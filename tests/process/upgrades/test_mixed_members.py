@@ -11,7 +11,7 @@ import pytest
 from nacos_core.node.backup_content import BackupContent
 from process.config.test_change_messages import ADMIN
 from process.upgrades.test_finish_upgrade import ALARMS, back_up, start, upgrade
-from process.upgrades.test_rolling_upgrade import RELEASED_0_2, WITHIN_S, pytestmark, restart, wait_for_version
+from process.upgrades.test_rolling_upgrade import RELEASED_0_2, SLOW_MARKS, WITHIN_S, restart, wait_for_version
 from support.ai_samples import REMOTE_SERVER, SECURE_CARD
 from support.cluster_process import wait_until
 from support.webhook_receiver import Receiver
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
 
-__all__ = ["pytestmark"]
+pytestmark = SLOW_MARKS
 CONFIG, WEBHOOK = f"{ADMIN}/cs/config", f"{ADMIN}/core/webhook"
 RESOURCES = {
     "skill": [

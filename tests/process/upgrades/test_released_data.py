@@ -11,15 +11,17 @@ import pytest
 import trio
 
 from nacos_core.features.backup.restoration import restore
+from nacos_core.features.clocks.tasks import Timekeeper
 from nacos_core.node import run_node
 from nacos_core.node.backup_content import BackupContent
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
-from released import content, content_0_2
+from released import content, content_0_2, content_0_3
 from support.accounts import ADMINISTRATOR_PASSWORD
 
 FOLDER = Path(content.__file__).parent
+READERS = {"0.2.0": content_0_2.read, "0.3.0": content_0_3.read}
 
 
 async def test_released_data_folder_is_readable(tmp_path: Path) -> None:
@@ -45,14 +47,19 @@ async def test_released_backup_is_restored(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["plain.tar.xz", "plain.backup", "encrypted.tar.xz", "encrypted.backup"])
-async def test_folders_and_backups_of_0_2_0_open_whole(name: str, tmp_path: Path) -> None:
-    folder, data = FOLDER / "0.2.0", tmp_path / "data"
+@pytest.mark.parametrize("release", READERS)
+async def test_folders_and_backups_of_a_release_open_whole(
+    release: str, name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(Timekeeper, "_may_shift", False)  # the wall clock stands still, and the dates must not follow
+    folder, data = FOLDER / release, tmp_path / "data"
     recorded = json.loads((folder / "found.json").read_text())
     then_ms, key_file = recorded.pop("now_ms"), None
     if name.startswith("encrypted"):
         key_file = Path(shutil.copy(folder / "sample.key", tmp_path))
         key_file.chmod(0o600)
     if name.endswith(".backup"):
+        recorded.pop(content_0_3.ONLY_IN_FOLDERS, None)
         keyring = open_keyring(key_file)
         with (folder / name).open("rb") as file:
             restore(BackupContent(file, keyring and keyring.keys).snapshot, data, os.urandom, keyring=keyring)
@@ -60,7 +67,7 @@ async def test_folders_and_backups_of_0_2_0_open_whole(name: str, tmp_path: Path
         content.unpack(folder / name, tmp_path)
     settings = Settings(port=0, data=data, auth=True, data_key_file=key_file)
     async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
-        found = await trio.to_thread.run_sync(content_0_2.read, node.http_port)
+        found = await trio.to_thread.run_sync(READERS[release], node.http_port)
     assert content.differences(recorded, found) == []
 
 

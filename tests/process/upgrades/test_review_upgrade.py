@@ -6,7 +6,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from process.upgrades.test_finish_upgrade import ALARMS, UPGRADE, start
-from process.upgrades.test_rolling_upgrade import RELEASED_0_2, WITHIN_S, pytestmark, restart
+from process.upgrades.test_rolling_upgrade import RELEASED_0_2, SLOW_MARKS, WITHIN_S, restart
 from support.accounts import ADMINISTRATOR_PASSWORD, wait_for_administrator
 from support.cluster_process import wait_until
 from support.reviews import PROTECTION, Team, User, id_of
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from support.cluster_process import ClusterProcess
 
-__all__ = ["pytestmark"]
+pytestmark = SLOW_MARKS
 
 
 def test_prompts_are_protected_before_and_after_the_upgrade(cluster_of: Callable[..., ClusterProcess]) -> None:

@@ -1,7 +1,8 @@
 """Rolling upgrade of a cluster from each released version, and back, while clients write.
 
-NACOS_CORE_RELEASED is the path of an interpreter with 0.1.0, NACOS_CORE_RELEASED_0_2 that of one with 0.2.0.
-`make test-upgrade` installs both.
+NACOS_CORE_RELEASED is the path of an interpreter with 0.1.0, and NACOS_CORE_RELEASED_0_2 and _0_3 those with 0.2.0 and
+0.3.0. `make test-upgrade` installs them. It runs the tests with the last release, and the rolling upgrade from each.
+The other tests with older releases are slow ones.
 """
 
 from __future__ import annotations
@@ -30,27 +31,33 @@ if TYPE_CHECKING:
 
 RELEASED = os.environ.get("NACOS_CORE_RELEASED", "")
 RELEASED_0_2 = os.environ.get("NACOS_CORE_RELEASED_0_2", "")
+RELEASED_0_3 = os.environ.get("NACOS_CORE_RELEASED_0_3", "")
+RELEASES = {"0.1.0": RELEASED, "0.2.0": RELEASED_0_2, "0.3.0": RELEASED_0_3}
 WRITES_BETWEEN_RESTARTS = 50
 """Number of acknowledged writes before the next member is replaced."""
 WITHIN_S = 60.0
 
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.upgrade,
-    pytest.mark.skipif(
-        not all(map(os.path.exists, (RELEASED, RELEASED_0_2))), reason="needs the releases: make test-upgrade"
-    ),
+    pytest.mark.skipif(not all(map(os.path.exists, RELEASES.values())), reason="needs the releases: make test-upgrade"),
     pytest.mark.timeout(900),
 ]
-each_release = pytest.mark.parametrize("released", [RELEASED, RELEASED_0_2], ids=["0.1.0", "0.2.0"])
+SLOW_MARKS = [*pytestmark, pytest.mark.slow]
+"""For files that concern only older releases."""
 
 
-@each_release
+def each_release(*names: str) -> pytest.MarkDecorator:
+    """Run a test with the last release, and as a slow one with these."""
+    older = [pytest.param(name, marks=pytest.mark.slow) for name in names]
+    return pytest.mark.parametrize("release", [*older, list(RELEASES)[-1]])
+
+
+@pytest.mark.parametrize("release", RELEASES)
 def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(
-    cluster_of: Callable[..., ClusterProcess], released: str
+    cluster_of: Callable[..., ClusterProcess], release: str
 ) -> None:
-    cluster = cluster_of()
+    cluster, released = cluster_of(), RELEASES[release]
     for node in cluster.nodes:
         node.use(released)
     cluster.start()
@@ -88,6 +95,7 @@ def restart(node: NodeProcess, interpreter: str) -> None:
     wait_ready(node, WITHIN_S)
 
 
+@pytest.mark.slow
 def test_command_of_a_new_version_waits_for_all_members_and_ends_the_way_back(
     cluster_of: Callable[..., ClusterProcess], tmp_path: Path
 ) -> None:
@@ -154,12 +162,12 @@ def wait_for_data(port: int, written: dict[str, Any]) -> None:
     wait_until(is_same, WITHIN_S, lambda: "\n".join(found))
 
 
-@each_release
+@each_release("0.1.0", "0.2.0")
 def test_members_of_both_versions_share_all_kinds_of_data(
-    cluster_of: Callable[..., ClusterProcess], released: str
+    cluster_of: Callable[..., ClusterProcess], release: str
 ) -> None:
     """Write through an upgraded member of a released cluster, restart all members in turn, and read it everywhere."""
-    cluster = cluster_of("--auth", "on")
+    cluster, released = cluster_of("--auth", "on"), RELEASES[release]
     first, *others = cluster.nodes
     for node in cluster.nodes:
         node.environment = node.environment | {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
@@ -179,6 +187,7 @@ def test_members_of_both_versions_share_all_kinds_of_data(
                 wait_for_data(member.port, written)
 
 
+@pytest.mark.slow
 def test_released_member_does_not_report_the_load_of_clients(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of()
     old, new, other = cluster.nodes

@@ -5,12 +5,12 @@ import sys
 import nacos_core
 from nacos_core.tools import rollout
 from process.upgrades.test_finish_upgrade import ALARMS, UPGRADE, start
-from process.upgrades.test_rolling_upgrade import RELEASED_0_2, WITHIN_S, pytestmark, restart
+from process.upgrades.test_rolling_upgrade import RELEASED_0_2, SLOW_MARKS, WITHIN_S, restart
 from support.cluster_process import wait_until
 from support.reviews import User
 from support.webhook_receiver import Receiver
 
-__all__ = ["pytestmark"]
+pytestmark = SLOW_MARKS
 
 
 def test_rollouts_finish_under_both_versions(cluster_of, capsys):

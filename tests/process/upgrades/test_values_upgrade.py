@@ -1,9 +1,13 @@
-"""Named values in a cluster with a member of 0.2.0, and after the upgrade."""
+"""Named values in a cluster with members of earlier releases, and after the upgrade."""
 
 import sys
 
+import pytest
+
 from process.upgrades.test_finish_upgrade import ALARMS, UPGRADE, start
-from process.upgrades.test_rolling_upgrade import RELEASED_0_2, WITHIN_S, pytestmark, restart
+from process.upgrades.test_rolling_upgrade import RELEASED_0_2, RELEASED_0_3, WITHIN_S, pytestmark, restart
+from released.content import NAMESPACE, differences
+from released.content_0_3 import STAGE, read_values, write_values
 from support.cluster_process import wait_until
 from support.reviews import User
 from support.values import done, publish_template, served, set_value
@@ -11,6 +15,23 @@ from support.values import done, publish_template, served, set_value
 __all__ = ["pytestmark"]
 
 
+def test_values_of_0_3_0_stay_the_same_through_an_upgrade_and_back(cluster_of):
+    cluster = cluster_of()
+    nodes = start(cluster, *[RELEASED_0_3] * 3)
+    users = [User(node.port, "") for node in nodes]
+    users[0].do("POST", NAMESPACE, **STAGE, namespaceName="Stage")
+    write_values(users[0])
+    for number, interpreter in enumerate((sys.executable, RELEASED_0_3)):
+        restart(nodes[0], interpreter)
+        cluster.leader()
+        done(set_value(users[0], "host", f"db-{number}", **STAGE))
+        of_release = read_values(users[1])
+        assert f"db-{number}" in of_release["finished contents"]["db.yaml"]
+        assert differences(of_release, read_values(users[0])) == []
+    assert [alarm for node in nodes for alarm in ALARMS if alarm in node.errors] == []
+
+
+@pytest.mark.slow
 def test_values_wait_for_the_finished_upgrade(cluster_of):
     cluster = cluster_of()
     new, _, old = start(cluster, sys.executable, sys.executable, RELEASED_0_2)
