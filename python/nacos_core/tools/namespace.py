@@ -39,7 +39,7 @@ def build_parser() -> Parser:
     remove = command("remove", "remove an empty namespace")
     remove.add_argument("namespace", metavar="NAMESPACE")
     remove.add_argument(
-        "--force", action="store_true", help="remove the namespace even if it has configurations, which stay published"
+        "--force", action="store_true", help="remove the namespace even if it has configurations or values, which stay"
     )
     protect = command("protect", "demand a second person's approval for changes of configurations and public prompts")
     protect.add_argument("namespace", metavar="NAMESPACE")
@@ -152,8 +152,11 @@ async def _remove(args: "argparse.Namespace") -> int:
             remote.print_message("namespace remove", f"there is no namespace {args.namespace}")
             return remote.REFUSED
         count = int(known[args.namespace].get("configCount") or 0)
-        if count and not args.force:
-            why = f"{args.namespace} has {count} configurations: remove them, or use --force to keep them"
+        contents = [f"{count} configurations"] if count else []
+        if known[args.namespace].get("hasValues"):
+            contents.append(f"values or secrets (`nacos-core value list --namespace {args.namespace}`)")
+        if contents and not args.force:
+            why = f"{args.namespace} has {' and '.join(contents)}: remove them, or use --force to keep them"
             remote.print_message("namespace remove", why)
             return remote.REFUSED
         await admin.request("DELETE", _PATH, {"namespaceId": args.namespace})

@@ -43,8 +43,8 @@ export const t = textsOf({
   ],
   remove: ["Delete namespace", "删除命名空间"],
   removeText: [
-    "It disappears from this list. Its {configs} configurations and {services} services stay, and clients can still use them.",
-    "它将从列表中消失，其中的 {configs} 个配置和 {services} 个服务会保留，客户端仍可使用。",
+    "It disappears from this list. Its {configs} configurations and {services} services stay, and clients can still use them. Its values and secrets stay too.",
+    "它将从列表中消失，其中的 {configs} 个配置和 {services} 个服务会保留，客户端仍可使用。其中的变量（包括敏感值）也会保留。",
   ],
   removeTitle: ["Delete {name}?", "删除 {name}？"],
   removed: ["{name} is deleted", "{name} 已删除"],

@@ -8,6 +8,7 @@ from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.namespaces import rules
 from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.features.values.state import Values
 from nacos_core.server.authorization import check_namespace, may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, PUT, Variant, endpoint
@@ -25,7 +26,7 @@ _GLOBAL: Final = 0
 _CUSTOM: Final = 1
 
 
-class NamespaceDetail(msgspec.Struct, rename="camel"):
+class NamespaceDetail(msgspec.Struct, rename="camel", omit_defaults=True):
     """A namespace with its quota."""
 
     namespace: str
@@ -35,6 +36,8 @@ class NamespaceDetail(msgspec.Struct, rename="camel"):
     config_count: int
     """Number of the configurations that the user may read."""
     type: int
+    has_values: bool = False
+    """It has named values. Only the list reports this, and only if it is true."""
 
 
 def _read_entered(call: Call, id: str | None) -> str:
@@ -64,7 +67,8 @@ async def list_namespaces(call: Call) -> RestResult[list[NamespaceDetail]]:
         for each in call.context.own(NamespaceService).all()
         if may_enter(call.context, call.request, each.namespace)
     )
-    return rest_result([await _describe(call, each) for each in found])
+    with_values = {each.namespace for each in call.context.state[Values]}
+    return rest_result([await _describe(call, each, has_values=each.namespace in with_values) for each in found])
 
 
 class OneNamespace(Parameters):
@@ -235,7 +239,7 @@ def remove_namespace_v1(call: Call, asked: RemovedNamespace) -> bool | Deferred:
         return False
 
 
-async def _describe(call: Call, namespace: "Namespace") -> NamespaceDetail:
+async def _describe(call: Call, namespace: "Namespace", *, has_values: bool = False) -> NamespaceDetail:
     id = namespace.namespace
     is_default = not id.strip() or id == DEFAULT_NAMESPACE
     own_id = DEFAULT_NAMESPACE if is_default else id
@@ -249,6 +253,7 @@ async def _describe(call: Call, namespace: "Namespace") -> NamespaceDetail:
         quota=quota,
         config_count=count,
         type=_GLOBAL if is_default else _CUSTOM,
+        has_values=has_values,
     )
 
 
