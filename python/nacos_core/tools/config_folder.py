@@ -89,11 +89,10 @@ async def export(args: argparse.Namespace) -> int:
     for base in common:
         is_complete &= _write_common(server, folder, base, found, prunes=args.prune)
     if with_secrets:
-        remedy = "run `nacos-core value extract` and export again" if values else "check them"
+        remedy = "check the lines that `nacos-core value extract --dry-run` names" if values else "check them"
         names = name_some(sorted(map("/".join, with_secrets)))
-        remote.print_message(
-            _NAME, f"{len(with_secrets)} of the files have secrets: {remedy} before you commit {names}"
-        )
+        finding = f"{len(with_secrets)} of the files have secrets, or settings that look like secrets"
+        remote.print_message(_NAME, f"{finding}: {remedy} before you commit {names}")
     done = {"folder": str(root), "namespaces": list(found), "count": count}
     print_json(done) if args.json else print_line(f"{root}: {count} configurations of {', '.join(found)}")
     return DONE if is_complete else REFUSED

@@ -24,7 +24,7 @@ HIDING_CHARACTERS_MAX: Final = 1024 * 1024
 
 # A bare mask is invalid in YAML and JSON. These stand-ins are valid wherever a value may stand.
 _PASTED: Final = "1_pasted_mask"
-_REFERRED: Final = "1_named_value"
+_REFERRED: Final = "1_____named_value"
 
 _mask = re.compile(r"\*{6}(?<!\*{7})(?!\*)(?: \((?:changed|new)\))?")
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import msgspec
 
+from nacos_core.features.config.effort import spend
 from nacos_core.features.config.secret_names import ROOT, Path
 from nacos_core.features.config.spellings import BACKSLASH_ESCAPE, read_escape
 
@@ -52,6 +53,7 @@ def read_leaves(text: str, type: str, root: Path = ROOT) -> list[Leaf] | None:
         "properties": (_read_json, _read_xml, _read_properties),
     }
     for read in by_type.get(type, (_read_json, _read_xml, _read_assignments, _read_toml, _read_yaml)):
+        spend(10 + len(text) // 32)
         with suppress(_Unreadable):
             return read(text, root)
     return None
@@ -82,6 +84,7 @@ _maven_placeholder = re.compile(r"(?<=[:-] )@(?=[\w.-]++@)")
 
 def _read_comment(text: str, path: Path, start: int, end: int) -> Leaf:
     """Return lines of comments with spaces instead of their marks, so that they can be read like a content."""
+    spend(5 + text.count("\n", start, end) + text.count("\r", start, end))
     while start and text[start - 1] in " \t":  # the indentation of the first line counts like that of the others
         start -= 1
     return Leaf(path, start, end, _hash_mark.sub(lambda mark: " " * len(mark[0]), text[start:end]), "comment")
@@ -114,10 +117,12 @@ def _read_yaml(text: str, root: Path) -> list[Leaf]:
     # libyaml is many times faster than the parser of ``yaml_syntax``. What it accepts in addition does no harm here.
     loader = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
     reader = _YamlReader(text, root)
+    spend(40)
     try:
         for event in yaml.parse(
             _maven_placeholder.sub("_", text).replace("\ufeff", "\n", text[:1] == "\ufeff"), loader
         ):
+            spend(5)
             if isinstance(event, yaml.NodeEvent):
                 assert event.start_mark is not None, "a parsed event has a place"
                 assert event.end_mark is not None, "a parsed event has a place"
@@ -205,6 +210,7 @@ class _YamlReader:
 
 
 def _match(pattern: re.Pattern[str], text: str, start: int, end: int | None = None) -> re.Match[str]:
+    spend(2)
     found = pattern.match(text, start, len(text) if end is None else end)
     if found is None:
         raise _Unreadable
@@ -225,6 +231,7 @@ _escape = re.compile(BACKSLASH_ESCAPE)
 
 def _unquote(quoted: str, quotes_count: int = 1) -> str:
     inside = quoted[quotes_count:-quotes_count]
+    spend(inside.count("\\"))
     return _escape.sub(lambda found: read_escape(found[0]), inside) if quoted[0] == '"' else inside
 
 
@@ -328,6 +335,7 @@ _xml_start = re.compile(r"[\s\ufeff]*+(?=<)")
 
 def _read_xml(text: str, root: Path) -> list[Leaf]:
     def read_text(path: Path, start: int, end: int) -> Leaf:
+        spend(3 + 2 * text.count("&", start, end))
         return Leaf(path, start, end, _entity.sub(lambda found: html.unescape(found[0]), text[start:end]))
 
     leaves: list[Leaf] = []
@@ -374,6 +382,7 @@ _is_block_start = re.compile(r"(?:[&!]\S*+\s*+)?(?:[|>][-+\d]*+\s*+)?(?:#.*+)?")
 
 
 def _unescape_property(text: str) -> str:
+    spend(3 + text.count("\\"))
     return _property_escape.sub(lambda found: read_escape(found[0]) if found[2] else found[3] or "", text)
 
 

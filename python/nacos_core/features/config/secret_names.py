@@ -8,6 +8,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.features.config.effort import CACHED_COUNT, spend, spend_once
 from nacos_core.features.config.spellings import Span
 
 SECRET_WORDS: Final = (
@@ -23,6 +24,7 @@ _KINDS: Final = (
 _NAMING_KINDS: Final = (
     r"cache|redis|routing|binding|primary|foreign|parent|join|partition|shard(?:ing)?|sort|row|hash|lock|header|param"
     r"|message|prefix|idempotent|unique|label|topology|(?:stack)?trace|hot|column|field|entry|prop|add|ref|prompt"
+    r"|tag|normalize|string|json|metric|group|filter|match|(?:in|ex)clude"
 )
 """Words before ``key`` that make it the name of something."""
 _HARMLESS_WORDS: Final = (
@@ -31,6 +33,7 @@ _HARMLESS_WORDS: Final = (
     r"|ur[il]|endpoint|host(?:name)?|domain|issuer|audience|region|path|file|dir|location|(?:user)?name|alias|head(?:er)?"
     r"|prefix|suffix|param(?:eter)?|field|column|table|topic|type|style|mode|method|format|pattern|regex|policy"
     r"|algorithm|alg|encoder|provider|class|strategy|scope|role|template|enabled?|disabled?|required|label|title|ref"
+    r"|source|mechanism|protocol|servers|listeners|rules"
 )
 """The last word of a key that describes a secret instead of containing it."""
 _TOPICS: Final = ("token", "credential", "authorization", "auth", "key")
@@ -66,6 +69,9 @@ _is_name = re.compile(r"[a-z][a-zA-Z_-]*+(?:[.:][a-zA-Z_-]*+)++").fullmatch
 _token = re.compile(r"[A-Za-z\d+/_=-]{16,}+")
 _run = re.compile(r"[A-Za-z\d]{16,}+")
 _has_hex = re.compile(r"[\da-f]{32}|[\dA-F]{32}").search
+_public_block = re.compile(
+    r"-----BEGIN ((?:[A-Z]{1,9} )?(?:CERTIFICATE|PUBLIC KEY))-----(?:[A-Za-z\d+/=\s]++|\\[\\nr\r\n])*+-----END \1-----"
+)
 _issued = re.compile(
     r"(?<![\w-])(?:(?:sk|xox[a-z]|glpat)-|(?:gh[pousr]|github_pat|[sr]k_live)_|AKIA|LTAI|AIza|eyJ)[\w.-]{12,}+"
     r"|\$?\$(?:2[aby]|apr1|argon2id?|[156])\$[\w$./=,+]{20,}+"
@@ -106,20 +112,25 @@ class Path(msgspec.Struct, frozen=True, gc=False):
     def child(self, key: str) -> "Path":
         """Return the path of a key below this one."""
         path = self
+        spend(1 + len(key) // 16)
         for segment in _segment.findall(key):
             path = path.item(segment.lstrip("0") or "0") if segment.isdecimal() else path._step(segment)
         return path
 
     def item(self, position: int | str) -> "Path":
         """Return the path of an item of this list."""
+        spend(3)
         return msgspec.structs.replace(self, identity=hash((self.identity, str(position))), unnumbered=self.identity)
 
     def _step(self, segment: str) -> "Path":
+        spend(4)
         identity = hash((self.identity, segment))
         holder = msgspec.structs.replace(self, parent=None) if self.parent else self
         if _is_value_word(segment):
             return msgspec.structs.replace(self, identity=identity, unnumbered=identity, parent=holder, is_name=False)
-        last_word, role = _classify(self.last_word, segment[-_KEY_CHARACTERS_MAX:])
+        end = segment[-_KEY_CHARACTERS_MAX:]
+        spend_once((self.last_word, end), 15 + 2 * len(end))
+        last_word, role = _classify(self.last_word, end)
         is_vault = self.is_vault or (role is Role.SECRET and last_word not in _TOPICS)
         section_role = Role.DOUBTFUL if is_vault else Role.ORDINARY
         if role is Role.SECRET and last_word != "auth":
@@ -134,7 +145,7 @@ class Path(msgspec.Struct, frozen=True, gc=False):
 ROOT: Final = Path()
 
 
-@lru_cache(maxsize=4096)
+@lru_cache(maxsize=CACHED_COUNT)
 def _classify(word_before: str, segment: str) -> tuple[str, Role | None]:
     """Return the last word of a part of a key, and its role. None: the section decides."""
     words = [each.lower() for each in _word.findall(segment)]
@@ -176,6 +187,7 @@ def is_secret(role: Role, value: str) -> bool:
 
 def find_random(text: str) -> Iterator[Span]:
     """Yield the parts of a text that look like generated keys or digests."""
+    text = _public_block.sub(lambda found: " " * len(found[0]), text)
     yield from (found.span() for found in _issued.finditer(text))
     for token in _token.finditer(text):
         if any(map(_is_random, _run.findall(token[0]))):
@@ -188,6 +200,7 @@ def find_random(text: str) -> Iterator[Span]:
 def _is_random(run: str) -> bool:
     """Return whether letters, digits and cases alternate more often than in words."""
     run = run[:_KEY_CHARACTERS_MAX]
+    spend(len(run) // 2)
     if run.isalpha() or run.startswith(("PBEWith", "PBKDF2With")):  # algorithms of Java
         return bool(_has_hex(run))
     return bool(_has_hex(run)) or len(_word.findall(run)) * 3 > len(run)

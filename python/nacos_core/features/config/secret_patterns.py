@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from nacos_core.features.config.effort import spend
 from nacos_core.features.config.secret_names import (
     SECRET_WORDS,
     Role,
@@ -63,6 +64,11 @@ _bearer = re.compile(r"Bearer [ \t]*+([\w.~+/=-]{16,}+)")
 _closed = re.compile(r"([\"'`])(?:(?!\1)[^\\]|\\.)*+\1(?=[ \t]*+(?:[#\r\n]|\Z))", re.S)
 _closed_assignment = re.compile(r"=[ \t]*+\"[^\"\\\r\n]*+\"[ \t]*+(?![^\r\n])")
 _variable_in_command = re.compile(r"(\"?)\$\$?(?:\{[A-Z\d_]++\}|[A-Z]++(?:_[A-Z\d]++)++)\1(?=\s++[-|&])")
+_reference = re.compile(
+    r"(?:\$\{[\w.-]++:-?|\\?[\"']|\{)?1_{5}\w*+(?:\\?[\"']|\})?"
+    r"(?= *+[;,](?:\s*+[\w .-]++=|\s*+\Z|\s*+[\"'\r\n])|[ \t]++(?:-|\w++=))"
+)
+"""The stand-in for a reference to a value, before the next field. Only the reference is then the secret."""
 _prose = re.compile(r"[\u4e00-\u9fff]|[a-z-]++\u3001")
 """The start of a Chinese sentence or enumeration."""
 _here_document = re.compile(r"<<[-~]?[\"']?(\w++).*?(?:^[ \t]*+\1\b|\Z)", re.S | re.M)
@@ -73,7 +79,8 @@ _flow_key = re.compile(r"[{\[,]\s*+[\w .-]*+\Z")
 _flow_value = re.compile(r"[^,}]*+")
 _query_key = re.compile(r"[?&][\w.-]*+\Z")
 _query_value = re.compile(r"(?:[^&\r\n]++|&(?![\w;]++=))*+")
-_default = re.compile(r"[^{}\r\n]*+(?=\})")
+_default = re.compile(r"(?:-|\?[^{}\r\n]*+)?+([^{}\r\n]*+)(?=\})")
+"""After ``${NAME:``. Shells write ``:-`` before a default, and ``:?`` before a message."""
 _indent = re.compile(r"[ \t]*+")
 _blank = re.compile(r"\s*+")
 _pair_name = re.compile(r"(?:name|key)[\"']?\s*+[:=>]\s*+(?:[\"']|<!\[CDATA\[)?([^\s\"'<,}]++)", re.I)
@@ -82,7 +89,7 @@ _anchor = re.compile(r"(?<![^\s\[{,])&[\w-]++[ \t]*+")
 _alias = re.compile(r"(?<![^\s\[{,])\*[\w-]")
 _tag = re.compile(r"<(/?)([\w:.-]++)((?:[^<>\"']++|\"[^\"<]*+\"|'[^'<]*+')*+)>")
 _tag_or_text = re.compile(rf"<!\[CDATA\[.*?(?:\]\]>|\Z)|<!--.*?(?:-->|\Z)|{_tag.pattern}", re.S)
-_url = re.compile(r":(?://|\\/\\/)((?:\\\r?\n[ \t]*+|\S)*+)|:oracle\\?:\w++\\?:(\S*+)")
+_url = re.compile(r":(?://|\\/\\/)((?:\\\r?\n[ \t]*+|(?!,[a-z]{1,16}://)\S)*+)|:oracle\\?:\w++\\?:(\S*+)")
 _tag_or_folder = re.compile(r":[\w/]")
 _after_service = re.compile(r"(?:(?<=-auth)|(?<=identity)):(?:\d{2,5}+|latest|dev|v?\d++\.[\w.-]++)(?![^\s/\"',])")
 _host = re.compile(r"@(?!sha\d)[\w.-]++:\d")
@@ -97,6 +104,7 @@ def scan_text(text: str, type: str, *, finds_random: bool = True) -> list[Span]:
     Args:
         finds_random: also those that only look like generated keys.
     """
+    spend(20 + len(text) // 2 + sum(map(text.count, "\r\n<:@-")))
     spans = list(_scan_lines(text, type))
     spans += _scan_inline(text, {start for start, _ in spans} | {start - 1 for start, _ in spans})
     for scan in (_scan_options, _scan_commands, _scan_pairs, _scan_tables, _scan_addresses):
@@ -131,7 +139,9 @@ def _search(pattern: re.Pattern[str], text: str, at: int = 0) -> re.Match[str] |
     """Search in windows for a pattern that ``_WORD_CHARACTERS`` are enough to recognize."""
     for start in range(at, len(text), _WINDOW_CHARACTERS):
         end = start + _WINDOW_CHARACTERS
-        if (found := pattern.search(text, start, end + _WORD_CHARACTERS)) and found.start() < end:
+        found = pattern.search(text, start, end + _WORD_CHARACTERS)
+        spend(1 + ((found.end() if found else min(end, len(text))) - start) // 3)
+        if found and found.start() < end:
             return pattern.match(text, found.start())
     return None
 
@@ -146,7 +156,7 @@ def _scan_lines(text: str, type: str) -> Iterator[Span]:
         is_comment, separator = "#" in prefix, _separator.match(text, found.end())
         word = _first_word.match(text, found.start(2))
         is_spaced = word and _is_secret_name(word[1]) and not (separator and separator.start() == word.end())
-        if word and is_spaced and not is_comment and (type in ("properties", "text") or text[word.end()] == "{"):
+        if word and is_spaced and not is_comment and (type in ("properties", "text", "env") or text[word.end()] == "{"):
             start = word.end()
         elif separator and _is_secret_name(key) and not _is_address(key, text, found.end()):
             start = separator.end()
@@ -156,7 +166,9 @@ def _scan_lines(text: str, type: str) -> Iterator[Span]:
             continue
         is_closed = key.startswith('"') or type == "xml" or _closed_assignment.match(text, found.end())
         at = _end_of_token(text, start) if is_closed else 0
-        if not (at and _after_value.match(text, at)):
+        if reference := _reference.match(text, start):
+            at = reference.end()
+        elif not (at and _after_value.match(text, at)):
             at = _end_of_block(text, start, len(prefix), is_comment, has_tokens=type != "properties")
         yield _without_quotes(text, start, at)
 
@@ -184,7 +196,7 @@ def _scan_inline(text: str, known: set[int]) -> Iterator[Span]:
         if (lead.endswith("/") and found[1] == ":") or _after_service.match(text, found.start(1)):  # a tag or a port
             continue
         if lead.endswith("${") and (default := _default.match(text, start)):
-            at = default.end()
+            start, at = default.span(1)
         elif _query_key.search(before) and found[1] == "=" and not text.startswith(("'", '"'), start):
             at = _end_of(_query_value, text, start)
         else:
@@ -209,6 +221,7 @@ def _scan_commands(text: str) -> Iterator[Span]:
     at = 0
     while program := _search(_program, text, at):
         at = program.end()
+        spend(10)
         if found := _short_option.match(text, program.start()):
             at = found.end()
             yield _without_quotes(text, *found.span(1))
@@ -219,6 +232,7 @@ def _scan_pairs(text: str) -> Iterator[Span]:
     at = 0
     while name := _pair_name.search(text, at):
         at = name.end()
+        spend(10)
         if value := _is_secret_name(name[1]) and _pair_value.search(text, at, at + _PAIR_DISTANCE_CHARACTERS):
             start = value.end()
             if value[0].endswith(">"):
@@ -256,6 +270,7 @@ def _scan_addresses(text: str) -> Iterator[Span]:
             yield start, end  # a token instead of a user
     at = 0
     for host in _host.finditer(text):  # an address without a scheme
+        spend(min(host.start() - at, _PAIR_DISTANCE_CHARACTERS))
         if user := _user.search(text, max(at, host.start() - _PAIR_DISTANCE_CHARACTERS), host.start()):
             yield user.span(1)
         at = host.end()
@@ -296,6 +311,7 @@ def _column(text: str, first: int, at: int) -> int:
 
 
 def _end_of(pattern: re.Pattern[str], text: str, start: int) -> int:
+    spend(1)
     found = pattern.match(text, start)
     return found.end() if found else start
 
@@ -306,6 +322,7 @@ def _end_of_token(text: str, start: int) -> int:
         return found.end() if (found := _quoted.match(text, start)) else 0
     depth, at = 0, start
     for found in _bracket.finditer(text, start):
+        spend(2)
         if found[0][0] in "\"'" and (
             text[at : found.start()].rstrip()[-1:] not in ",:=?" or not _after_item.match(text, found.end())
         ):
@@ -318,7 +335,7 @@ def _end_of_token(text: str, start: int) -> int:
 
 
 def _end_of_inline(text: str, start: int) -> int:
-    if variable := _variable_in_command.match(text, start):
+    if variable := _variable_in_command.match(text, start) or _reference.match(text, start):
         return variable.end()
     end = _end_of_token(text, _end_of(_yaml_properties, text, start))
     return end if end and _after_value.match(text, end) else _end_of(_rest_of_line, text, end or start)
@@ -334,6 +351,7 @@ def _end_of_block(text: str, start: int, column: int, is_comment: bool = False, 
     # Comments may interrupt a value. But a value in a comment skips none, or each would read all that follow.
     at, skips_comments = end, not is_comment and not _may_be_in_comment(text, end)
     while line := _next_line.match(text, at):
+        spend(3)
         at, indent, rest = line.end(), len(line[1]), line[3]
         if is_comment:
             if not line[2]:

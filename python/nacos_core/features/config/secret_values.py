@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.features.config.effort import TooMuchWork, limited, spend
 from nacos_core.features.config.leaves import Leaf, read_leaves
 from nacos_core.features.config.secret_names import ROOT, Path, Role, is_secret, is_secret_name
 from nacos_core.features.config.secret_patterns import has_hint, scan_text
@@ -16,12 +17,18 @@ REFERENCE: Final = re.compile(
     r"\$\{\{(?: *+'\$\{\{' *+\}\})?[ \t]*+[\w.:/-]++[ \t]*+(?:\| *+[a-z]++ *+)?\}\}|\$\{\{ *+'\$\{\{' *+\}\}"
 )
 """A reference of a template to a named value, also one whose opening is escaped, or such an opening alone."""
+UNREAD: Final = "unread"
+"""The kind of a secret that is the whole content, because its search would take too long."""
 _DEPTH_MAX: Final = 4
 """A document that is nested in more values or comments counts as a secret, because each level reads it again."""
 
 _placeholder = re.compile(r"\$\{([\w.\-\[\]]++)(?::-?(.*))?\}", re.S)
 _is_option = re.compile(r"--[\w.-]++").fullmatch
 _is_former_secret = re.compile(r"\A\s*+[!-~]++\Z|(?<![!-~])(?!http)(?=[!-~]{5})[!-/:-~]*+\d").search
+_is_frame = re.compile(
+    r"(?:Bearer|Basic|\$\{[\w.\[\]-]++:-?|\\?[\"']|[\s{};])*+(?:(?<=\s)#(?: [A-Za-z,.!]++){2,}+)?"
+).fullmatch
+"""The text around a reference that is no part of a secret: quotes, a placeholder, a comment in words."""
 _lone_word = re.compile(r"\s*+((?=[!-/:-~]*+\d)[!-9;-<>-~]++)\s*+")
 _line = re.compile(r"(?<![^\r\n])([ \t]*+)([^\w\r\n]*+)(\w[\w.-]*+)")
 
@@ -45,7 +52,19 @@ def find_secrets(content: str, type: str) -> list[Span]:
 
 
 def read_secrets(content: str, type: str, known: Collection[str] = ()) -> list[Secret]:
-    """Return the same secrets with their paths and values, and also the places of the known texts."""
+    """Return the same secrets with their paths and values, and also the places of the known texts.
+
+    A content whose search takes too many steps is one secret of the kind ``UNREAD``.
+    """
+    try:
+        with limited():
+            return _read_secrets(content, type, known)
+    except TooMuchWork:
+        return [Secret(0, len(content), 0, content, UNREAD)]
+
+
+def _read_secrets(content: str, type: str, known: Collection[str]) -> list[Secret]:
+    spend(4 * content.count("${{"))
     text = REFERENCE.sub(lambda found: "1".ljust(len(found[0]), "_"), content)  # valid wherever a value may stand
     leaves = read_leaves(text, type)
     secrets = _scan(text, type, leaves, ROOT, 0)
@@ -73,6 +92,7 @@ def _scan(text: str, type: str, leaves: list[Leaf] | None, root: Path, depth: in
 
 def _assign_roles(leaves: list[Leaf]) -> list[tuple[Leaf, Role, int]]:
     """Return each leaf with its role and its place. Both can depend on other leaves."""
+    spend(10 + 6 * len(leaves))
     values = [each for each in leaves if each.kind not in ("comment", "key")]
     names = {
         each.path.parent.identity: ROOT.child(each.value[-128:])
@@ -96,6 +116,8 @@ def _assign_roles(leaves: list[Leaf]) -> list[tuple[Leaf, Role, int]]:
         elif name := names.get(holder.identity):  # `name: DB_PASSWORD` with `value: ...`
             place = hash((holder.unnumbered, name.identity))
             role = name.role if role is Role.ORDINARY or name.role is Role.SECRET else role
+        if path.last_word == "secrets" and ROOT.child(f"secrets.{leaf.value[:128]}.file").identity in with_value:
+            role = Role.ORDINARY  # a service of Docker Compose names a file
         if option and is_secret_name(option) and not _is_option(leaf.value):  # `["--password", "..."]`
             role = Role.SECRET
         option = leaf.value if _is_option(leaf.value) else ""
@@ -173,6 +195,7 @@ def _map_to_source(text: str, leaf: Leaf, place: int, secrets: list[Secret]) -> 
     """Turn places in the value of a leaf into places in the text. If its spelling is unclear, hide all of it."""
     if not secrets:
         return []
+    spend(10 * len(secrets))
     source, replace = text[leaf.start : leaf.end], msgspec.structs.replace
     if source == leaf.value or leaf.kind == "comment":
         return [replace(each, start=leaf.start + each.start, end=leaf.start + each.end) for each in secrets]
@@ -196,6 +219,7 @@ def _place_in_lines(text: str, root: Path, spans: Iterable[Span], kind: str = "t
     lines, parents = _line.finditer(text), [(-2, root)]
     line = None
     for start, end in sorted(spans):
+        spend(4)
         while (line := line or next(lines, None)) and line.end() <= start:
             indent = -1 if line[2] == "[" else len(line[1])
             while parents[-1][0] >= indent:
@@ -229,7 +253,7 @@ def _without_references(content: str, secrets: list[Secret]) -> Iterator[Secret]
             yield each
             continue
         for first, end in (*parts, (start, each.end)):
-            if content[first:end].strip() not in ("", "Bearer", "Basic"):
+            if not _is_frame(content, first, end):
                 yield Secret(first, end, each.place, content[first:end])
 
 

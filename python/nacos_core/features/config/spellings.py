@@ -9,6 +9,8 @@ from functools import cached_property
 from typing import Final, TypeAlias
 from urllib.parse import unquote
 
+from nacos_core.features.config.effort import spend
+
 Span: TypeAlias = tuple[int, int]
 """Start and end of a part of a text."""
 
@@ -50,6 +52,8 @@ class Reading:
     """A source without its white space and one kind of escapes."""
 
     def __init__(self, source: str, kind: str = "") -> None:
+        self._steps_count = 2 * len(source.split()) + (3 * source.count(kind) if kind else 0)
+        spend(len(source) // 16 + self._steps_count // 2)
         self._source = source
         self._pattern, self._decode = _ESCAPES[kind]
         self.text = self._pattern.sub(self._replace, source) if kind else _squeeze(source)
@@ -78,6 +82,7 @@ class Reading:
     @cached_property
     def _pieces(self) -> tuple["array[int]", "array[int]", "array[int]"]:
         """The start of each piece in the text, and its place in the source. Literal and replaced pieces alternate."""
+        spend(self._steps_count)
         starts, source_starts, source_ends = array("q", [0]), array("q", [0]), array("q")
         for found in self._pattern.finditer(self._source):
             start = starts[-1] + found.start() - source_starts[-1]
@@ -105,8 +110,10 @@ def find_known(content: str, known: Collection[str]) -> list[Span]:
             end = 0
             while (start := reading.text.find(text, end)) >= 0:
                 end = start + len(text)
+                spend(6)
                 spans.append(reading.to_source(start, end))
             searched_count += len(reading.text)
+            spend(len(reading.text) // 1024)
             if len(spans) > len(content) or searched_count > _SEARCHED_CHARACTERS_MAX:
                 return [(0, len(content))]
     return spans
@@ -116,6 +123,7 @@ def _find_candidates(content: str, texts: list[str]) -> list[str]:
     """Return the texts whose beginning and end occur in the content. For many, this is faster than a search of each."""
     if len(texts) <= _FEW_COUNT:
         return texts
+    spend(len(content) // 6)
     size = KNOWN_CHARACTERS_MIN
     ends = {text[:size] for text in texts} | {text[-size:] for text in texts}
     present = {part for at in range(len(content)) if (part := content[at : at + size]) in ends}

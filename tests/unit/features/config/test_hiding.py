@@ -9,7 +9,7 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nacos_core.features.config import secret_patterns, secret_values
+from nacos_core.features.config import effort, secret_patterns, secret_values
 from nacos_core.features.config.hiding import (
     CHANGED_MASK,
     HIDING_CHARACTERS_MAX,
@@ -383,3 +383,26 @@ def test_document_in_very_many_json_strings_is_hidden_without_reading_each_level
 )
 def test_nesting_and_aliases_take_linear_work(type, content):
     within_steps(100 * len(content), hide, content, type, "a")
+
+
+@pytest.mark.parametrize(
+    ("type", "piece"),
+    [
+        *(("yaml", each) for each in ("- 1\n", "# pwd: x\na: 1\n", 'a: "{a: key}"\n', "- &a x\n- *a\n", "---\n")),
+        *(("html", each) for each in ("pwd=x\n", "key:\n", "a:b@c:1 ", "<pwd>", "mysql ", "${{a}}", "known-1 ")),
+        ("properties", "a=1\n"),
+        ("toml", "a.b.c.d = [1, 2]\n"),
+        ("xml", "<a b='1'/>"),
+    ],
+)
+def test_content_that_takes_too_many_steps_is_hidden_whole(type, piece, monkeypatch):
+    monkeypatch.setattr(effort, "STEPS_COUNT_MAX", 20_000)
+    assert hide(piece * 10, type, "a") != MASK
+    assert within_steps(10 * effort.STEPS_COUNT_MAX, hide, piece * 4000, type, "a", ["known-1"]) == MASK
+
+
+def test_fields_after_a_reference_are_judged_by_their_own_keys():
+    stored = "a: Password=${{ pw }};Host=h;AccountKey=abc"
+    hidden = hide(stored, "yaml", "a")
+    assert hidden == stored.replace("abc", MASK)
+    assert writes_mask(stored, hidden, "yaml", "a")
