@@ -5,7 +5,7 @@ import { Failure, toApiError } from "./components/data";
 import { address } from "./address";
 import { loadSession } from "./session";
 import { App } from "./shell/shell";
-import { type ApiError, useReview } from "./api/client";
+import { type ApiError, useForce, useReview } from "./api/client";
 import "./styles/base.css";
 import "./styles/components.css";
 import "./styles/shell.css";
@@ -22,6 +22,7 @@ function Root() {
 }
 
 useReview(async (...given) => (await import("./views/review/offer")).offerReview(...given));
+useForce(async (refusal) => (await import("./views/values/force")).offerForce(refusal));
 render(<Root />, document.getElementById("app") as HTMLElement);
 start();
 // The view is loaded beside the session, not after it.

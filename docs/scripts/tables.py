@@ -68,6 +68,7 @@ NEWER_FIELDS: dict[str, list[Command]] = {
         Transaction(*_KEY, "", [], [RemoveConfig(*_KEY, message="why")]),
     ],
     "a [gray release](gray.md) with a `tagv2` rule": [PublishGray(*_KEY, "a", 1, "tagv2", "", b"", "text")],
+    "the type [`env`](templates.md#env-files); until then it is stored as `text`": [PublishConfig(*_KEY, b"", "env")],
     "a permission to view (`v`)": [PermitRole("dev", "*", "v")],
     "a permission to use secrets (`u`), or one for the type `value`": [
         PermitRole("dev", "*", "u"),

@@ -523,6 +523,12 @@ class Template:
     """Namespace, or an empty text for its own, and name; in the order of their appearance."""
     def fill(self, values: dict[tuple[str, str], tuple[str, bool]]) -> bytes:
         """Return the finished content. `values` has the text of each reference, and whether it is a secret."""
+    def find_uses(self, values: dict[tuple[str, str], tuple[str, bool]]) -> list[tuple[int, int, str, str]]:
+        """Return each place of a reference: its first byte, its position in `references`, its text after the modifier,
+        and why some readers of the format would get another text, or an empty text.
+        """
+    def surroundings(self, start: int, after_bytes_max: int) -> tuple[str, str, str]:
+        """Return the texts before and after a place in its scalar, without escapes, and comment, item or value."""
 
 def check_grant(action: str, resource: str) -> None:
     """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any

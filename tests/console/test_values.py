@@ -287,3 +287,21 @@ def test_rights_decide_the_buttons_and_protection_needs_a_review(
     expect(page.get_by_text("hunter2")).to_be_visible()
     other.goto(f"http://{guarded.address}/nacos/ui/audit?user={ann}")
     expect(other.get_by_role("row").filter(has_text="Reveal value")).to_contain_text(f"db.host {namespace} / Values")
+
+
+def test_unfit_text_is_written_only_after_a_question(node: NodeProcess, open_view: OpenView) -> None:
+    user = User(node.port, "")
+    namespace = create_namespace(user, "unfit")
+    user.do("POST", VALUE, namespaceId=namespace, name="pw", value="first", secret="true")
+    publish(node, namespace, "a.yaml", "a: ${PW:${{ pw }}}", values="true")
+    page = open_view(f"value?namespace={namespace}&name=pw")
+    page.get_by_role("button", name="Change").click()
+    page.get_by_label("New text").fill("x7}Kp9")
+    question = page.get_by_role("dialog", name="Applications would read another text")
+    for answer, content in (("Cancel", "a: ${PW:first}"), ("Write it all the same", "a: ${PW:x7}Kp9}")):
+        page.locator("dialog").get_by_role("button", name="Change").click()
+        expect(question).to_contain_text("a.yaml:1 cannot carry the text")
+        assert accessibility_errors(page) == []
+        question.get_by_role("button", name=answer).click()
+        expect(page.locator("dialog")).to_have_count(int(answer == "Cancel"))
+        assert served(user, namespace) == content

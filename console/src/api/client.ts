@@ -68,6 +68,8 @@ export class ApiError extends Error {
 const SUBMITTED = 202;
 const REVIEW_NEEDED = 20403;
 const REVIEW_HEADER = "Nacos-Review";
+const TEXT_UNFIT = 20422;
+const FORCE_HEADER = "Nacos-Force";
 const LOGIN_NEEDED = /^(user not found!|token expired!|token invalid!|unknown user!)$/i;
 
 interface Login {
@@ -92,6 +94,14 @@ let offerReview: OfferReview = (refusal) => Promise.reject(refusal);
 
 export function useReview(given: OfferReview): void {
   offerReview = given;
+}
+
+/** Returns whether the user wants a write although a place of a template cannot carry the text of its value. */
+type OfferForce = (refusal: ApiError) => Promise<boolean>;
+let offerForce: OfferForce = async () => false;
+
+export function useForce(given: OfferForce): void {
+  offerForce = given;
 }
 
 type Values = Record<string, string | number | boolean | undefined>;
@@ -142,6 +152,11 @@ export async function send(method: string, path: string, init: RequestInit = {},
       withTerms.set(REVIEW_HEADER, encode(terms).toString());
       return send(method, path, { ...init, headers: withTerms });
     });
+  }
+  if (code === TEXT_UNFIT && !headers.has(FORCE_HEADER) && (await offerForce(error))) {
+    const forced = new Headers(init.headers);
+    forced.set(FORCE_HEADER, "true");
+    return send(method, path, { ...init, headers: forced });
   }
   if (!error.isLoginNeeded) throw error;
   if (login.token() === token) {

@@ -132,6 +132,7 @@ class Admin:
         timeout_seconds: float = limits.CLIENT_REQUEST_SECONDS,
         tls: Tls | None = None,
         dialect: Dialect = V3,
+        headers: Mapping[str, str] | None = None,
     ) -> None:
         self.servers = tuple(servers)
         self._namespace = namespace
@@ -140,7 +141,9 @@ class Admin:
         self._dialect = dialect
         self._located: dict[ServerAddress, ServerAddress] = {}
         self._timeout = httpx.Timeout(timeout_seconds)
-        self._http = httpx.AsyncClient(timeout=self._timeout, trust_env=False, verify=http_context(tls))
+        self._http = httpx.AsyncClient(
+            headers=headers, timeout=self._timeout, trust_env=False, verify=http_context(tls)
+        )
 
     async def __aenter__(self) -> Self:
         return self

@@ -103,7 +103,9 @@ class Session:
         on_push: PushHandler,
         on_move: MoveGuard,
         labels: Mapping[str, str] | None = None,
+        headers: Mapping[str, str] | None = None,
     ) -> None:
+        self._own_headers = dict(headers or {})
         self.outages = Outages()
         self._labels = dict(labels or {})
         self.servers = tuple(servers)
@@ -194,7 +196,14 @@ class Session:
         """Return a client of the HTTP API of the same servers, with the same login."""
         from nacos_core.client.admin import Admin  # httpx takes long to import
 
-        return Admin(self.servers, self._namespace, self._login, timeout_seconds=self._timeout_seconds, tls=self._tls)
+        return Admin(
+            self.servers,
+            self._namespace,
+            self._login,
+            timeout_seconds=self._timeout_seconds,
+            tls=self._tls,
+            headers=self._own_headers,
+        )
 
     async def is_nacos(self) -> bool:
         """Return whether the server lacks the requests that only nacos-core has. Version 0.1.0 lacks them, too.
@@ -303,7 +312,7 @@ class Session:
         return "".join(reasons)
 
     async def _headers(self, server: ServerAddress) -> dict[str, str]:
-        return {} if self._login is None else await self._login.headers(server)
+        return self._own_headers | ({} if self._login is None else await self._login.headers(server))
 
     async def _pause(self, seconds: float) -> None:
         """Wait for a random time, so that the clients of a failed server do not reconnect all at once."""

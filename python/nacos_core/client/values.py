@@ -73,13 +73,14 @@ class Details(msgspec.Struct, frozen=True):
     history: list[Version]
 
 
-class Changed(msgspec.Struct, frozen=True, rename="camel"):
+class Changed(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     """The result of a change."""
 
     apply_id: int | None
     """None for a dry run, and if nothing has changed."""
     users: list[User]
     users_count: int
+    warnings: list[str] = []
 
 
 class Reference(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):

@@ -4,6 +4,12 @@ from typing import Final
 
 DEFAULT_TYPE: Final = "text"
 TYPES: Final = frozenset({"text", "json", "xml", "yaml", "html", "properties", "toml"})
+"""The types that a file extension gives to any content."""
+ENV_TYPE: Final = "env"
+"""Only a new template gets this type by its name. One with the type text keeps it, and so its finished content."""
+ENV_VERSION: Final = 4
+"""The first cluster version that has that type. Earlier ones store it as text."""
+ALL_TYPES: Final = TYPES | {ENV_TYPE}
 TYPE_ALIASES: Final = {"yml": "yaml", "htm": "html", "txt": "text"}
 
 
@@ -12,6 +18,13 @@ def type_of_name(data_id: str) -> str:
     ending = data_id.rpartition(".")[2].lower() if "." in data_id else ""
     ending = TYPE_ALIASES.get(ending, ending)
     return ending if ending in TYPES else DEFAULT_TYPE
+
+
+def type_of_new_template(data_id: str, type: str) -> str:
+    """Return the type for a content that becomes a template, and would otherwise keep this type."""
+    name = data_id.lower()
+    is_env = name.endswith(".env") or name.startswith(".env.")
+    return ENV_TYPE if is_env and format_of(data_id, type) == DEFAULT_TYPE else type
 
 
 def format_of(data_id: str, type: str) -> str:

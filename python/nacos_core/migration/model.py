@@ -5,7 +5,7 @@ from typing import Final, NamedTuple, TypeAlias
 
 import msgspec
 
-from nacos_core.common.content_types import DEFAULT_TYPE
+from nacos_core.common.content_types import DEFAULT_TYPE, ENV_TYPE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.attributes import Attributes
 from nacos_core.features.config.rules import known_type
@@ -90,7 +90,8 @@ class Config(Attributes, frozen=True):
     def digest(self) -> str:
         """Return a digest of content and attributes. Equal configurations of different servers have the same one."""
         tags = ",".join(sorted(split_tags(self.tags)))
-        same = msgspec.structs.replace(self, tags=tags, type=stored_type(self.type))
+        type = stored_type(self.type).replace(ENV_TYPE, DEFAULT_TYPE)  # other servers store it as text
+        same = msgspec.structs.replace(self, tags=tags, type=type)
         fields = {name: value for name, value in msgspec.structs.asdict(same).items() if value or name in _DIGESTED}
         return hashlib.blake2b(msgspec.msgpack.encode(dict.fromkeys(_DIGESTED) | fields), digest_size=12).hexdigest()
 

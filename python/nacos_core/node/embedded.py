@@ -191,6 +191,7 @@ class ConfigService:
         self._hub = host.hub
         self._proposer = host.context.writes.proposer("embedded")
         self._pushes = host.context.pushes
+        self._forcing_proposer = host.context.writes.proposer("embedded", is_forced=True)
         self._commands = host.context.own(ConfigCommands)
 
     async def publish(
@@ -209,6 +210,7 @@ class ConfigService:
         tags: str | None = None,
         schema: str | None = None,
         values: bool | None = None,
+        force: bool = False,
     ) -> str:
         """Publish a configuration, wait until it is durable and visible, and return its md5.
 
@@ -218,6 +220,7 @@ class ConfigService:
         Args:
             encrypted_data_key: key of content that the caller has encrypted. Readers receive it with the content.
             values: whether the content is a template (docs/values.md). The md5 is then that of the template.
+            force: publish a template even if one of its places cannot carry the text of its value.
 
         Raises:
             InvalidParameter: a value is invalid.
@@ -238,7 +241,7 @@ class ConfigService:
             create_only=create_only,
             encrypted_data_key=encrypted_data_key,
         )
-        md5 = await self._proposer.apply(command)
+        md5 = await (self._forcing_proposer if force else self._proposer).apply(command)
         assert isinstance(md5, str), "the result of a publication is its md5"
         return md5
 

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
-from nacos_core.common.content_types import TYPE_ALIASES, TYPES
+from nacos_core.common.content_types import ALL_TYPES, TYPE_ALIASES
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE, read_flag
 from nacos_core.common.spelling import guess_of
@@ -182,8 +182,8 @@ def check_config(key: Key, config: ArchivedConfig) -> None:
     """Raise ``InvalidParameter`` if a node would refuse the configuration."""
     if not config.content or config.content.isspace():
         raise InvalidParameter("it is blank, and servers refuse blank configurations: add a comment, or delete it")
-    if config.type and config.type.lower() not in {*TYPES, *TYPE_ALIASES, _NO_TYPE}:
-        raise InvalidParameter(f"unknown type {config.type!r} (known: {', '.join(sorted(TYPES))})")
+    if config.type and config.type.lower() not in {*ALL_TYPES, *TYPE_ALIASES, _NO_TYPE}:
+        raise InvalidParameter(f"unknown type {config.type!r} (known: {', '.join(sorted(ALL_TYPES))})")
     attributes = config.attributes()
     encrypted_data_key = config.encrypted_data_key or ""
     ConfigCommands().build_publish(*key, config.content, config.type, attributes, encrypted_data_key=encrypted_data_key)

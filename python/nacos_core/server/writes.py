@@ -38,8 +38,8 @@ Origin: TypeAlias = Literal[
 ]
 
 STAGES: Final[Mapping[str, Sequence[Origin]]] = {
-    # Refuses references to secrets without the right to them, and masks that would replace stored secrets. It comes
-    # first, because review may keep the write.
+    # Refuses references to secrets without the right to them, masks that would replace stored secrets, and texts that
+    # their places in templates cannot carry. It comes first, because review may keep the write.
     "secrets": ("request", "client", "embedded"),
     # Lets a change of a protected namespace pass, refuses it, or stores it for review. A write of another origin gets
     # no permit, so the state refuses it when it is applied.
@@ -116,6 +116,8 @@ class Write(msgspec.Struct, eq=False):
     """The encoded command, from the stage ``version`` on."""
     refusal: NacosCoreError | None = None
     """Why this part of a bulk write is left out."""
+    is_forced: bool = False
+    """Stands for the parameter ``force`` if it has no request."""
 
     def proceed(self) -> None:
         """Pass the remaining steps, until one refuses or holds this write. The log is a step that holds it."""
@@ -195,9 +197,9 @@ class Writes:
         """Start the write of a request. ``complete`` gets the outcome once it is applied, or an error."""
         Write(command, "request", request, complete, iter(self._single["request"])).proceed()
 
-    def propose_as(self, origin: Origin, command: Command, complete: Complete) -> None:
+    def propose_as(self, origin: Origin, command: Command, complete: Complete, *, is_forced: bool = False) -> None:
         """Start a write that has no request."""
-        Write(command, origin, None, complete, iter(self._single[origin])).proceed()
+        Write(command, origin, None, complete, iter(self._single[origin]), is_forced=is_forced).proceed()
 
     def admit_forwarded(self, entry: msgspec.Raw, decided: Callable[[Any], None]) -> None:
         """Call ``decided`` with None if the leader may append the write of another member, or with the refusal."""
@@ -207,9 +209,9 @@ class Writes:
         """Make the write of a request, and return its outcome. See ``Proposer.apply``."""
         return await Proposer(self._raft, partial(self.propose, request=request)).apply(command)
 
-    def proposer(self, origin: Origin) -> Proposer:
+    def proposer(self, origin: Origin, *, is_forced: bool = False) -> Proposer:
         """Return this way to the log for a caller whose writes all have one origin."""
-        return Proposer(self._raft, partial(self.propose_as, origin))
+        return Proposer(self._raft, partial(self.propose_as, origin, is_forced=is_forced))
 
     async def confirm(self) -> None:
         """Wait until this node has applied all writes that were committed before. See ``Proposer.confirm``."""

@@ -71,6 +71,7 @@ def build_parser() -> Parser:
         each.add_argument("id", metavar="ID", help="as in the list, such as apply-7")
     undo.add_argument("-m", "--message", default="", help="reason, for the history and the audit log")
     review_options.add(undo)
+    remote.add_force(undo)
     return parser
 
 

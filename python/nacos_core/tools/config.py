@@ -132,6 +132,8 @@ def build_parser() -> Parser:
         each.add_argument("-m", "--message", default="", help="reason for the change, for the history")
     for each in (*writers, imported):
         review_options.add(each)
+        if each is not removal:
+            remote.add_force(each)
     return parser
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.values import require_values
-from nacos_core.common.content_types import TYPE_ALIASES, TYPES
+from nacos_core.common.content_types import ALL_TYPES, TYPE_ALIASES
 from nacos_core.errors import ConfigRefused, NacosCoreError, SettingsError
 from nacos_core.features.config.references import find_reference
 from nacos_core.tools import remote
@@ -24,8 +24,8 @@ def add_arguments(parser: argparse.ArgumentParser, default_type: str) -> None:
     """Add the arguments for a content. ``default_type`` describes the type of a publication without ``--type``."""
     parser.add_argument("content", metavar="CONTENT", nargs="?", help="- or omitted: read stdin")
     parser.add_argument("--file", metavar="FILE", type=Path, help="read the content from this file")
-    types = f"{', '.join(sorted(TYPES))} (default: {default_type})"
-    parser.add_argument("--type", metavar="TYPE", choices=[*sorted(TYPES), *sorted(TYPE_ALIASES)], help=types)
+    types = f"{', '.join(sorted(ALL_TYPES))} (default: {default_type})"
+    parser.add_argument("--type", metavar="TYPE", choices=[*sorted(ALL_TYPES), *sorted(TYPE_ALIASES)], help=types)
     parser.add_argument("--encrypted-data-key", metavar="KEY", default="", help="key of encrypted content")
     template = "the content is a template: fill in its references, such as ${{ db.host }} (default: as before)"
     parser.add_argument("--values", action=argparse.BooleanOptionalAction, help=template)

@@ -50,6 +50,7 @@ def add_commands(parser: argparse.ArgumentParser) -> None:
     rule.add_argument("--tag", help="select the clients that send this tag")
     start.add_argument("--name", help="name of a release by percent or labels (default: percent, label)")
     start.add_argument("--priority", help="of a release by percent or labels; the highest wins (default: 0, 1000)")
+    remote.add_force(start)
     promote = command("promote", "make the content of a release the formal version for all clients")
     promote.add_argument("--force", action="store_true", help="also if the formal version changed during the release")
     stop = command("stop", "end a release; its clients return to the formal version")

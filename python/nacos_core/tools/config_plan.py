@@ -12,7 +12,7 @@ import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.client.values import NO_VALUES
-from nacos_core.common.content_types import type_of_name
+from nacos_core.common.content_types import type_of_name, type_of_new_template
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE
 from nacos_core.errors import SettingsError
@@ -311,6 +311,8 @@ def complete(server: Server, folder: SeedFolder, key: Key, old: Config | None, l
         # A schema and a template are protections, so only an item that names them removes them.
         if getattr(given, name) or (item is not None and (name not in ("schema", "values") or name in item)):
             fields[name] = read_values(given.values) if name == "values" else getattr(given, name)
+    if fields.get("values") and not (given.type or new.values):
+        fields["type"] = type_of_new_template(key[2], new.type)
     if old is not None and not server.is_own and not fields.get("values"):
         unknown = ("type", *ATTRIBUTES) if server.is_rnacos else _NOT_SHOWN_BY_NACOS_3 if server.version == 3 else ()
         has_same_tags = split_tags(fields.get("tags", old.tags)) == split_tags(old.tags)

@@ -21,7 +21,7 @@ import anyio
 
 from nacos_core import limits
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, ServerRefused, Unreachable
-from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, FORCE_HEADER, Key, namespace_of
 from nacos_core.common.printable import escape_json, to_line
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
@@ -82,7 +82,7 @@ def common_options(group: str = DEFAULT_GROUP) -> Parser:
 def server_options(timeout_seconds: float = 5.0) -> Parser:
     """Return the options that every command has."""
     common = Parser(add_help=False)
-    common.set_defaults(complete=credentials.complete)
+    common.set_defaults(complete=credentials.complete, headers=None)
     add = common.add_argument
     servers = "URLs of one or more servers, separated by commas; a path replaces /nacos (%(default)s)"
     server = os.environ.get("NACOS_CORE_SERVER", find_own_node(os.environ).url)
@@ -111,6 +111,12 @@ def server_options(timeout_seconds: float = 5.0) -> Parser:
     return common
 
 
+def add_force(parser: argparse.ArgumentParser) -> None:
+    """Add the option of the commands that store or fill in templates."""
+    text = "also if a place of a template cannot carry the text of its value"
+    parser.add_argument("--force", dest="headers", action="store_const", const={FORCE_HEADER: "true"}, help=text)
+
+
 def number(lowest: float, highest: float) -> Callable[[str], float]:
     """Return a parser for a number between ``lowest`` and ``highest``."""
 
@@ -134,7 +140,7 @@ def connect(args: argparse.Namespace) -> "AbstractAsyncContextManager[Client]":
     from nacos_core.tools.review_options import read_terms
 
     servers, tls, login = _prepare(args)
-    with_fallback = partial(FallbackSession, writes_as_user=bool(read_terms(args)))
+    with_fallback = partial(FallbackSession, writes_as_user=bool(read_terms(args)), headers=args.headers)
     return run_client(
         Session if args.command in _WATCHING_COMMANDS else with_fallback,
         servers,
@@ -151,7 +157,7 @@ def administer(args: argparse.Namespace, namespace: str) -> "Admin":
     from nacos_core.client.admin import Admin
 
     servers, tls, login = _prepare(args)
-    return Admin(servers, namespace, login, timeout_seconds=args.timeout, tls=tls)
+    return Admin(servers, namespace, login, timeout_seconds=args.timeout, tls=tls, headers=args.headers)
 
 
 def choose_tls(args: argparse.Namespace, servers: "Sequence[ServerAddress]") -> "Tls | None":

@@ -48,6 +48,7 @@ def build_parser() -> Parser:
     approve = command("approve", "approve the request of another person, which applies or schedules it")
     seen = "the revision that `review show` printed; without it, a terminal shows the difference and asks"
     approve.add_argument("--revision", type=int, help=seen)
+    remote.add_force(approve)
     for each in (approve, command("reject", "reject a request"), command("withdraw", "withdraw a request of yours")):
         each.add_argument("-m", "--comment", default="", help="comment for the others")
     submit = command("submit", "ask for the review of a draft")

@@ -59,6 +59,7 @@ def build_parser() -> Parser:
     add("-m", "--message", default="", help="reason for the change, for the history and the audit log")
     _add_check_options(start)
     review_options.add(start)
+    remote.add_force(start)
     command("list", "list the active and the latest rollouts; --namespace '*' lists all", of_one=False)
     command("status", "show the latest rollout of a configuration")
     command("wait", "follow the latest rollout of a configuration until it ends or needs a person")

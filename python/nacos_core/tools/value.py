@@ -78,6 +78,7 @@ def build_parser() -> Parser:
     add("--dry-run", action="store_true", help="only print the plan")
     for each in (change, rollback, share):
         each.add_argument("--dry-run", action="store_true", help="change nothing: check it, and show what it fills in")
+        remote.add_force(each)
     for each in (change, rollback, share, removal):
         each.add_argument("--revision", type=int, help="only if this is the current revision; 0: if there is none")
     for each in (change, rollback, share, removal, extraction):
@@ -185,7 +186,7 @@ def _read_terms(args: argparse.Namespace) -> dict[str, str]:
 def _print_change(args: argparse.Namespace, changed: values.Changed) -> None:
     is_dry_run, name = getattr(args, "dry_run", False), f"{args.namespace}/{args.name}"
     if args.command in ("set", "rollback") and (changed.apply_id is not None or is_dry_run):
-        for text in describe_hidden(changed.users):
+        for text in (*describe_hidden(changed.users), *changed.warnings):
             remote.print_message(f"value {args.command}", text)
     if args.json:
         print_json(msgspec.to_builtins(changed))

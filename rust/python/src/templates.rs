@@ -1,6 +1,6 @@
 //! Templates for Python.
 
-use nacos_core::templates::{self, Value};
+use nacos_core::templates::{self, TemplateError, Value};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
@@ -29,11 +29,35 @@ impl Template {
     }
 
     fn fill<'py>(&self, values: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyBytes>> {
+        let finished = self.with_values(values, |texts| self.0.fill(texts))?;
+        Ok(PyBytes::new(values.py(), finished.as_bytes()))
+    }
+
+    fn find_uses(&self, values: &Bound<'_, PyAny>) -> PyResult<Vec<(usize, usize, String, &'static str)>> {
+        self.with_values(values, |texts| {
+            let uses = self.0.find_uses(texts)?.into_iter();
+            Ok(uses.map(|each| (each.start, each.number, each.text.into_owned(), each.doubt)).collect())
+        })
+    }
+
+    fn surroundings(&self, start: usize, after_bytes_max: usize) -> PyResult<(String, String, &'static str)> {
+        let found = self.0.surroundings(start, after_bytes_max).ok_or_else(|| refuse("no reference begins there"))?;
+        Ok((found.before, found.after, found.kind))
+    }
+}
+
+impl Template {
+    /// Call `work` with the texts of the references, which `values` maps to them.
+    fn with_values<T>(
+        &self,
+        values: &Bound<'_, PyAny>,
+        work: impl FnOnce(&[Value<'_>]) -> Result<T, TemplateError>,
+    ) -> PyResult<T> {
         let mut given: Vec<(PyBackedStr, bool)> = Vec::new();
         for reference in self.references() {
             given.push(values.get_item(reference)?.extract()?);
         }
         let texts: Vec<_> = given.iter().map(|(text, is_secret)| Value { text, is_secret: *is_secret }).collect();
-        Ok(PyBytes::new(values.py(), self.0.fill(&texts).map_err(refuse)?.as_bytes()))
+        work(&texts).map_err(refuse)
     }
 }

@@ -47,3 +47,21 @@ def test_values_wait_for_the_finished_upgrade(cluster_of):
     done(publish_template(user, "host: ${{ host }}"))
     assert served(through_old) == "host: db1"
     assert [alarm for node in cluster.nodes for alarm in ALARMS if alarm in node.errors] == []
+
+
+def test_env_template_is_quoted_only_if_it_is_new_after_the_upgrade(cluster_of):
+    cluster = cluster_of()
+    new, _, old = start(cluster, sys.executable, sys.executable, RELEASED_0_3)
+    user, through_old = User(new.port, ""), User(old.port, "")
+    done(set_value(user, "pw", "first", secret="true"))
+    done(publish_template(user, "PW=${{ pw }}", dataId="old.env"))
+    assert "--force" in set_value(user, "pw", "ab #c").text
+    done(set_value(through_old, "pw", "ab #c"))
+    assert [served(each, dataId="old.env") for each in (user, through_old)] == ["PW=ab #c"] * 2
+
+    restart(old, sys.executable)
+    wait_until(lambda: user.ask("POST", f"{UPGRADE}/finish").status == 200, WITHIN_S, lambda: "not finished")
+    for name in ("old.env", "new.env"):
+        done(publish_template(user, "PW=${{ pw }}\n", dataId=name))
+    assert [served(through_old, dataId=each) for each in ("old.env", "new.env")] == ["PW=ab #c\n", "PW='ab #c'\n"]
+    assert [alarm for node in cluster.nodes for alarm in ALARMS if alarm in node.errors] == []

@@ -287,3 +287,20 @@ def test_release_without_the_value_is_named_wherever_it_changes(nacos: Commands,
     for printed in (changed, undone, nacos.run("config", "plan", str(tmp_path))):
         assert "the gray release percent of public/DEFAULT_GROUP/app.yaml runs" in printed.err
         assert "follows" not in printed.err
+
+
+def test_unfit_text_needs_the_option_force(nacos: Commands) -> None:
+    nacos.ok("config", "set", "a.ini", "--values", "[db]\nhost = ${{ db.host }}\n")
+    for command in (("value", "set", "db.host", "a;b"), ("config", "set", "b.ini", "--values", "a=${{ db.host }}")):
+        refused = nacos.run(*command)
+        assert (refused.code, ".ini:" in refused.err, "--force" in refused.err) == (1, True, True)
+        assert nacos.run(*command, "--force").code == 0
+    assert nacos.ok("config", "get", "b.ini").strip() == "a=a;b"
+
+
+def test_namespace_with_secrets_is_removed_only_by_force(nacos: Commands) -> None:
+    nacos.ok("namespace", "add", "dev")
+    nacos.ok("value", "set", "db.key", "a", "--namespace", "dev")
+    refused = nacos.run("namespace", "remove", "dev")
+    assert (refused.code, "value list --namespace dev" in refused.err) == (1, True)
+    nacos.ok("namespace", "remove", "dev", "--force")

@@ -201,7 +201,7 @@ def test_template_of_type_text_is_quoted_as_its_name_says(admin):
     text, content = "a\nadmin: true", "word: ${{ word }}\n"
     done(set_value(admin, "word", text))
     for data_id, finished in (("b.yml", 'word: "a\\nadmin: true"\n'), ("b.txt", f"word: {text}\n")):
-        done(publish_template(admin, content, dataId=data_id, type="text"))
+        done(publish_template(admin, content, dataId=data_id, type="text", force="true"))
         assert served(admin, dataId=data_id) == finished
         body = {"namespaceId": "prod", "dataId": data_id, "type": "text", "content": content}
         assert done(admin.ask("POST", f"{VALUE}/preview", json.dumps(body).encode()))["content"] == finished

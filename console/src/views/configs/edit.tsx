@@ -191,6 +191,7 @@ const ENDINGS: Record<string, keyof typeof TYPES> = {
   xml: "xml",
   properties: "properties",
   toml: "toml",
+  env: "env",
   html: "html",
   txt: "text",
 };

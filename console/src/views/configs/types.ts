@@ -6,6 +6,7 @@ export const TYPES = {
   json: "JSON",
   xml: "XML",
   toml: "TOML",
+  env: ".env",
   html: "HTML",
 } as const;
 

@@ -37,9 +37,10 @@ function SaveDialog({ title, action, value, change, isComplete, onClose, onDone,
   const [revision] = useState(value.revision); // the page behind the dialog is updated
   const [changeMessage, setMessage] = useState("");
   const save = async () => {
-    const { applyId } = await api.post(VALUE, { namespaceId, name, revision, changeMessage, ...change });
+    const { applyId, warnings = [] } = await api.post(VALUE, { namespaceId, name, revision, changeMessage, ...change });
     toast(t(applyId ? "saved" : "unchanged", { name }));
     onDone();
+    if (warnings.length) toast(warnings.join("; "), { isError: true, title: t("unfitTitle") });
   };
   return (
     <Dialog

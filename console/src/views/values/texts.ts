@@ -63,6 +63,8 @@ export const t = textsOf({
   restoreTitle: ["Restore the text that {name} got on {time}?", "将 {name} 恢复为 {time} 的值？"],
   reveal: ["Reveal", "显示"],
   save: ["Save", "保存"],
+  unfitTitle: ["Applications would read another text", "应用程序将读到不同的文本"],
+  force: ["Write it all the same", "仍然写入"],
   saved: ["{name} is saved", "{name} 已保存"],
   secret: ["Secret", "敏感值"],
   share: ["Share", "共享"],

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 import msgspec
 
+from nacos_core.common.content_types import ENV_TYPE, ENV_VERSION
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.attributes import IS_TEMPLATE, Omitted
@@ -133,7 +134,8 @@ class ConfigEdit(_OfConfig, frozen=True):
         return 0
 
     def needed_version(self) -> int:
-        return max(self.min_version, _MESSAGES_VERSION if self._message else 0)
+        is_env = getattr(self, "type", "") == ENV_TYPE
+        return max(self.min_version, _MESSAGES_VERSION if self._message else 0, ENV_VERSION if is_env else 0)
 
     def for_older_members(self) -> Command | None:
         return msgspec.structs.replace(self, message="") if self._message else None
@@ -365,6 +367,10 @@ class Refill(ConfigEdit, frozen=True, tag="value.fill"):
     release: str
     """Name of the gray release; empty for the formal version."""
     message: str = ""
+
+    def replaced_versions(self, configs: "Configs") -> list["ConfigView"]:
+        release = find_release(configs, self.key, self.release)
+        return super().replaced_versions(configs) if release is None else [release.config]
 
     def new_version(self, configs: "Configs") -> NewVersion | None:
         version = formal = configs.get(*self.key)

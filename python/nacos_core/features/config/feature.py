@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from nacos_core.common.content_types import ENV_VERSION
 from nacos_core.features.config import commands
 from nacos_core.features.config.api import (
     archives,
@@ -37,12 +38,14 @@ from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.history import run_retention
 from nacos_core.features.config.tasks.masks import MaskGuard, lacks_masks
 from nacos_core.features.config.tasks.orphans import OrphanRemover
+from nacos_core.features.config.tasks.places import PlaceGuard
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.references import ReferenceGuard
 from nacos_core.features.config.tasks.reports import ReportService
 from nacos_core.features.config.tasks.schemas import ContentValidator
 from nacos_core.options import Strictness
+from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
@@ -50,10 +53,16 @@ from nacos_core.server.writes import Step, passes_every_batch
 
 
 def _open(host: Host) -> None:
-    host.keep(ConfigCommands(host.hub.configs.get))
+    context = host.context
+
+    def has_env() -> bool:
+        return context.state[VersionState].allows(ENV_VERSION, context.cluster.founding_version)
+
+    host.keep(ConfigCommands(host.hub.configs.get, has_env))
+    host.keep(PlaceGuard(context))
     host.keep(ReportService(host))
     strictness = host.settings.config_validation
-    validator = ContentValidator(strictness, host.context.state, host.process_events, host.open_process)
+    validator = ContentValidator(strictness, context.state, host.process_events, host.open_process)
     host.keep_running("schemas", host.keep(validator).run)
 
 
@@ -64,6 +73,8 @@ def _steps(host: Host) -> Iterator[Step]:
         yield Step("secrets", references.check, references.check_all, passes_batch=passes_every_batch)
     masks = MaskGuard(context)
     yield Step("secrets", masks.check, masks.check_all, passes_batch=lacks_masks)
+    places = context.own(PlaceGuard)
+    yield Step("secrets", places.check, places.check_all, passes_batch=passes_every_batch)
     protections = Protections(context.state, context.background)
     yield Step("protections", protections.check, protections.check_all, passes_batch=passes_every_batch)
     validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF

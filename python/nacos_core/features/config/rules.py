@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import limits
-from nacos_core.common.content_types import DEFAULT_TYPE, TYPE_ALIASES, TYPES
+from nacos_core.common.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES
 from nacos_core.common.optional_core import find_key_error, read_flag
 from nacos_core.errors import ConfigRefused, ParameterRefused
 from nacos_core.features.config.attributes import ATTRIBUTES, IS_TEMPLATE
@@ -99,12 +99,12 @@ def known_type(name: str | None) -> str:
     """
     if not name:
         return DEFAULT_TYPE
-    if name in TYPES:
+    if name in ALL_TYPES:
         return name
     _check_length("type", name, TYPE_CHARACTERS_MAX)
     lowered = name.lower()
     lowered = TYPE_ALIASES.get(lowered, lowered)
-    return lowered if lowered in TYPES else DEFAULT_TYPE
+    return lowered if lowered in ALL_TYPES else DEFAULT_TYPE
 
 
 _LENGTHS: Final = [(field, each.name, each.characters_max) for field, each in ATTRIBUTES.items()]

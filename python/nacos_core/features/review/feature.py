@@ -8,9 +8,15 @@ from nacos_core.features.review import commands
 from nacos_core.features.review.api.gate import ReviewGate
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
+from nacos_core.features.values.state import Values
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.writes import Step
+
+
+def _open(host: Host) -> None:
+    state = host.context.state
+    state[Values].add_schedule(state[Reviews].list_scheduled)
 
 
 def _steps(host: Host) -> Iterator[Step]:
@@ -42,6 +48,7 @@ FEATURE: Final = Feature(
     state=[Reviews],
     commands=commands.COMMANDS,
     rare_endpoints=[f"{__package__}.api.protections", f"{__package__}.api.requests"],
+    open=_open,
     steps=_steps,
     start=_start,
     count_surplus=_count_surplus,

@@ -157,6 +157,10 @@ class Reviews:
             default=None,
         )
 
+    def list_scheduled(self) -> "list[tuple[str, Command]]":
+        """Return the commands of the approved requests that are not yet due, with the names of those."""
+        return [(f"request {each.id}", it) for each in self if each.stage == "scheduled" for it in self.decode(each)]
+
     def decode(self, request: Request) -> "list[Command]":
         """Return the commands of a request."""
         return [self._state.decode_command(each) for each in request.commands]

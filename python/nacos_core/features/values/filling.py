@@ -33,12 +33,31 @@ class Filler:
 
     def __init__(self, values: Values, changed: Iterable[Value] = ()) -> None:
         self._values = values
-        self._changed = {each.reference: each for each in changed}
+        self.changed = {each.reference: each for each in changed}
 
     def find(self, reference: str, namespace: str) -> Value | None:
         """Return a value if the templates of a namespace may refer to it."""
-        value = self._changed.get(reference) or self._values.get(reference)
+        value = self.changed.get(reference) or self._values.get(reference)
         return value if value is not None and value.is_known_in(namespace) else None
+
+    def may_change(self, reference: str) -> bool:
+        """Return whether a value gets another text. For a secret that is never told: it would confirm a guess."""
+        new, old = self.changed.get(reference), self._values.get(reference)
+        return new is not None and (new.is_secret or old is None or old.current.text != new.current.text)
+
+    def find_texts(self, key: Key, template: "Template") -> dict[tuple[str, str], tuple[str, bool]]:
+        """Return the values of a template as the core takes them. Raise ``CommandRefused`` if some are missing."""
+        texts: dict[tuple[str, str], tuple[str, bool]] = {}
+        missing = []
+        for namespace, name in template.references:
+            reference = reference_of(namespace or key[0], name)
+            if (value := self.find(reference, key[0])) is None:
+                missing.append(reference)
+            else:
+                texts[namespace, name] = value.current.text or "", value.is_secret
+        if missing:
+            raise CommandRefused(self._explain_missing(key, missing))
+        return texts
 
     def fill(self, key: Key, content: bytes, type: str) -> Filling:
         """Return the finished content of a template.
@@ -47,23 +66,14 @@ class Filler:
             CommandRefused: it cannot be filled in. The message quotes no value.
         """
         template = parse(key, content, type)
-        texts: dict[tuple[str, str], tuple[str, bool]] = {}
-        references, missing = [], []
-        for namespace, name in template.references:
-            references.append(reference := reference_of(namespace or key[0], name))
-            if (value := self.find(reference, key[0])) is None:
-                missing.append(reference)
-            else:
-                texts[namespace, name] = value.current.text or "", value.is_secret
-        if missing:
-            raise CommandRefused(self._explain_missing(key, missing))
+        texts = self.find_texts(key, template)
         try:
             finished = template.fill(texts)
         except ValueError as error:
             raise _refuse(key, str(error)) from None
         if not finished or finished.isspace():
             raise _refuse(key, "it would be blank, which clients take for a removal")
-        return Filling(finished, list(dict.fromkeys(references)))
+        return Filling(finished, list(dict.fromkeys(reference_of(it[0] or key[0], it[1]) for it in texts)))
 
     def _explain_missing(self, key: Key, missing: list[str]) -> str:
         for reference in missing:

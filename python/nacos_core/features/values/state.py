@@ -1,9 +1,12 @@
 """The named values of all namespaces, with their earlier versions."""
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Final, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
+
+if TYPE_CHECKING:
+    from nacos_core.replication.commands import Command
 
 VALUES_VERSION: Final = 3
 """The first cluster version that has values and templates."""
@@ -71,6 +74,9 @@ class Value(msgspec.Struct, frozen=True, array_like=True):
 Observer: TypeAlias = Callable[[Value, Mapping[str, int]], None]
 """Gets a changed value, and the number of templates that the change has filled in, by namespace."""
 
+Schedule: TypeAlias = "Callable[[], list[tuple[str, Command]]]"
+"""Returns waiting commands, each with a name for messages."""
+
 
 class SavedValues(msgspec.Struct):
     """The pieces of a snapshot."""
@@ -89,6 +95,15 @@ class Values:
         self._secret_texts: dict[str, frozenset[str]] = {}
         """A cache, by namespace."""
         self._observers: list[Observer] = []
+        self._schedules: list[Schedule] = []
+
+    def add_schedule(self, schedule: Schedule) -> None:
+        """Register writes that will be applied without further checks. Changes of values must suit their templates."""
+        self._schedules.append(schedule)
+
+    def list_scheduled(self) -> "list[tuple[str, Command]]":
+        """Return those writes."""
+        return [each for schedule in self._schedules for each in schedule()]
 
     def when_changed(self, observer: Observer) -> None:
         """Call ``observer`` for each value that a command changes, while that is applied."""

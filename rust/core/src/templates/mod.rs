@@ -3,17 +3,21 @@
 //! The references are first covered with letters. A scanner for the format then finds the scalars and comments of an
 //! ordinary document. Members run this while they apply the log, so other results need a new cluster version.
 
+mod env;
 mod json;
 mod markers;
 mod properties;
 mod scalars;
+mod surroundings;
 mod toml;
 mod xml;
 mod yaml;
 mod yaml_scan;
 
 use markers::{Marker, Meaning};
+use std::borrow::Cow;
 use std::ops::Range;
+pub use surroundings::Surroundings;
 
 /// Size of a finished content.
 pub const FINISHED_BYTES_MAX: usize = 1024 * 1024;
@@ -43,6 +47,19 @@ pub struct Value<'a> {
     pub is_secret: bool,
 }
 
+/// A reference at one place.
+#[derive(Debug)]
+pub struct Use<'a> {
+    /// Its first byte in the template.
+    pub start: usize,
+    /// Its position in `Template::references`.
+    pub number: usize,
+    /// The text of its value, after the modifier.
+    pub text: Cow<'a, str>,
+    /// Why some readers of the format would get another text, with the remedy; empty if all get this one.
+    pub doubt: &'static str,
+}
+
 /// A part of a scalar: text of the template as it is written there, or a value.
 #[derive(Debug, Clone, Copy)]
 enum Piece<'a> {
@@ -55,6 +72,7 @@ enum Piece<'a> {
 enum Place {
     Text,
     Comment,
+    Env(env::Place),
     Json(json::Place),
     Properties { is_list: bool },
     Toml(toml::Place),
@@ -94,6 +112,8 @@ impl Layout {
 #[derive(Debug)]
 pub struct Template {
     text: String,
+    /// The text with letters in the places of the markers.
+    covered: Vec<u8>,
     markers: Vec<Marker>,
     slots: Vec<(Range<usize>, Place)>,
     references: Vec<Reference>,
@@ -111,6 +131,7 @@ impl Template {
     pub fn parse(text: &str, kind: &str) -> Result<Self, TemplateError> {
         let (mut markers, covered) = markers::find(text);
         let mut layout = match kind {
+            "env" => env::scan(&covered),
             "json" => json::scan(&covered),
             "properties" => properties::scan(&covered),
             "toml" => toml::scan(&covered),
@@ -119,7 +140,7 @@ impl Template {
             _ => Layout { scalars: vec![(0..text.len(), Place::Text)], comments: Vec::new() },
         };
         layout.sort_out_comments(&mut markers);
-        let mut template = Self { text: text.to_owned(), markers, slots: Vec::new(), references: Vec::new() };
+        let mut template = Self { text: text.to_owned(), covered, markers, slots: Vec::new(), references: Vec::new() };
         // YAML 1.1 ends a line and a comment at these characters, and YAML 1.2 does not.
         if let Some(at) = text.find(['\u{85}', '\u{2028}', '\u{2029}']).filter(|_| kind == "yaml") {
             return Err(template.error_at(at, UNCLEAR_BREAK));
@@ -150,11 +171,8 @@ impl Template {
     /// # Errors
     /// The format cannot carry a text, or the result is too large.
     pub fn fill(&self, values: &[Value<'_>]) -> Result<String, TemplateError> {
-        let values_bytes: usize = self.markers.iter().map(|marker| marker.value(values).text.len()).sum();
-        if values_bytes > FINISHED_BYTES_MAX {
-            return Err(TemplateError::TooLarge);
-        }
-        let texts: Vec<_> = self.markers.iter().map(|marker| marker.modify(values)).collect();
+        let texts = self.modify(values)?;
+        let values_bytes: usize = texts.iter().map(|(text, _)| text.len()).sum();
         let values: &[_] =
             &texts.iter().map(|(text, is_secret)| Value { text, is_secret: *is_secret }).collect::<Vec<_>>();
         let (mut out, mut at) = (String::with_capacity(self.text.len() + values_bytes), 0);
@@ -164,6 +182,7 @@ impl Template {
             match place {
                 Place::Text => out.push_str(&scalars::join(&pieces)),
                 Place::Comment => out.push_str(scalars::fit_into_comment(&scalars::join(&pieces))),
+                Place::Env(place) => env::write(&mut out, *place, &pieces),
                 Place::Json(place) => json::write(&mut out, *place, &pieces),
                 Place::Properties { is_list } => properties::write(&mut out, *is_list, &pieces),
                 Place::Toml(place) => toml::write(&mut out, *place, &pieces),
@@ -176,6 +195,47 @@ impl Template {
         }
         out.push_str(&self.text[at..]);
         if out.len() > FINISHED_BYTES_MAX { Err(TemplateError::TooLarge) } else { Ok(out) }
+    }
+
+    /// Return each use of a value in the order of the text. `values` has one item for each of `references`.
+    ///
+    /// # Errors
+    /// The texts are too large.
+    pub fn find_uses<'a>(&self, values: &[Value<'a>]) -> Result<Vec<Use<'a>>, TemplateError> {
+        let texts = self.modify(values)?;
+        let values: Vec<_> = texts.iter().map(|(text, is_secret)| Value { text, is_secret: *is_secret }).collect();
+        let mut uses = Vec::new();
+        for (range, place) in &self.slots {
+            let of_scalar = match place {
+                Place::Env(place) if env::choose_style(*place, &self.split(range, &values)).is_none() => env::NO_QUOTES,
+                Place::Yaml(place) if yaml::is_number_for_some(place, &self.split(range, &values)) => yaml::NUMBER,
+                _ => "",
+            };
+            for at in self.markers_in(range) {
+                let (marker, text) = (&self.markers[at], &texts[at].0);
+                let is_split = matches!(place, Place::Xml(xml::Place::Cdata)) && xml::splits_cdata(text);
+                if let Meaning::Reference { number, .. } = marker.meaning {
+                    let doubt = if is_split { xml::SPLIT } else { of_scalar };
+                    uses.push(Use { start: marker.range.start, number, text: text.clone(), doubt });
+                }
+            }
+        }
+        Ok(uses)
+    }
+
+    /// Return the text around the reference that begins at a byte, or None if none begins there.
+    pub fn surroundings(&self, start: usize, after_bytes_max: usize) -> Option<Surroundings> {
+        let marker = &self.markers[self.markers.binary_search_by_key(&start, |marker| marker.range.start).ok()?];
+        let (scalar, place) = &self.slots[self.slots.partition_point(|(scalar, _)| scalar.end <= start)];
+        Some(surroundings::read(&self.covered, scalar, place, &marker.range, after_bytes_max))
+    }
+
+    /// Return the text of each marker after its modifier, and whether that must be a string.
+    fn modify<'a>(&self, values: &[Value<'a>]) -> Result<Vec<(Cow<'a, str>, bool)>, TemplateError> {
+        if self.markers.iter().map(|marker| marker.value(values).text.len()).sum::<usize>() > FINISHED_BYTES_MAX {
+            return Err(TemplateError::TooLarge);
+        }
+        Ok(self.markers.iter().map(|marker| marker.modify(values)).collect())
     }
 
     fn markers_in(&self, range: &Range<usize>) -> Range<usize> {
@@ -206,7 +266,9 @@ impl Template {
                 Place::Json(_) | Place::Properties { .. } | Place::Yaml(yaml::Place::DoubleQuoted) => {
                     scalars::ends_in_escape(before)
                 }
-                Place::Toml(toml::Place::Basic { .. }) => scalars::ends_in_escape(before),
+                Place::Toml(toml::Place::Basic { .. }) | Place::Env(env::Place::DoubleQuoted) => {
+                    scalars::ends_in_escape(before)
+                }
                 Place::Xml(xml::Place::Text | xml::Place::Attribute(_)) => xml::ends_in_entity(before),
                 _ => false,
             };

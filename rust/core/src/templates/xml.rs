@@ -4,6 +4,9 @@ use super::scalars::{end_of_string, needs_escape, skip_until};
 use super::{Layout, Piece};
 use std::fmt::Write;
 
+pub(super) const SPLIT: &str = "an empty text, or one with ], > or a control character, splits the CDATA section, and \
+                                Spring Cloud Alibaba reads only its last part: write that element without CDATA";
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
     Text,
@@ -62,13 +65,17 @@ pub(super) fn ends_in_entity(text: &str) -> bool {
     text.trim_end_matches(|each: char| each.is_alphanumeric() || each == '#').ends_with('&')
 }
 
+/// Return whether a text is written between two sections of CDATA.
+pub(super) fn splits_cdata(text: &str) -> bool {
+    text.is_empty() || text.contains(|it| "]>".contains(it) || needs_escape(it))
+}
+
 pub(super) fn write(out: &mut String, place: Place, pieces: &[Piece<'_>]) -> Result<(), &'static str> {
-    let needs_entities = |text: &str| text.is_empty() || text.contains(|it| "]>".contains(it) || needs_escape(it));
     for piece in pieces {
         match *piece {
             Piece::Written(text) => out.push_str(text),
             Piece::Value(value) if place != Place::Cdata => push_escaped(out, place, value.text)?,
-            Piece::Value(value) if needs_entities(value.text) => {
+            Piece::Value(value) if splits_cdata(value.text) => {
                 out.push_str("]]>");
                 push_escaped(out, place, value.text)?;
                 out.push_str("<![CDATA[");

@@ -7,6 +7,9 @@ use std::ops::Range;
 /// A deeper block gets double quotes, because its indentation multiplies the size of a text with many lines.
 const INDENT_BYTES_MAX: usize = 64;
 
+pub(super) const NUMBER: &str =
+    "readers of YAML for Go or JavaScript take it for a number: put quotes around the reference";
+
 #[derive(Debug)]
 pub(super) enum Place {
     Plain { is_in_flow: bool },
@@ -144,6 +147,18 @@ fn is_plain(pieces: &[Piece<'_>], is_in_flow: bool) -> bool {
         || text.contains(" #")
         || (is_in_flow && text.contains(|each| ",[]{}?:".contains(each)));
     !has_indicator && !may_be_typed(&text.to_ascii_lowercase())
+}
+
+/// Return whether a scalar gets no quotes, although some readers take it for a number, such as `0_x1` or `e1`.
+///
+/// Quotes would change the contents of stored templates, so the server refuses such a text instead.
+pub(super) fn is_number_for_some(place: &Place, pieces: &[Piece<'_>]) -> bool {
+    let text = join(pieces).to_ascii_lowercase();
+    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(&text);
+    let exponent = unsigned.strip_prefix('e').map(|rest| rest.strip_prefix(['+', '-']).unwrap_or(rest));
+    let is_exponent = exponent.is_some_and(|it| !it.is_empty() && it.bytes().all(|byte| byte.is_ascii_digit()));
+    let is_spaced = text.starts_with(['0', '+', '-']) && text.contains('_') && may_be_typed(&text.replace('_', ""));
+    matches!(place, Place::Plain { is_in_flow } if (is_exponent || is_spaced) && is_plain(pieces, *is_in_flow))
 }
 
 /// Return whether YAML 1.1 or 1.2 might read a text in lower case as something other than a string.

@@ -15,6 +15,7 @@ from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE
 from nacos_core.features.config.api.value_changes import WantedValue, build_change, check_right, has_right
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.releases import find_unchanged
+from nacos_core.features.config.tasks.places import PlaceGuard, asks_for_force
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
@@ -87,13 +88,15 @@ class ValueDetails(msgspec.Struct, rename="camel"):
     history: list[ValueVersion]
 
 
-class ChangedValue(msgspec.Struct, rename="camel"):
+class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
     """The result of a change, with those users of the value that the caller may view."""
 
     apply_id: int | None
     """Null for a dry run, and if nothing has changed."""
     users: list[ValueUser]
     users_count: int
+    warnings: list[str] = []
+    """Places at which some applications would read another text."""
 
 
 def _read_namespace(call: Call, text: str | None) -> str:
@@ -185,6 +188,7 @@ class SetValue(ChangeOfValue):
         Input("sharedWith", "Other namespaces that may refer to it, separated by commas (default: unchanged).")
     )
     restored: int = integer("restore", "Revision of an earlier version, whose text it gets again.")
+    is_forced: bool = flag("force", "Also if a place of a template cannot carry the text.")
 
 
 @endpoint(POST(*_paths()), access="permission", response=ChangedValue, statuses=(404, 409))
@@ -245,10 +249,11 @@ def _choose_text(asked: SetValue, old: Value | None) -> str:
 async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> ChangedValue:
     command = await prepare_apply(call, ApplyWithValues([], asked.message, asked.author, values=[change]))
     users, users_count = await _find_users(call, change.reference)
+    warnings = await call.context.own(PlaceGuard).inspect([command], is_forced=asks_for_force(call.request))
     if asked.is_dry_run:
         await call.context.writes.check([command])
-        return ChangedValue(None, users, users_count)
-    return ChangedValue((await apply_checked(call, command)).id, users, users_count)
+        return ChangedValue(None, users, users_count, warnings)
+    return ChangedValue((await apply_checked(call, command)).id, users, users_count, warnings)
 
 
 class PreviewedTemplate(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
