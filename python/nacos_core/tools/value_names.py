@@ -48,10 +48,14 @@ class Settings:
         self._leaves = sorted((it for it in leaves if it.kind not in ("comment", "key")), key=lambda it: it.start)
         self._names = {_keys_of(it)[:-1]: it.value for it in self._leaves if _keys_of(it)[-1:] == ("name",)}
 
+    def find_leaf(self, at: int) -> Leaf | None:
+        """Return the value that has a position of the content."""
+        number = bisect_right(self._leaves, at, key=lambda each: each.start) - 1
+        return self._leaves[number] if number >= 0 and at < self._leaves[number].end else None
+
     def describe(self, start: int, end: int) -> tuple[str, bool]:
         """Return the last keys that lead to a part of the content, and whether it is all of its value."""
-        number = bisect_right(self._leaves, start, key=lambda each: each.start) - 1
-        leaf = self._leaves[number] if number >= 0 and start < self._leaves[number].end else None
+        leaf = self.find_leaf(start)
         keys = [] if leaf is None else self._read_keys(leaf)
         is_whole = leaf is not None and (leaf.start, leaf.end) == (start, end)
         if found := _key_before.search(self._text, max(0 if leaf is None else leaf.start, start - 200), start):

@@ -6,13 +6,24 @@ import pytest
 
 from nacos_core.migration.model import Config
 from nacos_core.tools import value_places
-from nacos_core.tools.value_places import IN_COMMENT, IN_KEY, PLACES_COUNT_MAX, RESPELLED, Source
+from nacos_core.tools.value_places import (
+    HAS_PLACEHOLDER,
+    IN_COMMENT,
+    IN_KEY,
+    PLACES_COUNT_MAX,
+    RESPELLED,
+    UNCERTAIN,
+    Source,
+)
 
 PEM = "-----BEGIN PRIVATE KEY-----\nMIIEvQIBADANBg\n\nkqhkiG9w0BAQEF\n-----END PRIVATE KEY-----"
 
+RANDOM = "aB3dE5gH7jK9mN1pQ2rS"
+CERTIFICATE = f"-----BEGIN CERTIFICATE-----\n  {RANDOM}\n  {RANDOM[::-1]}\n  -----END CERTIFICATE-----"
 
-def read(name, content):
-    source = Source(("prod", "G", name), Config("G", name, content, "text"), {})
+
+def read(name, content, values=""):
+    source = Source(("prod", "G", name), Config("G", name, content, "text", values=values), {})
     source.find_secrets()
     source.try_places()
     return source
@@ -62,6 +73,20 @@ def test_reference_keeps_the_bytes_and_value_has_the_text(name, template, writte
         ("a.yml", "a: 1\n# password: a--b", IN_COMMENT),
         ("a.yml", "mysql://root:abc@db: 1", IN_KEY),
         ("a.yml", "password: 0123", RESPELLED),
+        ("a.env", "PASSWORD=a#b", RESPELLED),
+        ("a.yml", "url: db://app:p@ss@db/shop", UNCERTAIN),
+        ("a.yml", "a: Host=h;Password=ab;cd;Port=1", UNCERTAIN),
+        ("a.yml", 'a: Host=h;Password="a""b";Port=1', UNCERTAIN),
+        ("a.yml", "env:\n- PASSWORD=ab;cd=e", UNCERTAIN),
+        ("a.yml", 'env:\n- PASSWORD="ab"', UNCERTAIN),
+        ("a.txt", f"the key:\n\n1.\n{RANDOM}\n{RANDOM[::-1]}", UNCERTAIN),
+        ("a.yml", f"a: send {RANDOM} to them", UNCERTAIN),
+        ("a.yml", "url: db://app:a%2fb@db/shop", "its quoting is uncertain"),
+        ("a.yml", "url: db://app:a%40b!@db/shop", "its quoting is uncertain"),
+        ("a.yml", "url: jdbc:mariadb://db/shop?password=a%40b", "its quoting is uncertain"),
+        ("a.yml", "services:\n  a:\n    environment: {PASSWORD: a$$b}", "its quoting is uncertain"),
+        ("a.ini", "[db]\npassword = ab ; old", "its quoting is uncertain"),
+        ("a.yml", "password: ab${SUFFIX}", HAS_PLACEHOLDER),
         ("a.json", r'{"password": "a\/b"}', RESPELLED),
         ("a.properties", "password=密码", RESPELLED),
         ("a.yml", "${{ a }}: 1\npassword: abc", "cannot be a template (line 1"),
@@ -77,5 +102,58 @@ def test_place_without_an_exact_reference_has_its_reason(name, content, reason):
     assert {reason in each.obstacle for each in places} == {True}
 
 
-def test_mask_is_no_secret():
-    assert read("a.yml", "password: '******'").places == []
+@pytest.mark.parametrize(
+    ("name", "marked"),
+    [
+        ("a.json", '{"a": "User ID=postgres;Password=«my Pass»;Host=localhost;Port=5432"}'),
+        ("a.json", '{"a": "Password=«a\\\\b»;Data Source=db"}'),
+        ("a.json", '{"a": "Host=h; Password=\\"«a;b»\\"; Port=1"}'),
+        ("a.json", '{"a": "cache:6379,password=«abc»,ssl=True"}'),
+        ("a.json", '{"a": "Endpoint=sb://h/;SharedAccessKeyName=a;SharedAccessKey=«ab+c=»;EntityPath=e"}'),
+        ("a.xml", '<add connectionString="Server=h;Pwd=«a&amp;b»;Database=d"/>'),
+        ("a.yml", "a: jdbc:sqlserver://h:1433;password=«abc»;databaseName=shop;encrypt=true"),
+        ("a.yml", "a: jdbc:sqlserver://h:1433;password={«a;b»};encrypt=true"),
+        ("a.yml", "a: host=h password=«abc» dbname=d"),
+        ("a.yml", "a: host=h password='«a b»' dbname=d"),
+        ("a.yml", "a: -Dkey.password=«abc» -Dtrust.password=«def» -Xmx512m"),
+        ("a.yml", "a: redis-server --requirepass «abc» --appendonly yes"),
+        ("a.yml", "a: http://u:«abc»@one/eureka,http://u:«def»@two/eureka"),
+        ("a.yml", "a: mysql -uroot -p«abc» shop"),
+        ("a.yml", "a: Server = h ; Password = «abc» ; Port = 1"),
+        ("a.yml", f"a: |\n  «{RANDOM}\n  {RANDOM[::-1]}\n  ab==»\n"),
+        ("a.env", f'KEY="«{PEM}»"\nB=1'),
+        ("a.yml", "a: root:«p@ss»@tcp(db:3306)/shop"),
+        ("a.yml", "a: jdbc:mysql://h/d?password=${DB_PW:«abc»}&ssl=1"),
+        ("a.yml", "env:\n- DB=Server=h;Password=«abc»;Port=1\n- DB_PASSWORD=${PW:-«a b»}"),
+        ("a.yml", f"hook: «https://hooks.slack.com/services/T01/B02/{RANDOM}»"),
+        ("a.yml", f"a: «ENC({RANDOM})»"),
+        ("a.yml", "a: 1\n# b: Host=h;Password=«abc»;Port=1"),
+        ("a.properties", 'sasl.jaas.config=a.PlainLoginModule required username="u" password="«a;b»";'),
+        ("a.properties", 'password=«"abc"»'),
+        ("a.env", "export PASSWORD=«abc» # change this\nTOKEN='«a b»'\nDB=\"Host=h;Password=«def»;Port=1\""),
+        ("a.ini", "[db]\npassword = «a b»\nhost = h"),
+        ("key.pem", f"«{PEM}»\n"),
+    ],
+)
+def test_secret_is_the_password_alone_or_the_whole_setting(name, marked):
+    source = read(name, re.sub("[«»]", "", marked))
+    assert [each.obstacle for each in source.places] == [""] * marked.count("«")
+    template = source.build_template([(each, ("", f"v{each.start}")) for each in source.places])
+    assert re.sub(r"\$\{\{.*?}}", "§", template) == re.sub("(?s)«.*?»", "§", marked)
+    assert read(name, template, values="true").places == [], "a second run finds nothing"
+
+
+@pytest.mark.parametrize(
+    ("name", "content"),
+    [
+        ("a.yml", "password: '******'"),
+        ("a.yml", f"certificate: |\n  {CERTIFICATE}\n"),
+        ("a.yml", "a: x.Krb5LoginModule required storeKey=true debug=false"),
+        ("a.yml", "env:\n- PASSWORD=${PASSWORD:-}\n- TOKEN=${TOKEN:?it is missing}"),
+        ("a.yml", "services: {a: {secrets: [db-login]}}\nsecrets: {db-login: {file: login.txt}}"),
+        ("a.toml", 'tag_keys = ["user"]\nnormalize_keys = ["trim"]'),
+        ("a.properties", "basic.auth.credentials.source=USER_INFO"),
+    ],
+)
+def test_harmless_setting_is_no_secret(name, content):
+    assert read(name, content).places == []
