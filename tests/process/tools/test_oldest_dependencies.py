@@ -72,6 +72,9 @@ def test_oldest_dependencies_pass(tmp_path: Path) -> None:
     # This package and the tools of the tests come from the present environment, behind the old versions.
     (packages,) = tmp_path.glob("lib/*/site-packages")
     (packages / "present.pth").write_text(f"import site; site.addsitedir({sysconfig.get_path('purelib')!r})\n")
+    command = Path(sys.executable).with_name("nacos-core").read_text().partition("\n")[2]
+    python.with_name("nacos-core").write_text(f"#!{python}\n{command}")
+    python.with_name("nacos-core").chmod(0o700)
     files = [file for some in find_tests().values() for file in some]
     options = ("-q", "-m", "not (slow or external)", "-W", "ignore::DeprecationWarning")
     subprocess.run([python, "-m", "pytest", *options, *files], cwd=ROOT, check=True)

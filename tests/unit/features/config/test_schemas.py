@@ -101,7 +101,13 @@ UNFIT = [
     ("yaml", PORT, "port: 80\n---\nport: 99999", "at /port: value is greater than the maximum of 65535"),
     ("toml", PORT, "port = '80'", 'at /port: value is not of type "integer"'),
     ("json", {"$schema": "http://json-schema.org/draft-04/schema#", "maximum": 5, "exclusiveMaximum": True}, "5", "5"),
-    ("json", {"items": {"enum": list(range(6000))}}, json.dumps([7000] * 100_000), "at /0: value is not one of 0, 1"),
+    pytest.param(
+        "json",
+        {"items": {"enum": list(range(6000))}},
+        json.dumps([7000] * 100_000),
+        "at /0: value is not one of 0, 1",
+        id="many errors",
+    ),
     ("json", {"pattern": "^(a+)+$"}, json.dumps("a" * 100_000 + "b"), "value does not match"),
 ]
 UNREADABLE = [
@@ -176,7 +182,7 @@ async def test_schema_references_are_never_fetched() -> None:
         ("json", branching("allOf"), "1", "it takes more than 1 s of processor time"),
         ("json", branching("anyOf"), "2", "it takes more than 1 s of processor time"),
         ("json", going_deep(), DEEP, "it is nested too deeply or takes too much memory"),
-        pytest.param("yaml", UNIQUE, HEAVY, "takes", marks=ON_LINUX),  # too much memory, or too much time before
+        pytest.param("yaml", UNIQUE, HEAVY, "takes", marks=ON_LINUX, id="heavy"),  # too much memory or time
     ],
 )
 async def test_expensive_check_ends_the_process_and_the_next_one_works(
