@@ -116,6 +116,7 @@ async def _store(kind: PackageKind, asked: Upload, package: _Package) -> str:
         done.set()
 
     target.change("upload", lambda before, actor: _add(kind, asked, package, before, actor), finish, creates=True)
+    target.context.background.process_events()  # otherwise the write would wait for the next event of the node
     await done.wait()
     if isinstance(result := results.pop(), Exception):
         raise result
