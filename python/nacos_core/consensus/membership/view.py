@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from nacos_core.system.supervision import Starter
 
 _RESUME_SECONDS: Final = 5.0
-_RESUME_POLL_SECONDS: Final = 0.2
 
 
 class FollowerState(msgspec.Struct, frozen=True, rename="camel"):
@@ -225,8 +224,7 @@ class ClusterView:
 
     async def wait_resumed(self) -> None:
         """Wait until this cluster is no paused copy."""
-        while self.is_paused_copy:  # noqa: ASYNC110 - an applied configuration has no event
-            await trio.sleep(_RESUME_POLL_SECONDS)
+        await self._raft.wait_applied(lambda: not self.is_paused_copy)
 
     def snapshot(self, name: str, done: "Callable[[NacosCoreError | None], None]") -> None:
         """Take a snapshot of this node. ``name`` may be empty, or must be its own id or address."""
