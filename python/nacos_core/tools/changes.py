@@ -48,9 +48,9 @@ def build_parser() -> Parser:
     )
     parser = _ChangesParser(prog="nacos-core changes", description=description, epilog=remote.EPILOG)
     commands = parser.add_subparsers(dest="command", required=True, metavar="list|show|undo", parser_class=Parser)
+    common = remote.server_options(_TIMEOUT_SECONDS)
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
-        common = remote.server_options(_TIMEOUT_SECONDS)
         return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
 
     add = command(

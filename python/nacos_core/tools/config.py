@@ -60,10 +60,10 @@ def build_parser() -> Parser:
         epilog=remote.EPILOG,
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar=_COMMANDS)
+    common = {group: remote.common_options(group) for group in (DEFAULT_GROUP, "")}
 
     def command(name: str, help: str, *arguments: str, group: str = DEFAULT_GROUP) -> argparse.ArgumentParser:
-        common = remote.common_options(group)
-        added = commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
+        added = commands.add_parser(name, parents=[common[group]], help=help, description=help, epilog=remote.EPILOG)
         for argument in arguments:
             added.add_argument(argument, metavar=argument.upper())
         return added
@@ -138,8 +138,8 @@ def build_parser() -> Parser:
 
 
 def _add_command(commands: "argparse._SubParsersAction[Parser]", name: str, help: str) -> Parser:
-    common = remote.server_options()
-    return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
+    of_server = remote.server_options()
+    return commands.add_parser(name, parents=[of_server], help=help, description=help, epilog=remote.EPILOG)
 
 
 def _add_folder_commands(commands: "argparse._SubParsersAction[Parser]") -> tuple[Parser, Parser]:

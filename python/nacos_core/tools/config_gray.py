@@ -32,9 +32,9 @@ _EVENTS: Final = "/nacos/v3/admin/cs/history/list"
 def add_commands(parser: argparse.ArgumentParser) -> None:
     """Add one subcommand per operation to the parser of ``config gray``."""
     commands = parser.add_subparsers(dest="command", required=True, metavar="list|start|promote|stop")
+    common = remote.common_options()
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
-        common = remote.common_options()
         added = commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
         added.add_argument("data_id", metavar="DATA_ID")
         return added

@@ -40,9 +40,9 @@ def build_parser() -> Parser:
         epilog=remote.EPILOG,
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="|".join(_HANDLERS))
+    common = remote.server_options()
 
     def command(name: str, help: str, *, of_one: bool = True) -> Parser:
-        common = remote.server_options()
         added = commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
         added.add_argument("--namespace", default=remote.default_namespace(), help="namespace id (%(default)s)")
         if of_one:
