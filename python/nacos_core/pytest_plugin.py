@@ -52,6 +52,9 @@ def pytest_addoption(parser: "pytest.Parser") -> None:
     )
     parser.addini("nacos_namespace", "with nacos_environment: the namespace of the application", default="public")
     parser.addini("nacos_seeds", "folder with the start data of nacos_server, relative to this file", default="")
+    parser.addini(
+        "nacos_stopped_clock", "let only the test move the time of servers and clusters", type="bool", default=False
+    )
 
 
 @pytest.hookimpl(hookwrapper=True)  # before all others, because pytest-django imports the settings in this hook
@@ -95,7 +98,8 @@ def _run_server(config: "pytest.Config") -> "Iterator[Server]":
 
     folder = config.getini("nacos_seeds")
     base = config.rootpath if config.inipath is None else config.inipath.parent
-    with testing.server(seeds=base / folder if folder else None) as server:
+    seeds = base / folder if folder else None
+    with testing.server(seeds=seeds, stopped_clock=config.getini("nacos_stopped_clock")) as server:
         try:
             yield server
         finally:
@@ -160,10 +164,10 @@ def nacos_client(nacos_server: "Server") -> "Iterator[BlockingClient]":
 
 
 @pytest.fixture
-def nacos_cluster() -> "Iterator[Cluster]":
+def nacos_cluster(pytestconfig: "pytest.Config") -> "Iterator[Cluster]":
     """A new cluster with three members."""
     _fail_without_core()
     from nacos_core import testing
 
-    with testing.cluster() as cluster:
+    with testing.cluster(stopped_clock=pytestconfig.getini("nacos_stopped_clock")) as cluster:
         yield cluster

@@ -223,7 +223,7 @@ class Node:
             hub=self._hub,
             state_machine=self._state_machine,
             wall_clock=wall_clock,
-            merge_seconds=settings.push_merge_ms / 1000,
+            merge_seconds=settings.push_merge_ms / 1000 if runtime.merges_changes else None,
             udp_port=self._udp_port,
             is_ready=lambda: self._standing.is_serving,
             applied_index=lambda: self._raft.applied_index,
@@ -248,6 +248,7 @@ class Node:
             nursery=self._tasks("long requests"),
             run_in_thread=runtime.run_in_thread,
             process_events=self._process_events,
+            pause=runtime.pause,
         )
         self._writes: Writes = Writes(self._raft, background)
         self._proposer = self._writes.proposer("node")
@@ -577,7 +578,8 @@ class Node:
         )
 
     def _make_distro(self) -> DistroDriver:
-        make = make_lone_driver if self._cluster is None else partial(make_driver, cluster=self._cluster)
+        cluster, merges = self._cluster, self._runtime.merges_changes
+        make = make_lone_driver if cluster is None else partial(make_driver, cluster=cluster, gathers_changes=merges)
         return make(
             self.identity,
             self.settings,

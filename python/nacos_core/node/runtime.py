@@ -1,7 +1,7 @@
 """External dependencies of a node: storage, network, clocks, randomness, worker threads."""
 
 import os
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
 import msgspec
@@ -48,6 +48,10 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     wall_clock: WallClock = system_wall_clock
     steady_seconds: Callable[[], float] = trio.current_time
     """A monotonic clock, unaffected by changes of the wall clock."""
+    pause: Callable[[float], Awaitable[None]] = trio.sleep
+    """Waits some seconds for a client to read. It must also end while a test has stopped the clocks."""
+    merges_changes: bool = True
+    """False: subscribers and members get each change of a service at once, as a stopped clock ends no merge time."""
     random_bytes: RandomBytes = os.urandom
     run_in_thread: ThreadRunner = trio.to_thread.run_sync
     dial: Dial | None = None

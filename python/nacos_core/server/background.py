@@ -29,6 +29,7 @@ class Background:
 
     Args:
         process_events: called after each response or part of one, to send it.
+        pause: waits some seconds for a client to read.
     """
 
     def __init__(
@@ -37,10 +38,12 @@ class Background:
         nursery: "Starter",
         run_in_thread: "ThreadRunner",
         process_events: Callable[[], None],
+        pause: Callable[[float], Awaitable[None]] = trio.sleep,
     ) -> None:
         self._nursery = nursery
         self._run_in_thread = run_in_thread
         self.process_events = process_events
+        self.pause = pause
         self._count = 0
         self._slice_lock = trio.Lock()
         self._threads = trio.CapacityLimiter(BACKGROUND_THREADS_COUNT)

@@ -74,7 +74,7 @@ async def _send(context: "Context", connection: int, call: int, part: bytes) -> 
     context.background.process_events()
     with trio.move_on_after(ANSWER_STALL_SECONDS):
         while waiting_bytes is not None and waiting_bytes > ANSWER_AHEAD_BYTES:
-            await trio.sleep(ANSWER_LOOK_SECONDS)
+            await context.background.pause(ANSWER_LOOK_SECONDS)
             waiting_bytes = hub.connections.continue_http(connection, call, b"")
     if waiting_bytes is not None and waiting_bytes > ANSWER_AHEAD_BYTES:
         hub.connections.close(connection)

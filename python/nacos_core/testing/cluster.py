@@ -96,9 +96,9 @@ class RunningCluster:
 
     nodes: EmbeddedCluster
 
-    def __init__(self, settings: list[Settings]) -> None:
+    def __init__(self, settings: list[Settings], *, stopped_clock: bool = False) -> None:
         self.addresses = [f"{each.host}:{each.port}" for each in settings]
-        self.clock = MovableClock()
+        self.clock = MovableClock(is_stopped=stopped_clock)
         self.clock.on_skip = self._postpone_timeouts
         self.traffic = [Traffic() for _ in settings]
         self._settings = settings
@@ -190,12 +190,8 @@ class RunningCluster:
             node.hub.connections.postpone_timeouts(milliseconds)
 
     def _runtime_of(self, number: int) -> Runtime:
-        return Runtime(
-            storage=self._storages[number],
-            network=MemberNetwork(self._links, number),
-            wall_clock=self.clock.wall_ms,
-            traffic=self.traffic[number],
-        )
+        network = MemberNetwork(self._links, number)
+        return self.clock.drive(Runtime(storage=self._storages[number], network=network, traffic=self.traffic[number]))
 
 
 class Cluster:
@@ -289,12 +285,15 @@ class Cluster:
 
 
 @contextmanager
-def cluster(count: int = 3, *, auth: bool = False, password: str = PASSWORD) -> Iterator[Cluster]:
+def cluster(
+    count: int = 3, *, auth: bool = False, password: str = PASSWORD, stopped_clock: bool = False
+) -> Iterator[Cluster]:
     """Run a cluster for tests inside the block. Any thread may use it, and its data is in memory.
 
     Args:
         auth: require a login.
         password: password of the user ``nacos``.
+        stopped_clock: only the methods of the cluster move its time: ``advance``, and those that wait for the members.
 
     Raises:
         StartError: there are no free ports.
@@ -306,7 +305,7 @@ def cluster(count: int = 3, *, auth: bool = False, password: str = PASSWORD) -> 
             auth=auth,
             admin_password=password if auth else None,
         )
-        running = RunningCluster(settings)
+        running = RunningCluster(settings, stopped_clock=stopped_clock)
         try:
             background = Background(running.open, clock=running.clock)
             break

@@ -86,7 +86,7 @@ async def open_running_node(
 ) -> AsyncIterator[RunningNode]:
     """Run a node inside the block, with its data in memory. Note its ports in ``ports`` as soon as they are open."""
     traffic = traffic or Traffic()
-    runtime = Runtime(storage=MemoryStorage(), wall_clock=clock.wall_ms, traffic=traffic)
+    runtime = clock.drive(Runtime(storage=MemoryStorage(), traffic=traffic))
 
     def announce(node: Node) -> None:
         clock.on_skip = lambda by_ms: node.hub.connections.postpone_timeouts(by_ms)
@@ -111,6 +111,10 @@ class ServerNode:
         self.locks = ServerLocks(background, node.locks)
         self.address = node.address
         """Address for clients: ``host:port``."""
+        self.port = node.http_port or 0
+        """Port for HTTP."""
+        self.grpc_port = node.grpc_port or 0
+        """Port for gRPC."""
         self._background = background
         self._traffic = traffic
 
@@ -195,7 +199,12 @@ class Server(ServerNode):
 
 @contextmanager
 def server(
-    *, seeds: "Source | None" = None, port: int = 0, auth: bool = False, password: str = PASSWORD
+    *,
+    seeds: "Source | None" = None,
+    port: int = 0,
+    auth: bool = False,
+    password: str = PASSWORD,
+    stopped_clock: bool = False,
 ) -> Iterator[Server]:
     """Run a server for tests inside the block. It needs no event loop, keeps its data in memory, and leaves nothing.
 
@@ -204,12 +213,13 @@ def server(
         port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports.
         auth: require a login.
         password: password of the user ``nacos``.
+        stopped_clock: only ``advance`` moves the time of the server, so nothing expires because a test is slow.
 
     Raises:
         SettingsError: an argument is invalid.
         StartError: the port is in use.
     """
-    clock = MovableClock()
+    clock = MovableClock(is_stopped=stopped_clock)
     settings = Settings(port=port, data=None, auth=auth, admin_password=password if auth else None)
     background = Background(partial(open_running_node, settings, read_seeds(seeds or {}), clock), clock=clock)
     try:

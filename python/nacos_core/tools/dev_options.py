@@ -32,6 +32,7 @@ def build_parser() -> Parser:
     add("--watch", action="store_true", help="update them when files in the folder are saved or deleted")
     login = f"require a login as nacos, with the password {PASSWORD} or that in NACOS_CORE_ADMIN_PASSWORD (off)"
     add("--auth", metavar="on|off", choices=["on", "off"], default="off", help=login)
+    add("--stopped-clock", action="store_true", help="let time pass only through POST /dev/advance")
     add("--address-file", metavar="FILE", type=Path, help="write host:port to this file as soon as the node is ready")
     parent = "stop as soon as the parent process ends or closes the standard input"
     add("--exit-with-parent", action="store_true", help=parent)

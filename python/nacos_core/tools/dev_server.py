@@ -22,7 +22,7 @@ from nacos_core.system.logs import log_to_stderr
 from nacos_core.system.memory import freeze_gc, return_large_buffers
 from nacos_core.system.resources import raise_descriptor_limit
 from nacos_core.system.supervision import only_error
-from nacos_core.testing.clock import MovableClock
+from nacos_core.testing.clock import MovableClock, pause
 from nacos_core.testing.control import ControlledTraffic
 from nacos_core.testing.planting import plan_changes
 from nacos_core.testing.server import RunningNode, open_running_node
@@ -54,7 +54,7 @@ def run(args: "Namespace", parent_id: int | None) -> None:
     return_large_buffers()
     raise_descriptor_limit()
     sys.setswitchinterval(limits.SWITCH_SECONDS)
-    clock = MovableClock()
+    clock = MovableClock(is_stopped=args.stopped_clock)
     trio.run(_serve, args, parent_id, clock, clock=clock)
 
 
@@ -123,7 +123,7 @@ async def _stop_with_parent(parent_id: int, stop: Callable[[], None]) -> None:
     while True:
         if os.getppid() != parent_id:
             stop()
-        await trio.sleep(_PARENT_SECONDS)
+        await pause(_PARENT_SECONDS)
 
 
 @contextmanager
@@ -165,7 +165,7 @@ async def _follow(folder: SeedFolder, running: RunningNode) -> None:
     while True:
         began = elapsed_seconds()
         update = await trio.to_thread.run_sync(folder.refresh)
-        pause = max(_SCAN_SECONDS, (elapsed_seconds() - began) / _SCAN_SHARE)
+        pause_seconds = max(_SCAN_SECONDS, (elapsed_seconds() - began) / _SCAN_SHARE)
         if update is not None:
             old, running.seeds = running.seeds, update.seeds
             for mistake in update.mistakes:
@@ -177,7 +177,7 @@ async def _follow(folder: SeedFolder, running: RunningNode) -> None:
                     _print(print_error, sys.stderr, f"not {change.done}: {error}")
                 else:
                     _print(say, sys.stdout, change.done)
-        await trio.sleep(pause)
+        await pause(pause_seconds)
 
 
 def _print(write: Callable[[str], None], stream: TextIO, text: str) -> None:

@@ -41,7 +41,7 @@ from nacos_core.consensus.distro.machine import Machine
 from nacos_core.consensus.distro.members import Liveness
 from nacos_core.consensus.distro.messages import DistroMessage, Load, Page, Relayed
 from nacos_core.consensus.distro.saved_instances import SAVED_INSTANCES_GATHER_SECONDS, SavedInstances
-from nacos_core.consensus.distro.timing import Timing
+from nacos_core.consensus.distro.timing import DISTRO_GATHER_SECONDS, Timing
 from nacos_core.consensus.peers.addresses import parse_member
 from nacos_core.errors import FrameError, InvalidParameter, NacosCoreError, NotReady
 
@@ -367,6 +367,7 @@ def make_driver(
     wall_clock: "WallClock",
     process_events: Callable[[], None],
     supervisor: "Supervisor",
+    gathers_changes: bool = True,
 ) -> DistroDriver:
     """Create the driver of a node that has peers. Call this before any registration."""
     hub.distro.open(identity.node_id, identity.incarnation, move_grace_ms=settings.distro_connection_grace_ms)
@@ -374,6 +375,7 @@ def make_driver(
         connection_grace_seconds=settings.distro_connection_grace_ms / 1000,
         address_grace_seconds=settings.distro_address_grace_ms / 1000,
         load_seconds=settings.distro_load_timeout_ms / 1000,
+        gather_seconds=DISTRO_GATHER_SECONDS if gathers_changes else 0.0,
     )
     machine = _make_machine(identity, hub, wall_clock, timing, limits.DISTRO_BATCH_BYTES_MAX)
     saved = SavedInstances(storage=storage, hub=hub, run_in_thread=run_in_thread, member_clock=wall_clock)

@@ -68,7 +68,7 @@ class Pushes:
         hub: "Hub",
         state_machine: "StateMachine",
         wall_clock: "WallClock",
-        merge_seconds: float,
+        merge_seconds: float | None,
         udp_port: "UdpPort | None",
         is_ready: Callable[[], bool],
         applied_index: Callable[[], int] = lambda: 0,

@@ -27,9 +27,13 @@ _COUNTED_SUBSCRIBERS_MAX: Final = 500
 
 
 class PushSchedule:
-    """Services that were pushed within their merge time."""
+    """Services that were pushed within their merge time.
 
-    def __init__(self, merge_seconds: float) -> None:
+    Args:
+        merge_seconds: shortest merge time. None: no push is delayed, whatever the load.
+    """
+
+    def __init__(self, merge_seconds: float | None) -> None:
         self._merge_seconds = merge_seconds
         self._has_changed: dict[Key, bool] = {}
         self._deadlines: list[tuple[float, Key, int]] = []
@@ -39,6 +43,8 @@ class PushSchedule:
     @property
     def merge_seconds(self) -> float:
         """Return the merge time of a small service under the current load."""
+        if self._merge_seconds is None:
+            return 0.0
         return max(self._merge_seconds, min(self._subscribers_count / NODE_PUSHES_PER_SECOND, NODE_MERGE_SECONDS_MAX))
 
     def record_change(self, key: Key) -> bool:
@@ -55,6 +61,8 @@ class PushSchedule:
 
     def record_push(self, key: Key, now: float, *, subscribers_count: int, size_bytes: int) -> None:
         """Begin the merge time after a push, whose messages have ``size_bytes`` in total."""
+        if self._merge_seconds is None:
+            return
         cost_seconds = max(subscribers_count / PUSHES_PER_SECOND_MAX, size_bytes / BYTES_PER_SECOND_MAX)
         self._has_changed[key] = False
         ends_at = now + max(self.merge_seconds, min(cost_seconds, MERGE_SECONDS_MAX))
