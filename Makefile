@@ -73,12 +73,12 @@ optimized: build # its name in version 0.1
 .venv/.test-tools: .venv/.created requirements-dev.txt
 	@echo "Installing the test tools: the first time takes half a minute"
 	@$(BIN)/python -m pip install --quiet $$(grep ^pip= requirements-dev.txt) # reads the package index much faster
-	@$(BIN)/python -m pip install --quiet --requirement requirements-dev.txt
+	@$(BIN)/python -m pip install --quiet --no-compile --requirement requirements-dev.txt
 	@touch $@
 
 # Compiles changed tests once, because each worker would compile all of them.
 .venv/.tests: .venv/.test-tools $(shell find tests -name '.venv*' -prune -o -name node_modules -prune -o -name '*.py' -print)
-	@$(BIN)/python -m pytest --collect-only --quiet >.venv/collect.log || { tail -n 50 .venv/collect.log; exit 1; }
+	@$(BIN)/python -m pytest --collect-only --quiet $(PLAIN) >.venv/collect.log || { tail -n 50 .venv/collect.log; exit 1; }
 	@touch $@
 
 .venv/.quick: export CARGO_INCREMENTAL = $(if $(wildcard .venv/.quick),1,0)
@@ -93,10 +93,14 @@ optimized: build # its name in version 0.1
 serve: build
 	$(BIN)/python -m nacos_core $(ARGS)
 
-# Tests mostly wait for servers and clients, so there are more workers than processors. One worker runs all tests of a
-# file, because they share servers. Folders with slow files come first.
-PYTEST := $(BIN)/python -m pytest --numprocesses=6 --dist=loadfile --no-loadscope-reorder --durations=15
-PLAIN := -m "not (slow or external or upgrade)"
+# Some tests wait for other processes, so there are more workers than processors. One worker runs all tests of a file,
+# because they share servers. Folders with slow files come first.
+PYTEST := $(BIN)/python -m pytest --numprocesses=4 --dist=loadfile --no-loadscope-reorder --durations=15
+PLAIN := -m "not (slow or external or upgrade)" --ignore=tests/sdk --ignore=tests/console
+# How much of each sweep over routes, seeds, platforms or repetitions runs: `part` or `whole`.
+SWEEPS ?= part
+check test: export NACOS_TEST_SWEEPS = $(SWEEPS)
+test-all: SWEEPS = whole
 FAST := tests/unit tests/property tests/raft
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
@@ -113,7 +117,7 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 check: verify
 	$(PYTEST) $(PLAIN) $(FAST)
 
-## test: the Rust tests, and the Python tests that need no other program
+## test: the Rust tests, and the Python tests that need no other program; SWEEPS=whole runs all of each sweep
 test: test-build
 	@$(call test_both,,$(PLAIN))
 
@@ -173,13 +177,14 @@ macos-check: # `true` stands for the C compiler of that system, whose output onl
 	CC_aarch64_apple_darwin=true AR_aarch64_apple_darwin=true PYO3_PYTHON=$(PYTHON) \
 		cargo check --profile quick --locked --workspace --target aarch64-apple-darwin
 
-## verify: linters and type checks; changes nothing
+## verify: linters, type checks and the rules for sources and pages; changes nothing
 verify: test-build .venv/.test-tools
 	cargo fmt --all --check
 	$(BIN)/ruff check --no-cache
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	MYPYPATH=python $(BIN)/python -m mypy.stubtest nacos_core._core --allowlist tests/stubtest-allowlist.txt
+	$(BIN)/python -m pytest --quiet tests/style
 	cargo clippy --profile quick --locked --workspace --all-features --all-targets -- -D warnings
 	$(BIN)/python build_backend/console.py --check
 

@@ -11,11 +11,14 @@ from xdist.remote import Producer
 
 import support.offline.sitecustomize  # blocks connections of this process to other machines
 import support.skips
+import support.sweeps
 import support.tools
+from support.client_clock import ClientClock
 from support.fork_server import use_quick_hashes
 from support.scheduling import Scheduling
 
 _EXTERNAL_FOLDERS = {Path(__file__).parent / name for name in ("sdk", "console")}
+_WINDOWS = Path(__file__).parent / "windows"
 _GUARD = str(Path(__file__).parent / "support" / "offline")
 if _GUARD not in os.environ.get("PYTHONPATH", "").split(os.pathsep):
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [_GUARD, os.environ.get("PYTHONPATH")]))
@@ -24,7 +27,7 @@ use_quick_hashes()
 settings.register_profile(
     "project",
     deadline=None,
-    max_examples=60,
+    max_examples=support.sweeps.extent(12, 60),
     derandomize=support.skips.is_ci(),  # CI uses the same values in each run
     suppress_health_check=[HealthCheck.too_slow],
 )
@@ -33,6 +36,7 @@ settings.load_profile("project")
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(support.skips, "support.skips")
+    config.pluginmanager.register(support.sweeps, "support.sweeps")
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -41,6 +45,11 @@ def _nested_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path_factory.getbasetemp()))
         yield
+
+
+@pytest.fixture
+def client_clock(monkeypatch: pytest.MonkeyPatch) -> ClientClock:
+    return ClientClock(monkeypatch)
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -53,6 +62,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if item.path.parent in _EXTERNAL_FOLDERS:
             item.add_marker(pytest.mark.external)
+        elif item.path.parent == _WINDOWS and item.path.name != "test_client.py":
+            item.add_marker(pytest.mark.sweep)  # they repeat the tests of the commands with the habits of Windows
 
 
 @pytest.hookimpl(tryfirst=True)  # before fixtures
@@ -63,3 +74,4 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 def pytest_collection_finish() -> None:
     """Exclude the thousands of collected tests from garbage collections, which would scan them again and again."""
     gc.freeze()
+    gc.set_threshold(20_000)  # simulations and requests create many objects, but few cycles

@@ -41,12 +41,14 @@ def test_manual_shows_the_files_of_the_examples() -> None:
         assert text == (EXAMPLES / name).read_text(), name
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("name", ["flask", "fastapi", "django"])
 def test_python_example(name: str, tmp_path: Path) -> None:
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"]
     run(command, copy(name, tmp_path))
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("name", "command"),
     [("flask", "gunicorn --bind 127.0.0.1:0 --no-control-socket"), ("django", "uvicorn --port 0")],

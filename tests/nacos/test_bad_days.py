@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core.client import config
-from support.patience import PATIENCE_S
-from support.web_applications import wait_until
+from support.patience import PATIENCE_S, wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -19,9 +19,8 @@ from nacos_core.client import own_writes
 from nacos_core.client.connection import Connection
 from nacos_core.integrations.asgi import Registration
 from nacos_core.integrations.httpx import ServiceTransport
-from support.patience import PATIENCE_S
+from support.patience import PATIENCE_S, wait_until
 from support.ports import free_ports
-from support.web_applications import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -120,9 +119,9 @@ def test_reports_are_not_sent_to_nacos(nacos: Nacos, client: Any, monkeypatch: p
     """The node that takes the place of Nacos in `make test` gets them."""
     sent, errors, call = set(), [], Connection.call
 
-    async def record(connection: Connection, type: str, *rest: Any) -> bytes:
+    async def record(connection: Connection, type: str, *rest: Any, **named: Any) -> bytes:
         sent.add(type)
-        return await call(connection, type, *rest)
+        return await call(connection, type, *rest, **named)
 
     monkeypatch.setattr(Connection, "call", record)
     client.config.publish("reported.yaml", "size: 1")
@@ -146,6 +145,7 @@ def test_subscription_and_watch_follow_another_client(nacos: Nacos, client: Any)
         wait_for(services, lambda service: not service.hosts)
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.live
 @pytest.mark.parametrize(
     ("command", "shown"),

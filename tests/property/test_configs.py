@@ -15,6 +15,7 @@ from nacos_core.errors import InvalidParameter
 from nacos_core.features.config import rules
 from nacos_core.features.config.service import ConfigCommands
 from property.sessions import NOW_MS, new_hub
+from support.sweeps import extent
 
 namespaces = st.sampled_from(["public", "other"])
 words = st.sampled_from(["a", "b", "a.b"])
@@ -70,7 +71,7 @@ class ConfigStore(RuleBasedStateMachine):
 
 
 TestConfigStore = ConfigStore.TestCase
-TestConfigStore.settings = settings(max_examples=30, stateful_step_count=30)
+TestConfigStore.settings = settings(max_examples=extent(8, 30), stateful_step_count=30)
 
 
 def service() -> ConfigCommands:

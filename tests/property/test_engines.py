@@ -8,6 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from property.sessions import GrpcClient, Session, changed, grpc_requests, http_requests, pieces
+from support.sweeps import extent
 
 cuts = st.lists(st.integers(0, 2**20), max_size=40)
 requests = st.lists(http_requests(), min_size=1, max_size=8)
@@ -79,7 +80,7 @@ def test_truncated_request_gets_no_response(sent: list[bytes], length: int) -> N
     assert answered.output.count(b"HTTP/1.1 ") < len(sent)
 
 
-@settings(max_examples=5, deadline=None)
+@settings(max_examples=extent(2, 5), deadline=None)
 @given(st.binary(min_size=1, max_size=64))
 def test_endless_input_does_not_fill_memory(pattern: bytes) -> None:
     """Repeat a pattern endlessly: the connection is closed or the input is processed, but never all buffered."""

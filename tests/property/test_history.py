@@ -14,6 +14,7 @@ from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, read_outcome
 from property.sessions import new_hub
+from support.sweeps import extent
 
 Key = tuple[str, str, str]
 
@@ -167,4 +168,4 @@ class History(RuleBasedStateMachine):
 
 
 TestHistory = History.TestCase
-TestHistory.settings = settings(max_examples=40, stateful_step_count=30)
+TestHistory.settings = settings(max_examples=extent(8, 40), stateful_step_count=30)

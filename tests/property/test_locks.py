@@ -17,6 +17,7 @@ from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, read_outcome
 from property.sessions import new_hub
+from support.sweeps import extent
 
 keys = st.sampled_from(["a", "b", "c"])
 times_ms = st.integers(1, 20)
@@ -90,4 +91,4 @@ class TwoNodes(RuleBasedStateMachine):
 
 
 TestLocks = TwoNodes.TestCase
-TestLocks.settings = settings(max_examples=100, stateful_step_count=40, deadline=None)
+TestLocks.settings = settings(max_examples=extent(20, 100), stateful_step_count=40, deadline=None)

@@ -19,6 +19,7 @@ from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, Outcome, read_outcome
 from property.sessions import NOW_MS, new_hub
 from support.pieces import ImmediateRunner
+from support.sweeps import extent
 
 Key = tuple[str, str, str]
 
@@ -140,4 +141,4 @@ class Quotas(RuleBasedStateMachine):
 
 
 TestQuotas = Quotas.TestCase
-TestQuotas.settings = settings(max_examples=60, stateful_step_count=30)
+TestQuotas.settings = settings(max_examples=extent(12, 60), stateful_step_count=30)

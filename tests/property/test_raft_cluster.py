@@ -16,6 +16,7 @@ from nacos_core.consensus.raft.configuration import AddMember, Member, RemoveMem
 from nacos_core.consensus.raft.machine import bootstrap
 from nacos_core.consensus.raft.messages import RequestVote, VoteResponse
 from support.raft_cluster import MANY_BYTES, Cluster, Flight, Node, members
+from support.sweeps import extent
 
 NODES = ("a", "b", "c")
 nodes = st.sampled_from(NODES)
@@ -259,5 +260,5 @@ class RaftMachine(RuleBasedStateMachine):
             msgspec.msgpack.encode(node.replica.sessions.to_data())
 
 
-RaftMachine.TestCase.settings = settings(max_examples=120, stateful_step_count=80)
+RaftMachine.TestCase.settings = settings(max_examples=extent(24, 120), stateful_step_count=80)
 TestRaftMachine = RaftMachine.TestCase

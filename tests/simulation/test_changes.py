@@ -12,15 +12,19 @@ from nacos_core.simulation.changes import ChangesSimulation
 from simulation.changes_mutants import races
 from support.patience import PATIENCE_S
 from support.slow import slow_after
+from support.sweeps import extent
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("seed", slow_after(2, range(1, 7)))
 def test_seed_has_no_violation(seed: int) -> None:
-    report = ChangesSimulation(seed, seconds=12.0).run()
-    replay = f"python -m nacos_core simulate --level changes --seed {seed} --minutes 0.2"
+    seconds = extent(3.0, 12.0)
+    report = ChangesSimulation(seed, seconds=seconds).run()
+    replay = f"python -m nacos_core simulate --level changes --seed {seed} --minutes {seconds / 60:g}"
     assert not report.failure, f"{replay}\n{report.details}"
 
 
+@pytest.mark.sweep
 def test_users_reach_every_outcome() -> None:
     """The checks would also pass if all requests were refused."""
     simulation = races(1)

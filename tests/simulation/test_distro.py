@@ -20,6 +20,7 @@ CLEAN_SEEDS_COUNT = 5
 WORLDS = worlds_of(MUTANTS)
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("seed", slow_after(10, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = DistroSimulation(seed).run()
@@ -36,6 +37,7 @@ def test_five_nodes_have_no_violation() -> None:
         assert not report.failure, report.details
 
 
+@pytest.mark.sweep
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     outputs = set()
     for hash_seed in ("0", "1", "424242"):

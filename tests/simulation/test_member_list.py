@@ -279,6 +279,7 @@ async def test_majority_without_data_is_reported(site: Site) -> None:
 # --- new addresses ---------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("after", ["xyz", "bca", slow("bac"), slow("axy")])
 @simulated
 async def test_members_are_found_at_new_addresses(site: Site, after: str) -> None:

@@ -46,6 +46,7 @@ LEADER_FAULTS = (
 MEMBER_FAULTS = ("new node", "removed node", "returned node", "lost disk", "failed sync", "slow disk")
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize("seed", slow_after(1, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = NodesSimulation(seed).run()
@@ -56,6 +57,7 @@ def test_seed_has_no_violation(seed: int) -> None:
     assert report.elections_count >= 1
 
 
+@pytest.mark.sweep
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     """Use different hash seeds, which change the order of sets. The trace has a checksum of all sent bytes."""
     outputs = set()
@@ -105,6 +107,7 @@ def test_judge_detects_wrong_locks(mutant: str, judge: Judge, monkeypatch: pytes
     assert any(verdict.startswith("not linearizable: ") for verdict in verdicts)
 
 
+@pytest.mark.sweep
 def test_tracing_does_not_change_run() -> None:
     traced = {seed: NodesSimulation(seed, seconds=2.0, trace=Trace()).run() for seed in (1, 2)}
     assert traced[1].digest != traced[2].digest

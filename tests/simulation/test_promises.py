@@ -25,6 +25,7 @@ def assert_promises_hold(episode: str, seed: int, nodes_count: int) -> None:
     assert report.faults == {episode: 1}
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("episode", FAST_EPISODES)
 def test_episode_keeps_promises(episode: str) -> None:
     assert_promises_hold(episode, 1, 3)
@@ -37,6 +38,7 @@ def test_episode_with_other_details_keeps_promises(episode: str, seed: int, node
     assert_promises_hold(episode, seed, nodes_count)
 
 
+@pytest.mark.sweep
 def test_same_seed_gives_same_trace() -> None:
     digests = {PromisesSimulation(1, episode="poison-command", trace=Trace()).run().digest for _ in range(2)}
     assert len(digests) == 1

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import io
 import json
+import os
+import subprocess
 import sys
-from contextlib import redirect_stderr, redirect_stdout
+from contextlib import ExitStack, chdir, redirect_stderr, redirect_stdout
+from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, NamedTuple
 from unittest.mock import patch
 
@@ -16,6 +19,9 @@ from nacos_core.client import values
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+    from pathlib import Path
+
     import pytest
 
 
@@ -45,10 +51,7 @@ class Commands:
             redirect_stdout(io.StringIO()) as out,
             redirect_stderr(io.StringIO()) as err,
         ):
-            try:
-                code = cli.main(words)
-            except SystemExit as left:
-                code = int(left.code or 0)
+            code = _run_main(words)
         return Printed(code, out.getvalue(), err.getvalue())
 
     def ok(self, *arguments: object, stdin: bytes = b"") -> str:
@@ -62,6 +65,30 @@ class Commands:
         printed = self.run(*arguments, stdin=stdin)
         assert printed.code == code, printed
         return printed.out + printed.err
+
+
+def run_here(
+    arguments: Sequence[str], folder: Path, environment: Mapping[str, str], stdin: str = ""
+) -> subprocess.CompletedProcess[str]:
+    """Run a command for a server like `forks.run_command`, with real files as its streams, but in this process."""
+    with ExitStack() as stack:
+        given, output, errors = (stack.enter_context(TemporaryFile("w+", encoding="utf-8", newline="")) for _ in "ioe")
+        given.write(stdin)
+        given.seek(0)
+        stack.enter_context(chdir(folder))
+        stack.enter_context(patch.dict(os.environ, environment, clear=True))
+        with patch.multiple(sys, stdin=given, stdout=output, stderr=errors):
+            code = _run_main(list(arguments))
+        for stream in (output, errors):
+            stream.seek(0)
+        return subprocess.CompletedProcess(arguments, code, output.read(), errors.read())
+
+
+def _run_main(words: list[str]) -> int:
+    try:
+        return cli.main(words)
+    except SystemExit as left:
+        return int(left.code or 0)
 
 
 def record_urls(monkeypatch: pytest.MonkeyPatch) -> list[str]:

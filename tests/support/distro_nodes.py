@@ -19,13 +19,15 @@ if TYPE_CHECKING:
     from nacos_core.node import Node
 
 NAMES = ("n1", "n2", "n3")
+QUIET = {"heartbeat_ms": 200}
+"""Heartbeats take most of the processor time of an idle cluster, and these links lose none."""
 
 
 class Nodes:
     """Three nodes. This object is also the owner of their machines."""
 
     def __init__(self, nursery: trio.Nursery, timeline: TrioTimeline, settings: dict[str, str] | None = None) -> None:
-        self._profile = NodeProfile(settings=settings or {})
+        self._profile = NodeProfile(settings=QUIET | (settings or {}))
         self.wiring = Wiring(timeline, LinkProfile(), lambda *sent: None)
         self._nursery = nursery
         self.machines = {name: self._make_machine(name, name) for name in NAMES}
@@ -122,6 +124,7 @@ def play(story: Callable[[Nodes], Awaitable[None]], settings: dict[str, str] | N
             nodes = disks.nodes = Nodes(nursery, timeline, settings)
             await nodes.start(*NAMES)
             await story(nodes)
+            disks.nodes = None
             for machine in nodes.machines.values():
                 if machine.process is not None:
                     machine.process.node.abandon()

@@ -20,24 +20,9 @@ if TYPE_CHECKING:
     from typing import NoReturn
 
 LENGTH_BYTES = 4
-USED = (
-    "anyio._backends._asyncio",
-    "encodings.idna",
-    "httpcore",
-    "httpx",
-    "nacos_core.client.admin",
-    "nacos_core.consensus.membership.driver",
-    "nacos_core.consensus.distro.forwarding_driver",
-    "nacos_core.node",
-    "nacos_core.features.accounts.tasks.authentication",
-    "nacos_core.system.memory",
-    "nacos_core.system.service_manager",
-    "nacos_core.tools.accounts",
-    "nacos_core.tools.config",
-    "nacos_core.tools.namespace",
-    "nacos_core.tools.remote",
-)
-"""Modules of most nodes and commands. Some are normally imported only when they are needed."""
+LIBRARIES = ("anyio._backends._asyncio", "encodings.idna", "httpcore", "httpx")
+FOLDERS = ("client", "consensus", "features", "node", "server", "system", "testing", "tools")
+"""Of the package. Nodes and commands normally import most of these modules only when they need them."""
 FULL_COST = {"HASH_COST_OF_TESTS": "full"}
 """Environment of nodes whose password hashes cost as much as in the product, for tests of the duration of logins."""
 
@@ -125,11 +110,17 @@ def _run(command: dict[str, Any], streams: list[int]) -> NoReturn:
 if __name__ == "__main__":
     import gc
     from importlib import import_module
+    from pathlib import Path
 
+    import nacos_core
     from nacos_core.cli import main
 
-    for module in USED:
+    for module in LIBRARIES:
         import_module(module)
+    package = Path(nacos_core.__file__).parent
+    for path in sorted(path for folder in FOLDERS for path in (package / folder).rglob("[a-z]*.py")):
+        with suppress(ImportError):  # of an extra
+            import_module(".".join(path.relative_to(package.parent).with_suffix("").parts))
     gc.collect()
     gc.freeze()
     serve(socket.socket(fileno=int(sys.argv[1])))

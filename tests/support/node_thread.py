@@ -1,31 +1,119 @@
-"""A node in its own thread, for tests that do not use trio. It keeps its port and its data."""
+"""A node in a thread of the test, whose time only the test moves.
+
+It is the node for tests of behaviour. Unlike a server of `nacos_core.testing`, it takes all options, has a data folder,
+and answers through the same paths of the core as in production.
+"""
 
 from __future__ import annotations
 
-import threading
+import logging
+from contextlib import asynccontextmanager, contextmanager
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Self
 
-import trio
+import msgspec
 
-import nacos_core
-from support.patience import PATIENCE_S
+from nacos_core import settings
+from nacos_core.node import run_node
+from nacos_core.node.runtime import Runtime
+from nacos_core.system.logs import OneLine
+from nacos_core.testing.background import Background
+from nacos_core.testing.clock import MovableClock, pause, wait_until_idle
+from nacos_core.tools.cli import build_parser
 from support.ports import free_ports
 
 if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterator, Mapping
     from pathlib import Path
+
+    from nacos_core.node import Node
+    from wire.client import GrpcConnection
+
+PUSH_DELAY_S = 1.0
+"""Longer than the server collects changes, and shorter than its wait for an acknowledgement."""
+_STEPS_COUNT_MAX = 8
+"""Some timeouts only start when others end."""
+_PARSER = build_parser()
+_log_lines: ContextVar[list[str]] = ContextVar("log_lines")
+
+
+class _Log(logging.Handler):
+    """Gives each record to the node whose task or worker thread has written it."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        _log_lines.get([]).append(OneLine("%(levelname)s %(name)s: %(message)s\n").format(record))
+
+
+_logger = logging.getLogger("nacos_core")
+_logger.addHandler(_Log())
+
+
+@contextmanager
+def _log_level(level: str | None) -> Iterator[None]:
+    before = _logger.level
+    if level is not None:
+        _logger.setLevel(level.upper())
+    try:
+        yield
+    finally:
+        if level is not None:
+            _logger.setLevel(before)
 
 
 class NodeThread:
-    """Context manager for a node. `stop` and `start` may be called repeatedly."""
+    """Context manager with the arguments of `NodeProcess`. Port, data and time stay the same after restarts.
 
-    def __init__(self, data: Path, *, admin_password: str | None = None) -> None:
-        self._data = data
-        self._admin_password = admin_password
+    Args:
+        admin_password: turns authentication on.
+        merges_changes: as in production, a further change of a service is pushed only after some time.
+        has_real_time: its clock runs, for a program that waits for the node or compares their clocks.
+    """
+
+    host = "127.0.0.1"
+    trust = None
+
+    def __init__(
+        self,
+        folder: Path,
+        *arguments: str,
+        environment: Mapping[str, str] | None = None,
+        admin_password: str | None = None,
+        merges_changes: bool = False,
+        has_real_time: bool = False,
+    ) -> None:
+        self.folder = folder
+        self.arguments = list(arguments)
+        self.environment = dict(environment or {})
+        if admin_password is not None:
+            self.environment |= {"NACOS_CORE_AUTH": "on", "NACOS_CORE_ADMIN_PASSWORD": admin_password}
         self.port = free_ports(1)[0]
+        self.headers: dict[str, str] = {}
+        self.clock = MovableClock(is_stopped=not has_real_time)
+        self.clock.on_skip = lambda by_ms: self.node.hub.connections.postpone_timeouts(by_ms)
+        self._merges_changes = merges_changes
+        self._log_lines: list[str] = []
+        self._background: Background[Node] | None = None
+
+    @property
+    def data(self) -> Path:
+        return self.folder / "data"
+
+    @property
+    def address(self) -> str:
+        return f"{self.host}:{self.port}"
 
     @property
     def url(self) -> str:
-        return f"http://127.0.0.1:{self.port}"
+        return f"http://{self.address}"
+
+    @property
+    def grpc_port(self) -> int:
+        return self.port + 1000
+
+    @property
+    def errors(self) -> str:
+        """Return the log since the first start: warnings and errors, unless the node has `--log-level`."""
+        return "".join(self._log_lines)
 
     def __enter__(self) -> Self:
         self.start()
@@ -35,34 +123,41 @@ class NodeThread:
         self.stop()
 
     def start(self) -> None:
-        self._begun = threading.Event()
-        self._failure: BaseException | None = None
-        self._thread = threading.Thread(target=self._run, daemon=True)
-        self._thread.start()
-        assert self._begun.wait(PATIENCE_S), "the node does not start"
-        if self._failure is not None:
-            raise self._failure
+        self._background = Background(self._open, clock=self.clock)
 
     def stop(self) -> None:
-        if self._thread.is_alive():
-            self._token.run_sync_soon(self._scope.cancel)
-            self._thread.join(PATIENCE_S)
+        if self._background is not None:
+            self._background.stop()
 
-    def _run(self) -> None:
-        try:
-            trio.run(self._serve)
-        except BaseException as failure:
-            self._failure = failure
-        finally:
-            self._begun.set()
+    def advance(self, *, seconds: float) -> None:
+        """Let time pass, and wait for the writes that this causes. Connections of clients stay open."""
+        assert self._background is not None, "not started"
+        self._background.wait_for(self._advance(seconds))
 
-    async def _serve(self) -> None:
-        self._token, self._scope = trio.lowlevel.current_trio_token(), trio.CancelScope()
-        password = self._admin_password
-        with self._scope:
-            async with nacos_core.open_node(
-                port=self.port, data=self._data, auth=password is not None, admin_password=password
-            ) as node:
-                assert node.http_port == self.port
-                self._begun.set()
-                await trio.sleep_forever()
+    def deliver_pushes(self, connection: GrpcConnection) -> None:
+        """Let the connection receive all pushes that earlier requests cause."""
+        connection.call("HealthCheckRequest", {})  # acknowledges the pushes that are under way
+        self.advance(seconds=PUSH_DELAY_S)
+        connection.call("HealthCheckRequest", {})  # the response follows the pushes
+
+    @asynccontextmanager
+    async def _open(self, ports: list[int]) -> AsyncIterator[Node]:
+        _log_lines.set(self._log_lines)
+        ports += [self.port, self.grpc_port]
+        # Further threads of the core would count real time.
+        own = ["--threads", "1", "--port", str(self.port), "--data", str(self.data)]
+        flags = vars(_PARSER.parse_args([*own, *self.arguments]))
+        runtime = self.clock.drive(Runtime())
+        if self._merges_changes:
+            runtime = msgspec.structs.replace(runtime, merges_changes=True)
+        with _log_level(flags["log_level"]):
+            async with run_node(settings.load(flags, self.environment), runtime=runtime) as self.node:
+                yield self.node
+
+    async def _advance(self, seconds: float) -> None:
+        steps = min(max(int(seconds), 1), _STEPS_COUNT_MAX)
+        for _ in range(steps):
+            await self.clock.pass_time(seconds / steps, 1)
+            while self.node.raft.last_applied < self.node.raft.last_log_index:
+                await pause(0.001)
+                await wait_until_idle()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 from functools import partial, wraps
 from inspect import signature
 from typing import TYPE_CHECKING, Any
@@ -18,7 +19,7 @@ from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication.commands import encode
 from nacos_core.settings import Settings
-from nacos_core.testing.clock import MovableClock
+from nacos_core.testing.clock import MovableClock, pause
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -33,10 +34,10 @@ class Machine:
     """The clocks of a machine. Its wall clock is `offset_ms` ahead."""
 
     def __init__(self) -> None:
-        self.clock = MovableClock()
+        self.clock = MovableClock(is_stopped=True)
         self.offset_ms = 0
 
-    def run(self, data: Path, **settings: Any):
+    def run(self, data: Path | None, **settings: Any):
         runtime = Runtime(wall_clock=lambda: self.clock.wall_ms() + self.offset_ms)
         return run_node(Settings(**{"port": None, "data": data} | settings), runtime=runtime)
 
@@ -44,12 +45,11 @@ class Machine:
         await self.clock.pass_time(seconds, steps)
 
     async def skip_until(self, is_so: Callable[[], object], step_s: float = 0.5) -> None:
-        end_ms = self.clock.wall_ms() + PATIENCE_S * 1000
+        end = time.monotonic() + PATIENCE_S
         while not is_so():
-            assert self.clock.wall_ms() < end_ms, "it has not happened"
-            end_ms += step_s * 1000
+            assert time.monotonic() < end, "it has not happened"
             await self.skip(step_s, 1)
-            await trio.sleep(0.01)  # for the disk and for threads
+            await pause(0.005)  # for the disk and for threads
 
 
 def on_machine(tell):

@@ -8,25 +8,13 @@ import subprocess
 import sys
 import time
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from support.node_process import clean_environment
-from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
     from pathlib import Path
-
-Value = TypeVar("Value")
-
-
-def wait_until(read: Callable[[], Value]) -> Value:
-    """Return the first true result."""
-    end = time.monotonic() + PATIENCE_S
-    while not (value := read()):
-        assert time.monotonic() < end, "the condition did not come true"
-        time.sleep(0.02)
-    return value
 
 
 @contextmanager

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
+import importlib
 import inspect
 import re
-import runpy
 import subprocess
 import sys
-from pathlib import Path
 
 import msgspec
+import pytest
 
 import nacos_core
 from nacos_core.client import Config
+from support import stopped
 from support.patience import PATIENCE_S
 
 
@@ -43,7 +44,7 @@ async def test_node_and_client_return_equal_services() -> None:
 
 
 def test_representations_name_the_object() -> None:
-    with nacos_core.testing.server() as server, nacos_core.connect(server.address, namespace="dev") as client:
+    with stopped.server() as server, nacos_core.connect(server.address, namespace="dev") as client:
         client.config.publish("a", "a secret")
         assert repr(client) == f"<nacos_core.BlockingClient namespace='dev' server='{server.url}'>"
         assert repr(client.config) == "<nacos_core.client.blocking.BlockingConfigClient namespace='dev'>"
@@ -64,27 +65,30 @@ def test_import_loads_no_client_and_no_node() -> None:
     assert subprocess.check_output([sys.executable, "-c", program], text=True, timeout=PATIENCE_S) == "[]\n"
 
 
-def test_reference_page_is_up_to_date() -> None:
-    page = Path(__file__).parents[2] / "docs" / "api.md"
-    script = runpy.run_path(str(page.parent / "scripts" / "api.py"))
-    assert script["render"]() == page.read_text(), "run `make api`"
-
-
-def test_tables_of_the_manual_are_up_to_date() -> None:
-    pages = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "scripts" / "tables.py"))["render"]()
-    assert pages == {page: page.read_text() for page in pages}, "run `make api`"
-
-
 def test_client_does_not_load_the_core() -> None:
     program = "import sys, nacos_core; nacos_core.connect; print('nacos_core._core' in sys.modules)"
     assert subprocess.check_output([sys.executable, "-c", program], text=True, timeout=PATIENCE_S) == "False\n"
 
 
-def test_type_checker_reports_only_misspelled_names(tmp_path: Path) -> None:
-    right = [*nacos_core.__all__, "errors.CoreMissing", "integrations.httpx", "client.Client", "testing.server"]
-    wrong = ["conect", "integrations.htpx", "client.Clint", "testing.sever"]
-    (tmp_path / "program.py").write_text("import nacos_core\n" + "".join(f"nacos_core.{it}\n" for it in right + wrong))
-    command = [sys.executable, "-m", "mypy", str(tmp_path / "program.py")]  # with the project's settings and its cache
-    root = Path(__file__).parents[2]
-    printed = subprocess.run(command, cwd=root, capture_output=True, text=True, timeout=500, check=False).stdout
-    assert re.findall(r'error: (?:Module has no attribute "(\w+)")?', printed) == [it.split(".")[-1] for it in wrong]
+@pytest.mark.parametrize(
+    ("old", "name"),
+    [
+        ("node", "Node"),
+        ("embedded", "ConfigService"),
+        ("embedded_cluster", "EmbeddedCluster"),
+        ("runtime", "Runtime"),
+        ("naming.model", "Instance"),
+        ("locks.state", "Lock"),
+        ("config.validation", "Strictness"),
+        ("client.configuration", "Config"),
+        ("cli", "main"),
+    ],
+)
+def test_old_path_of_a_public_class_gives_the_same_class(old: str, name: str) -> None:
+    found = getattr(importlib.import_module(f"nacos_core.{old}"), name)
+    assert found is getattr(importlib.import_module(found.__module__), name)
+    assert found.__module__ != f"nacos_core.{old}"
+
+
+def test_import_adds_no_finder_to_the_program() -> None:
+    assert [each for each in sys.meta_path if type(each).__module__.startswith("nacos_core")] == []

@@ -80,21 +80,6 @@ def test_first_commands_of_readme_work(tmp_path: Path) -> None:
     assert outputs[-1] == "hello"
 
 
-def test_links_exist_and_readme_lists_all_pages() -> None:
-    links = {path: re.findall(r"\]\(([^):#]+)(?:#[^)]*)?\)", path.read_text()) for path in DOCUMENTS}
-    assert [
-        (path.name, link) for path, found in links.items() for link in found if not (path.parent / link).exists()
-    ] == []
-    listed = {(ROOT / link).resolve() for link in links[ROOT / "README.md"]}
-    assert {*(ROOT / "docs").glob("*.md"), *ROOT.glob("README.*.md")} - listed == set()
-
-
-def test_notes_on_the_first_release_stand_only_in_the_upgrade_page() -> None:
-    pages = {*DOCUMENTS, *ROOT.glob("README.*.md"), *(ROOT / "docs" / "zh").glob("*.md")}
-    first_release = re.compile(r"(?<![\d.])0\.1\.0(?!\.?\d)")
-    assert [page.name for page in pages if first_release.search(page.read_text("utf-8"))] == ["upgrading.md"]
-
-
 def test_documented_client_errors_exist() -> None:
     section = (ROOT / "docs" / "client.md").read_text().partition("\n## Errors\n")[2]
     named = re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE)

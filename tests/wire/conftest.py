@@ -6,9 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-import nacos_core.testing
-from support.node_process import NodeProcess
-from support.timed_node import TimedNode
+from support.node_thread import NodeThread
 from wire.client import GrpcConnection
 
 if TYPE_CHECKING:
@@ -17,36 +15,29 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
-    with NodeProcess(tmp_path_factory.mktemp("wire")) as running:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
+    with NodeThread(tmp_path_factory.mktemp("wire")) as running:
         yield running
     assert "Traceback" not in running.errors
 
 
 @pytest.fixture
-def new_node(tmp_path: Path) -> Iterator[NodeProcess]:
-    """Start a node for a test of totals. On the shared node, instances and subscribers of other tests expire."""
-    with NodeProcess(tmp_path) as running:
+def new_node(tmp_path: Path) -> Iterator[NodeThread]:
+    """Start a node for a test of totals, or one that lets time pass."""
+    with NodeThread(tmp_path) as running:
         yield running
     assert "Traceback" not in running.errors
 
 
 @pytest.fixture
-def timed_node() -> Iterator[TimedNode]:
-    """Start a node for a test that would otherwise wait for a duration."""
-    with nacos_core.testing.server() as server:
-        yield TimedNode(server)
-
-
-@pytest.fixture
-def timed_connection(timed_node: TimedNode) -> Iterator[GrpcConnection]:
-    with GrpcConnection(timed_node.grpc_port) as opened:
+def connection(node: NodeThread) -> Iterator[GrpcConnection]:
+    with GrpcConnection(node.grpc_port) as opened:
         opened.set_up()
         yield opened
 
 
 @pytest.fixture
-def connection(node: NodeProcess) -> Iterator[GrpcConnection]:
-    with GrpcConnection(node.grpc_port) as opened:
+def new_connection(new_node: NodeThread) -> Iterator[GrpcConnection]:
+    with GrpcConnection(new_node.grpc_port) as opened:
         opened.set_up()
         yield opened

@@ -8,12 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
 from process.tools.test_client_commands import Tool
 from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts, wait_for_administrator
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
-from support.timed_node import TimedNode
 from wire import phrases
 from wire.client import GrpcConnection, call_http
 
@@ -29,21 +27,23 @@ CONFIG = {"dataId": "a", "group": phrases.GROUP, "tenant": "dev"}
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
-    with NodeProcess(tmp_path_factory.mktemp("tokens"), "--auth", "on", environment=ENVIRONMENT) as running:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
+    with NodeThread(
+        tmp_path_factory.mktemp("tokens"), "--auth", "on", "--log-level", "debug", environment=ENVIRONMENT
+    ) as running:
         yield running
     assert "Traceback" not in running.errors
     assert "nacos-core-token-" not in running.errors
 
 
 @pytest.fixture
-def timed_node() -> Iterator[TimedNode]:
-    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
-        yield TimedNode(server)
+def new_node(tmp_path: Path) -> Iterator[NodeThread]:
+    with NodeThread(tmp_path, admin_password=ADMINISTRATOR_PASSWORD) as running:
+        yield running
 
 
 @pytest.fixture(scope="module")
-def accounts(node: NodeProcess) -> Accounts:
+def accounts(node: NodeThread) -> Accounts:
     return Accounts(node.port)
 
 
@@ -65,7 +65,7 @@ def status(port: int, headers: dict[str, str], path: str = METRICS, **query: str
     return call_http(port, "GET", path, query, headers=headers).status
 
 
-def test_token_is_accepted_wherever_a_login_is(node: NodeProcess, accounts: Accounts) -> None:
+def test_token_is_accepted_wherever_a_login_is(node: NodeThread, accounts: Accounts) -> None:
     secret = create(accounts, "everywhere", "deploys")
     bearer = {"Authorization": f"Bearer {secret}"}
     form = CONFIG | {"content": "1"}
@@ -86,7 +86,7 @@ def test_token_is_accepted_wherever_a_login_is(node: NodeProcess, accounts: Acco
     assert history["data"]["pageItems"][0]["srcUser"] == "token everywhere"
 
 
-def test_token_without_a_role_only_reads_metrics(node: NodeProcess, accounts: Accounts) -> None:
+def test_token_without_a_role_only_reads_metrics(node: NodeThread, accounts: Accounts) -> None:
     headers = basic("prometheus", create(accounts, "prometheus"))
     assert status(node.port, headers) == 200
     assert status(node.port, headers, phrases.V1_CONFIG, **CONFIG) == 403
@@ -104,8 +104,8 @@ def publish(accounts: Accounts, content: str) -> None:
     assert call_http(accounts.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
 
 
-def test_expired_token_gets_no_answers_and_no_pushes(timed_node: TimedNode) -> None:
-    node, accounts = timed_node, Accounts(timed_node.port)
+def test_expired_token_gets_no_answers_and_no_pushes(new_node: NodeThread) -> None:
+    node, accounts = new_node, Accounts(new_node.port)
     secret = create(accounts, "short", "deploys", seconds=600)
     bearer = {"Authorization": f"Bearer {secret}"}
     assert status(node.port, bearer) == 200
@@ -113,7 +113,7 @@ def test_expired_token_gets_no_answers_and_no_pushes(timed_node: TimedNode) -> N
         assert listen(connection, secret)["success"]
         publish(accounts, "before the end")
         connection.wait_push("ConfigChangeNotifyRequest")
-        node.server.advance(seconds=602)
+        node.advance(seconds=602)
         for headers in (bearer, basic("x", secret)):
             answer = call_http(node.port, "GET", METRICS, headers=headers)
             assert (answer.status, "token expired!" in answer.text) == (403, True)
@@ -125,7 +125,7 @@ def test_expired_token_gets_no_answers_and_no_pushes(timed_node: TimedNode) -> N
         assert connection.pushes == []
 
 
-def test_token_secret_is_not_stored_or_listed(node: NodeProcess, accounts: Accounts) -> None:
+def test_token_secret_is_not_stored_or_listed(node: NodeThread, accounts: Accounts) -> None:
     secret = create(accounts, "listed")
     page = accounts.do("GET", "token/list", name="list*", search="blur")
     (found,) = page["pageItems"]
@@ -136,7 +136,7 @@ def test_token_secret_is_not_stored_or_listed(node: NodeProcess, accounts: Accou
     assert not any(secret.encode() in path.read_bytes() for path in files)
 
 
-def test_token_commands_create_list_and_remove(node: NodeProcess, tmp_path: Path) -> None:
+def test_token_commands_create_list_and_remove(node: NodeThread, tmp_path: Path) -> None:
     tool = Tool(node, tmp_path)
     tool.environment |= ENVIRONMENT
     patient = ("--timeout", str(PATIENCE_S))

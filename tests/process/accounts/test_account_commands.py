@@ -15,7 +15,7 @@ import pytest
 
 from process.tools.test_client_commands import COMMAND, Tool
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -27,16 +27,18 @@ PATIENT = ("--timeout", str(PATIENCE_S))
 
 
 @pytest.fixture(scope="module")
-def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path_factory.mktemp("accounts"), "--auth", "on", environment=environment) as node:
+    with NodeThread(
+        tmp_path_factory.mktemp("accounts"), "--auth", "on", "--log-level", "debug", environment=environment
+    ) as node:
         yield node
     assert "Traceback" not in node.errors
     assert "anns" not in node.errors, "passwords are not logged"
 
 
 @pytest.fixture
-def tool(guarded: NodeProcess, tmp_path: Path) -> Tool:
+def tool(guarded: NodeThread, tmp_path: Path) -> Tool:
     made = Tool(guarded, tmp_path)
     made.environment["NACOS_CORE_ADMIN_PASSWORD"] = ADMINISTRATOR_PASSWORD
     return made

@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
 from nacos_core._core import Log
 from nacos_core.consensus.raft import entries
 from nacos_core.features.accounts.attempts import (
@@ -31,13 +30,14 @@ from nacos_core.node.features import decode_command
 from support.accounts import SCRYPT_WITHIN_S, Accounts
 from support.fork_server import FULL_COST
 from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
-from support.timed_node import TimedNode
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
+    from pathlib import Path
 
     from support.node_process import StartNode
 
@@ -433,6 +433,7 @@ def test_expired_and_unusual_tokens_are_refused(start_node: StartNode) -> None:
 # --- passwords
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("path", LOGINS)
 def test_failed_login_does_not_reveal_whether_the_user_exists(start_node: StartNode, path: str) -> None:
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD} | FULL_COST)
@@ -480,9 +481,9 @@ def test_login_always_succeeds_with_authentication_off(start_node: StartNode) ->
 
 
 @pytest.fixture
-def timed_node() -> Iterator[TimedNode]:
-    with nacos_core.testing.server(auth=True, password=PASSWORD) as server:
-        yield TimedNode(server)
+def new_node(tmp_path: Path) -> Iterator[NodeThread]:
+    with NodeThread(tmp_path, admin_password=PASSWORD) as running:
+        yield running
 
 
 def guess_until_limited(guess: Callable[[int], HttpAnswer]) -> HttpAnswer:
@@ -513,9 +514,9 @@ def test_password_guessing_is_limited_despite_forged_addresses(start_node: Start
     assert int(guess_until_limited(guess).headers["retry-after"]) >= 1
 
 
-def test_wrong_passwords_do_not_block_valid_logins(timed_node: TimedNode) -> None:
+def test_wrong_passwords_do_not_block_valid_logins(new_node: NodeThread) -> None:
     """All clients have the same address, as behind a proxy."""
-    node = timed_node
+    node = new_node
 
     def log_in_as(user: str, password: str) -> HttpAnswer:
         form = {"username": user, "password": password}
@@ -535,11 +536,12 @@ def test_wrong_passwords_do_not_block_valid_logins(timed_node: TimedNode) -> Non
         answer = log_in_as("ann", "password of ann")
         if answer.status != 429:
             break
-        node.server.advance(seconds=int(answer.headers["retry-after"]))
+        node.advance(seconds=int(answer.headers["retry-after"]))
     assert answer.status == 200, "a new client must get its turn"
     assert log_in_as("ann", "old password").status == 403
 
 
+@pytest.mark.sweep
 def test_flood_of_logins_does_not_slow_registrations(start_node: StartNode) -> None:
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD} | FULL_COST)
     token = log_in(node)

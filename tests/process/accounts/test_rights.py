@@ -11,18 +11,17 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
 from nacos_core import limits
 from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts, log_in, wait_for_administrator
 from support.fork_server import FULL_COST
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
-from support.timed_node import TimedNode
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+    from pathlib import Path
 
     from support.cluster_process import ClusterProcess
     from support.node_process import StartNode
@@ -32,9 +31,11 @@ ADMIN = "/nacos/v3/admin/cs/config"
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     """Start a node with a configuration `a` and a service `a` in each of the namespaces dev and prod."""
-    with NodeProcess(tmp_path_factory.mktemp("rights"), "--auth", "on", environment=ENVIRONMENT) as running:
+    with NodeThread(
+        tmp_path_factory.mktemp("rights"), "--auth", "on", "--log-level", "debug", environment=ENVIRONMENT
+    ) as running:
         token = log_in(running.port, "nacos", ADMINISTRATOR_PASSWORD)
         for namespace in ("dev", "prod"):
             assert publish(running, token, namespace, "a").text == "true"
@@ -47,31 +48,30 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
 
 
 @pytest.fixture
-def timed_node() -> Iterator[TimedNode]:
+def new_node(tmp_path: Path) -> Iterator[NodeThread]:
     """Start a node with the same configurations, for tests of the absence of a push."""
-    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+    with NodeThread(tmp_path, admin_password=ADMINISTRATOR_PASSWORD) as running:
+        token = log_in(running.port, "nacos", ADMINISTRATOR_PASSWORD)
         for namespace in ("dev", "prod"):
-            server.config.publish("a", "secret", group=phrases.GROUP, namespace=namespace)
-        yield TimedNode(server)
+            assert publish(running, token, namespace, "a").text == "true"
+        yield running
 
 
 @pytest.fixture(scope="module")
-def accounts(node: NodeProcess) -> Accounts:
+def accounts(node: NodeThread) -> Accounts:
     return Accounts(node.port)
 
 
-def ask(node: NodeProcess | TimedNode, token: str, method: str, path: str, **query: str) -> HttpAnswer:
+def ask(node: NodeThread, token: str, method: str, path: str, **query: str) -> HttpAnswer:
     return call_http(node.port, method, path, query, headers={"accessToken": token}, within_s=SCRYPT_WITHIN_S)
 
 
-def publish(
-    node: NodeProcess | TimedNode, token: str, namespace: str, data_id: str, content: str = "secret"
-) -> HttpAnswer:
+def publish(node: NodeThread, token: str, namespace: str, data_id: str, content: str = "secret") -> HttpAnswer:
     key = {"tenant": namespace, "group": phrases.GROUP, "dataId": data_id}
     return ask(node, token, "POST", phrases.V1_CONFIG, content=content, **key)
 
 
-def read(node: NodeProcess | TimedNode, token: str, namespace: str, data_id: str = "a") -> int:
+def read(node: NodeThread, token: str, namespace: str, data_id: str = "a") -> int:
     """Return the status of a query for a configuration."""
     query = {"tenant": namespace, "group": phrases.GROUP, "dataId": data_id}
     answer = ask(node, token, "GET", phrases.V1_CONFIG, **query)
@@ -79,13 +79,13 @@ def read(node: NodeProcess | TimedNode, token: str, namespace: str, data_id: str
     return answer.status
 
 
-def id_of(node: NodeProcess, accounts: Accounts, namespace: str, data_id: str = "a") -> str:
+def id_of(node: NodeThread, accounts: Accounts, namespace: str, data_id: str = "a") -> str:
     key = {"namespaceId": namespace, "groupName": phrases.GROUP, "dataId": data_id}
     found: str = ask(node, accounts.token, "GET", ADMIN, **key).json["data"]["id"]
     return found
 
 
-def make_namespace(node: NodeProcess, accounts: Accounts, name: str) -> None:
+def make_namespace(node: NodeThread, accounts: Accounts, name: str) -> None:
     form = {"namespaceId": name, "namespaceName": name}
     assert ask(node, accounts.token, "POST", "/nacos/v3/admin/core/namespace", **form).status == 200
 
@@ -93,7 +93,7 @@ def make_namespace(node: NodeProcess, accounts: Accounts, name: str) -> None:
 # --- permissions
 
 
-def test_read_permission_is_limited_to_its_namespace(node: NodeProcess, accounts: Accounts) -> None:
+def test_read_permission_is_limited_to_its_namespace(node: NodeThread, accounts: Accounts) -> None:
     token = accounts.add("ann", dev="r")
     form = {"username": "ann", "password": "password of ann"}
     assert call_http(node.port, "POST", f"{AUTH}/user/login", form=form).json["globalAdmin"] is False
@@ -115,7 +115,7 @@ def test_read_permission_is_limited_to_its_namespace(node: NodeProcess, accounts
         assert (refused.kind, refused.body["errorCode"]) == ("InstanceResponse", 403)
 
 
-def test_checked_parameter_is_the_one_that_is_used(node: NodeProcess, accounts: Accounts) -> None:
+def test_checked_parameter_is_the_one_that_is_used(node: NodeThread, accounts: Accounts) -> None:
     token = accounts.add("eve", dev="rw")
     query = f"group={phrases.GROUP}&dataId=a&accessToken={token}"
     for path in (
@@ -142,8 +142,8 @@ def test_checked_parameter_is_the_one_that_is_used(node: NodeProcess, accounts: 
     )
 
 
-def test_listen_skips_unreadable_keys(timed_node: TimedNode) -> None:
-    node, accounts = timed_node, Accounts(timed_node.port)
+def test_listen_skips_unreadable_keys(new_node: NodeThread) -> None:
+    node, accounts = new_node, Accounts(new_node.port)
     token = accounts.add("lea", dev="r")
     both = phrases.listening(("a", phrases.GROUP, "", "dev"), ("a", phrases.GROUP, "", "prod"))
     answer = ask(node, token, "POST", phrases.V1_LISTEN, **both)
@@ -163,7 +163,7 @@ def test_listen_skips_unreadable_keys(timed_node: TimedNode) -> None:
         assert connection.pushes == []
 
 
-def test_fuzzy_watch_needs_permission_for_the_whole_pattern(node: NodeProcess, accounts: Accounts) -> None:
+def test_fuzzy_watch_needs_permission_for_the_whole_pattern(node: NodeThread, accounts: Accounts) -> None:
     token = {"accessToken": accounts.add("pat")}
     accounts.permit("pat", "dev:pay*:*", "r")
     with GrpcConnection(node.grpc_port) as connection:
@@ -180,7 +180,7 @@ def test_fuzzy_watch_needs_permission_for_the_whole_pattern(node: NodeProcess, a
                 assert connection.call(kind, asked, token).body["errorCode"] == code, (kind, pattern)
 
 
-def test_lock_is_released_only_by_its_user_or_an_administrator(node: NodeProcess, accounts: Accounts) -> None:
+def test_lock_is_released_only_by_its_user_or_an_administrator(node: NodeThread, accounts: Accounts) -> None:
     owner, other = accounts.add("owner"), accounts.add("thief")
     with GrpcConnection(node.grpc_port) as connection, GrpcConnection(node.grpc_port) as second:
         connection.set_up()
@@ -202,7 +202,7 @@ def test_lock_is_released_only_by_its_user_or_an_administrator(node: NodeProcess
 
 
 def test_password_of_a_health_check_is_shown_only_to_users_who_may_change_it(
-    node: NodeProcess, accounts: Accounts
+    node: NodeThread, accounts: Accounts
 ) -> None:
     checker = {"type": "MYSQL", "user": "monitor", "pwd": "hidden-password", "cmd": "select 1"}
     cluster = {"clusterName": "DEFAULT", "checkPort": "3306", "useInstancePort4Check": "true"}
@@ -232,7 +232,7 @@ def test_password_of_a_health_check_is_shown_only_to_users_who_may_change_it(
 # --- access by id, and archives
 
 
-def test_access_by_id_needs_permission_for_the_config(node: NodeProcess, accounts: Accounts) -> None:
+def test_access_by_id_needs_permission_for_the_config(node: NodeThread, accounts: Accounts) -> None:
     token = accounts.add("ida", dev="r", readonly="r", sandbox="rw")
     for namespace in ("readonly", "sandbox"):
         make_namespace(node, accounts, namespace)
@@ -260,7 +260,7 @@ def test_access_by_id_needs_permission_for_the_config(node: NodeProcess, account
     assert (read(node, accounts.token, "dev"), read(node, accounts.token, "prod")) == (200, 200)
 
 
-def test_copy_does_not_reveal_whether_a_namespace_exists(node: NodeProcess, accounts: Accounts) -> None:
+def test_copy_does_not_reveal_whether_a_namespace_exists(node: NodeThread, accounts: Accounts) -> None:
     token = accounts.add("lou", dev="rw")
     make_namespace(node, accounts, "hidden")
     for way in ("clone", "import"):
@@ -268,7 +268,7 @@ def test_copy_does_not_reveal_whether_a_namespace_exists(node: NodeProcess, acco
         assert [answer.status for answer in answers] == [403, 403], answers
 
 
-def test_import_needs_write_permission(node: NodeProcess, accounts: Accounts) -> None:
+def test_import_needs_write_permission(node: NodeThread, accounts: Accounts) -> None:
     token = accounts.add("ivo", dev="r", looks="r", imports="rw")
     for namespace in ("looks", "imports"):
         make_namespace(node, accounts, namespace)
@@ -293,8 +293,8 @@ def test_import_needs_write_permission(node: NodeProcess, accounts: Accounts) ->
 # --- changes take effect at once
 
 
-def test_revoked_permission_ends_access_of_tokens_and_pushes(timed_node: TimedNode) -> None:
-    node, accounts = timed_node, Accounts(timed_node.port)
+def test_revoked_permission_ends_access_of_tokens_and_pushes(new_node: NodeThread) -> None:
+    node, accounts = new_node, Accounts(new_node.port)
     token = accounts.add("rex", dev="r")
     headers = {"accessToken": token}
     service = {"namespace": "dev"}
@@ -332,7 +332,7 @@ def test_revoked_permission_ends_access_of_tokens_and_pushes(timed_node: TimedNo
         assert len(pushed) == 3
 
 
-def test_removed_user_loses_access_at_once(node: NodeProcess, accounts: Accounts) -> None:
+def test_removed_user_loses_access_at_once(node: NodeThread, accounts: Accounts) -> None:
     token = accounts.add("old", dev="r")
     query = {"serviceName": "a", "namespaceId": "dev"}
     password = {"username": "old", "password": "password of old"}
@@ -346,8 +346,8 @@ def test_removed_user_loses_access_at_once(node: NodeProcess, accounts: Accounts
     )
 
 
-def test_connection_ends_when_its_user_is_removed(timed_node: TimedNode) -> None:
-    node, accounts = timed_node, Accounts(timed_node.port)
+def test_connection_ends_when_its_user_is_removed(new_node: NodeThread) -> None:
+    node, accounts = new_node, Accounts(new_node.port)
     token = accounts.add("tom", dev="rw")
     in_dev, mine = {"namespace": "dev"}, {"serviceName": "of-tom", "namespaceId": "dev"}
 
@@ -384,7 +384,7 @@ def test_connection_ends_when_its_user_is_removed(timed_node: TimedNode) -> None
     assert hosts() == 0
 
 
-def test_password_change_needs_the_user_or_the_administrator(node: NodeProcess, accounts: Accounts) -> None:
+def test_password_change_needs_the_user_or_the_administrator(node: NodeThread, accounts: Accounts) -> None:
     token, other = accounts.add("pia", dev="r"), accounts.add("pol", all="rw")
 
     def change(by: str, user: str, to: str) -> HttpAnswer:
@@ -439,7 +439,7 @@ def test_simultaneous_logins_share_one_password_hash(start_node: StartNode) -> N
 # --- account API
 
 
-def test_account_lists_contain_no_passwords(node: NodeProcess, accounts: Accounts) -> None:
+def test_account_lists_contain_no_passwords(node: NodeThread, accounts: Accounts) -> None:
     accounts.add("lister-1", dev="r")
     accounts.add("lister-2")
     page = accounts.do("GET", "user/list", pageNo="1", pageSize="9", username="lister-*", search="blur")
@@ -457,7 +457,7 @@ def test_account_lists_contain_no_passwords(node: NodeProcess, accounts: Account
     assert accounts.do("GET", "permission", **permission | {"action": "w"}) is False
 
 
-def test_v1_account_api_has_its_own_format(node: NodeProcess, accounts: Accounts) -> None:
+def test_v1_account_api_has_its_own_format(node: NodeThread, accounts: Accounts) -> None:
     def do(method: str, path: str, **fields: str) -> Any:
         answer = ask(node, accounts.token, method, f"/nacos/v1/auth/{path}", **fields)
         assert answer.status == 200, answer
@@ -486,7 +486,7 @@ def test_v1_account_api_has_its_own_format(node: NodeProcess, accounts: Accounts
     assert do("DELETE", "users", username="v1") == success("delete user ok!")
 
 
-def test_invalid_account_requests_are_explained(node: NodeProcess, accounts: Accounts) -> None:
+def test_invalid_account_requests_are_explained(node: NodeThread, accounts: Accounts) -> None:
     accounts.add("twice")
     for method, path, fields, text in [
         ("POST", "user", {"username": "twice", "password": "x"}, "user 'twice' already exist!"),
@@ -537,7 +537,7 @@ def test_permissions_apply_to_all_members_of_a_cluster(cluster_of: Callable[...,
     accounts = Accounts(first.port)
     token = accounts.add("ann", dev="rw")
 
-    def register(node: NodeProcess, namespace: str, port: int) -> int:
+    def register(node: NodeThread, namespace: str, port: int) -> int:
         """Register an instance. Depending on the port, the request is forwarded to another member."""
         instance = {"serviceName": "a", "ip": "10.0.0.1", "port": str(port), "namespaceId": namespace}
         return ask(node, token, "POST", phrases.V1_INSTANCE, **instance).status

@@ -4,20 +4,20 @@ import re
 
 import pytest
 
-import nacos_core.testing
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.changes import ADDRESS, INSTANCE, import_configs
 from support.commands import Commands
 from support.reviews import Team, id_of
 from support.values import done
-from wire.review.test_review import OLD, OPEN, port_of
+from wire.review.test_review import OLD, OPEN
 
 
 @pytest.fixture
 def team():
     """Ann's request has changed two configurations, and bob has taken an instance offline."""
-    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
-        team = Team(port_of(server))
+    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+        team = Team(server.port)
         server.advance(seconds=1)
         done(team.bob.approve(id_of(import_configs(team.ann, {"a.yaml": "threads: 0\n", "b": "1"}, **OPEN))))
         server.advance(seconds=1)

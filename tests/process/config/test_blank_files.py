@@ -2,15 +2,15 @@
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.tools import config
+from support import stopped
 
 REPEATED = "db:\n  host: a\ndb:\n  port: 5\n"
 
 
 @pytest.fixture
 def server():
-    with nacos_core.testing.server(seeds={"configs": {"stored.yaml": REPEATED}}) as running:
+    with stopped.server(seeds={"configs": {"stored.yaml": REPEATED}}) as running:
         yield running
 
 

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.features.config.api import drift
 from nacos_core.tools import config, value
 from process.config.test_config_folders import Folder, before_writing
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import Team
 
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    import nacos_core.testing
     from support.node_process import StartNode
 
 STOP = ("--prune", "--yes", "--stop-on-drift")
@@ -32,7 +33,7 @@ def folder(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Folder:
 @pytest.fixture
 def server(folder: Folder) -> Iterator[nacos_core.testing.Server]:
     """A server that matches the folder."""
-    with nacos_core.testing.server() as running:
+    with stopped.server() as running:
         folder.url = running.url
         folder.write({"configs/a.txt": "10", "configs/b.txt": "b", "values.yaml": "host: db1\nport: 1"})
         assert (folder.run("apply", *STOP), folder.errors) == (0, "")

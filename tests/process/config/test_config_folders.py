@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-import nacos_core.testing
 from nacos_core.client.admin import Admin
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config import change_sets
 from nacos_core.tools import config, config_apply, namespace, remote, review
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.examples import copy, path_with_command
 from support.node_process import clean_environment
@@ -27,6 +27,7 @@ from wire.client import HttpAnswer, call_http
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    import nacos_core.testing
     from support.node_process import StartNode
 
 APPLY = "/nacos/v3/admin/cs/apply"
@@ -67,7 +68,7 @@ def server(folder: Folder) -> Iterator[nacos_core.testing.Server]:
         },
         "namespaces": {"other": {"configs": {"b.txt": "b"}}},
     }
-    with nacos_core.testing.server(seeds=seeds) as running:
+    with stopped.server(seeds=seeds) as running:
         folder.url = running.url
         yield running
 
@@ -149,6 +150,7 @@ def test_prune_asks_in_a_terminal(
     assert ("other/DEFAULT_GROUP/b.txt" in read_all(server.url)) == bool(code)
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     "change",
     [
@@ -169,6 +171,7 @@ def test_any_change_since_the_read_refuses_the_whole_apply(
     assert [read_all(server.url)] == seen
 
 
+@pytest.mark.sweep(4)
 @pytest.mark.parametrize(
     ("files", "code", "reason"),
     [
@@ -379,7 +382,7 @@ def test_export_has_no_differences_and_copies_everything(server: nacos_core.test
         assert (folder.run("export"), "2 of the files have secrets" in folder.errors) == (0, True)
         assert (folder.run("plan", "--prune", "--exit-code"), folder.errors) == (0, "")
     assert (folder.path / "configs/DEFAULT_GROUP/a:b").read_text() == "name 9"
-    with nacos_core.testing.server(seeds=folder.path) as seeded, nacos_core.testing.server() as empty:
+    with stopped.server(seeds=folder.path) as seeded, stopped.server() as empty:
         folder.url = empty.url
         assert folder.run("apply", "--no-check") == 0
         assert read_all(seeded.url) == read_all(empty.url) == before
@@ -399,7 +402,7 @@ def test_export_updates_a_folder_and_deletes_only_on_request(server: nacos_core.
 
 
 def test_apply_on_a_follower_is_taken_back_after_a_change_of_leader(folder: Folder) -> None:
-    with nacos_core.testing.cluster() as cluster:
+    with stopped.cluster() as cluster:
         folder.url = cluster[(cluster.leader() + 1) % 3].url
         folder.write({"configs/a.txt": "a", "configs/b.txt": "b"})
         assert folder.run("apply") == 0

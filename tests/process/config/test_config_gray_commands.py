@@ -7,14 +7,16 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.features.config.schema import TYPES
 from nacos_core.tools import config, config_gray
+from support import stopped
 from wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+    import nacos_core.testing
 
 
 class Commands:
@@ -44,7 +46,7 @@ class Commands:
 
 @pytest.fixture
 def commands(capsys: pytest.CaptureFixture[str]) -> Iterator[Commands]:
-    with nacos_core.testing.server(seeds={"configs": {"a.yaml": "v: 1"}}) as server:
+    with stopped.server(seeds={"configs": {"a.yaml": "v: 1"}}) as server:
         yield Commands(server, capsys)
 
 

@@ -1,10 +1,9 @@
 """Named values and templates after a crash, in a backup, and on the other members of a cluster."""
 
-import nacos_core.testing
 from process.backup.test_backup import back_up, run_ok
+from support import stopped
 from support.reviews import User
 from support.values import APPLY, done, publish_template, served, set_value
-from wire.review.test_review import port_of
 
 
 def write_and_rotate(user):
@@ -32,8 +31,8 @@ def test_restored_node_serves_and_changes_its_templates(tmp_path, start_node):
 
 
 def test_all_members_serve_a_changed_value_also_after_a_restart():
-    with nacos_core.testing.cluster(3) as cluster:
-        users = [User(port_of(cluster[number]), "") for number in range(3)]
+    with stopped.cluster(3) as cluster:
+        users = [User(cluster[number].port, "") for number in range(3)]
         leader = cluster.leader()
         write_and_rotate(users[(leader + 1) % 3])
         assert [contents(each) for each in users] == [("formal: second", "gray: second")] * 3

@@ -24,6 +24,7 @@ from support.cluster_process import (
 from support.cluster_writers import Judge, Writers
 from support.patience import PATIENCE_S
 from support.slow import slow_after
+from support.sweeps import extent, part
 from wire import phrases
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ def test_leader_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluster, cou
     cluster = cluster_of("--log-level", "info", count=count)
     cluster.start()
     with Writers(cluster.nodes) as writers:
-        for _ in range(3):
+        for _ in range(extent(1, 3)):
             writers.wait_acknowledged(50)
             leader = cluster.leader()
             leader.kill()
@@ -60,7 +61,7 @@ def test_follower_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluster) -
     cluster = cluster_of()
     cluster.start()
     with Writers(cluster.nodes) as writers:
-        for follower in cluster.followers() * 2:
+        for follower in part(1, cluster.followers() * 2):
             writers.wait_acknowledged(50)
             follower.kill()
             writers.wait_acknowledged(50)
@@ -73,7 +74,7 @@ def test_simultaneous_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluste
     cluster = cluster_of()
     cluster.start()
     with Writers(cluster.nodes) as writers:
-        for _ in range(3):
+        for _ in range(extent(1, 3)):
             writers.wait_acknowledged(100)
             for node in cluster.nodes:
                 node.process.kill()
@@ -91,7 +92,7 @@ def test_halted_leader_acknowledges_no_lost_write(cluster_of: MakeCluster) -> No
     cluster = cluster_of()
     cluster.start()
     with Writers(cluster.followers()) as writers:
-        for round_number in range(2):
+        for round_number in range(extent(1, 2)):
             halted = cluster.leader()
             content = f"sent to the halted leader {round_number}"
             query = urlencode({"dataId": "halted", "group": phrases.GROUP, "content": content})
@@ -118,7 +119,7 @@ def test_rolling_restart_hands_over_leadership(cluster_of: MakeCluster) -> None:
     cluster.start()
     handed_over = []
     with Writers(cluster.nodes) as writers:
-        for node in cluster.nodes * 2:
+        for node in cluster.nodes * extent(1, 2):
             writers.wait_acknowledged(20)
             was_leader = node is cluster.leader()
             code, _took_s = node.end()

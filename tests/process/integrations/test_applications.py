@@ -22,9 +22,9 @@ from support.client_runs import addresses
 from support.examples import EXAMPLES, copy
 from support.node_process import clean_environment
 from support.node_thread import NodeThread
-from support.patience import PATIENCE_S
+from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address
-from support.web_applications import serve, wait_until
+from support.web_applications import serve
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -93,6 +93,7 @@ def client(node: NodeThread) -> Iterator[nacos_core.BlockingClient]:
         yield connected
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("command", "first_lines"),
     [
@@ -138,6 +139,7 @@ def test_workers_share_one_instance_and_reload(
     assert instance.ip == "127.0.0.1"
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("command", [GUNICORN, f"{UVICORN} payments:asgi"], ids=["gunicorn", "uvicorn"])
 def test_application_serves_after_it_has_left(
     command: str, node: NodeThread, client: nacos_core.BlockingClient, tmp_path: Path
@@ -161,6 +163,7 @@ def test_application_serves_after_it_has_left(
             assert all(http.get(f"http://{address}/").json()["held"] for _ in range(20))
 
 
+@pytest.mark.sweep
 def test_no_call_fails_through_restarts_bad_settings_and_an_outage(
     node: NodeThread, client: nacos_core.BlockingClient, tmp_path: Path
 ) -> None:
@@ -239,6 +242,7 @@ def run_program(program: str, node: NodeThread, **variables: str) -> str:
     return done.stdout
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("is_patched_first", [True, False])
 def test_greenlets_wait_without_blocking_each_other(is_patched_first: bool, tmp_path: Path) -> None:
     connect = f"import nacos_core\nclient = nacos_core.connect(cache={str(tmp_path)!r})\nclient.naming.services()\n"
@@ -280,6 +284,7 @@ def test_first_hub_after_connect_imports_nothing(node: NodeThread) -> None:
     assert run_program(inspect.cleandoc(program), node) == "[]\n"
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("start", ["", PATCH], ids=["plain", "gevent"])
 def test_forked_process_does_not_keep_connection_of_killed_parent(start: str, node: NodeThread) -> None:
     program = """

@@ -21,6 +21,7 @@ import pytest
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 from support.slow import slow_after
+from support.sweeps import extent
 from wire import phrases
 from wire.client import HttpAnswer, ask_http
 
@@ -139,7 +140,7 @@ def _short(content: str | None) -> str:
     return "absent" if content is None else f"write {content.split('.')[0]}"
 
 
-@pytest.mark.parametrize("rounds_count", slow_after(1, [15, 50]))
+@pytest.mark.parametrize("rounds_count", slow_after(1, [extent(3, 15), 50]))
 def test_crashes_lose_no_writes_and_restore_no_removed_data(start_node: StartNode, rounds_count: int) -> None:
     seed = int(os.environ.get("NACOS_TEST_SEED") or random.SystemRandom().randrange(2**32))
     print(f"NACOS_TEST_SEED={seed}")
@@ -184,7 +185,7 @@ def test_comparison_detects_lost_and_restored_values() -> None:
 def test_shutdown_under_load_loses_no_acknowledged_write(start_node: StartNode) -> None:
     writers = [Writer(number, 0) for number in range(WRITERS)]
     node = start_node("--threads", "4", "--log-level", "warning")
-    for _ in range(3):
+    for _ in range(extent(1, 3)):
         ended: list[tuple[int, float]] = []
         load_until(lambda ended=ended: ended.append(node.end()), node, writers, 150)
         ((code, _),) = ended

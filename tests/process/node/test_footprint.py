@@ -31,6 +31,7 @@ IMPORTS = "import asyncio, email.message, http.client, msgspec, trio"
 """The imports that every start needs; they measure the current speed of the machine."""
 
 
+@pytest.mark.sweep
 def test_startup_takes_less_than_three_times_its_imports(start_node: StartNode) -> None:
     """This measures processor time; the benchmarks measure the time until a node is ready."""
 

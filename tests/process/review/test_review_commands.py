@@ -11,7 +11,7 @@ import pytest
 
 from nacos_core.tools import TOOLS, review_options
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     options = ("--auth", "console", "--config-validation", "error")  # the harder mode: gRPC knows no users
-    with NodeProcess(tmp_path_factory.mktemp("review"), *options, environment=environment) as running:
+    with NodeThread(tmp_path_factory.mktemp("review"), *options, environment=environment) as running:
         accounts = Accounts(running.port)
         for user in ("ann", "bob"):
             accounts.add(user, all="rw")
@@ -33,7 +33,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
 class Shell:
     """Runs commands in this process. Those for configurations use a protected namespace of the test."""
 
-    def __init__(self, node: NodeProcess, capsys: pytest.CaptureFixture[str], namespace: str) -> None:
+    def __init__(self, node: NodeThread, capsys: pytest.CaptureFixture[str], namespace: str) -> None:
         self._node, self._capsys, self.namespace = node, capsys, namespace
         self.do("nacos", f"namespace add {namespace}")
         self.do("ann", "config set a.yaml", "threads: 1")
@@ -67,7 +67,7 @@ class Shell:
 
 
 @pytest.fixture
-def shell(node: NodeProcess, capsys: pytest.CaptureFixture[str], request: pytest.FixtureRequest) -> Shell:
+def shell(node: NodeThread, capsys: pytest.CaptureFixture[str], request: pytest.FixtureRequest) -> Shell:
     return Shell(node, capsys, request.node.name[5:30])
 
 

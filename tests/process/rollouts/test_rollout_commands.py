@@ -21,6 +21,7 @@ from wire.client import call_http
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+
 APPLICATIONS = Path(__file__).parents[2] / "support" / "fragile_applications.py"
 KEY = {"dataId": "app.properties", "groupName": "DEFAULT_GROUP"}
 ADMIN = "/nacos/v3/admin"
@@ -94,6 +95,7 @@ def test_restored_node_continues_a_rollout(tmp_path: Path) -> None:
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[nacos_core.testing.Server]:
+    """Start a server with real time, because the commands wait for it."""
     with nacos_core.testing.server(seeds={"configs": {"a.yaml": "v: 1"}}) as running:
         yield running
 

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.forks import run_command
+from support.commands import run_here
 from support.node_process import clean_environment
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
@@ -56,7 +56,7 @@ class Tool:
 
     def run(self, *arguments: str, stdin: str = "", **environment: str) -> subprocess.CompletedProcess[str]:
         given = [*arguments, *patience(arguments)]
-        return run_command(given, self.folder, self.environment | environment, stdin)
+        return run_here(given, self.folder, self.environment | environment, stdin)
 
     def run_ok(self, *arguments: str, stdin: str = "") -> str:
         run_ok = self.run(*arguments, stdin=stdin)

@@ -21,6 +21,7 @@ from nacos_core.consensus.raft.entries import Entry
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.replication import commands
 from support.cluster_process import wait_until
+from support.forks import run_command
 from support.node_process import NodeProcess, clean_environment, log_lines
 from support.patience import PATIENCE_S
 from support.ports import free_ports
@@ -40,15 +41,7 @@ SHUTDOWN_TIMEOUT_S = 25.0
 
 def run(*arguments: str, folder: Path, **environment: str) -> subprocess.CompletedProcess[str]:
     """Run a command that ends by itself."""
-    return subprocess.run(
-        [*COMMAND, *arguments],
-        cwd=folder,
-        env=clean_environment() | environment,
-        capture_output=True,
-        text=True,
-        timeout=PATIENCE_S,
-        check=False,
-    )
+    return run_command(arguments, folder, clean_environment() | environment)
 
 
 def refusal(done: subprocess.CompletedProcess[str]) -> str:
@@ -188,6 +181,7 @@ sys.exit(cli.main(sys.argv[1:]))
 """
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("by", [signal.SIGTERM, signal.SIGINT], ids=lambda by: by.name)
 def test_signal_interrupts_the_replay_of_a_long_log(tmp_path: Path, by: signal.Signals) -> None:
     node = NodeProcess(tmp_path / "node", command=[sys.executable, "-c", SLOW_REPLAY])

@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING, Any
 import httpx
 import pytest
 
+from support.forks import ForkedProcess, run_command
 from support.node_process import clean_environment, log_lines
-from support.patience import PATIENCE_S
+from support.patience import PATIENCE_S, wait_until
 from support.ports import free_ports
 
 if TYPE_CHECKING:
@@ -34,10 +35,14 @@ class Dev:
         self.address_file = folder / "address"
         environment = clean_environment() | options.pop("environment", {})
         with (folder / "out").open("wb") as out, (folder / "errors").open("wb") as errors:
-            self.process = subprocess.Popen(
-                [*COMMAND, "--port", str(port), "--address-file", str(self.address_file), *arguments],
-                **({"stdin": subprocess.DEVNULL, "stdout": out, "stderr": errors, "env": environment} | options),
-            )
+            words = ["--port", str(port), "--address-file", str(self.address_file), *arguments]
+            if options:
+                streams = {"stdin": subprocess.DEVNULL, "stdout": out, "stderr": errors} | options
+                self.process = subprocess.Popen([*COMMAND, *words], env=environment, **streams)
+            else:
+                with open(os.devnull, "rb") as nothing:
+                    descriptors = [each.fileno() for each in (nothing, out, errors)]
+                    self.process = ForkedProcess(["dev", *words], folder, environment, descriptors)
 
     @property
     def errors(self) -> str:
@@ -65,13 +70,6 @@ class Dev:
         return found.text if found.status_code == 200 else None
 
 
-def wait_until(condition: Callable[[], object]) -> None:
-    end = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < end, "timeout"
-        time.sleep(0.01)
-
-
 @pytest.fixture
 def dev(tmp_path: Path) -> Iterator[Callable[..., Dev]]:
     """Return a function that starts the command with these arguments."""
@@ -92,13 +90,12 @@ def dev(tmp_path: Path) -> Iterator[Callable[..., Dev]]:
 
 def refused(*arguments: str) -> str:
     """Return the message of a start with wrong arguments."""
-    done = subprocess.run(
-        [*COMMAND, *arguments], capture_output=True, text=True, env=clean_environment(), timeout=PATIENCE_S, check=False
-    )
+    done = run_command(["dev", *arguments], Path.cwd(), clean_environment())
     assert (done.returncode, done.stdout) == (2, "")
     return done.stderr
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
 def test_dev_announces_its_address_and_stops_at_a_signal(dev: Callable[..., Dev], number: signal.Signals) -> None:
     node = dev()
@@ -204,10 +201,11 @@ def test_dev_follows_its_seed_folder(dev: Callable[..., Dev], tmp_path: Path) ->
     file.parent.mkdir(parents=True)
     file.write_text("a: 1")
     (tmp_path / "seed" / "services.yaml").write_text("orders: [10.0.0.7:8080]")
-    node = dev("--seed", str(tmp_path / "seed"), "--watch")
+    node = dev("--seed", str(tmp_path / "seed"), "--watch", "--stopped-clock")
     assert node.get("app.yaml") == "a: 1"
     file.write_text("a: 2")
     wait_until(lambda: node.get("app.yaml") == "a: 2")
+    assert len({each["time_ms"] for each in control(node, "GET", "/requests")}) == 1
     control(node, "POST", "/reset")
     assert node.get("app.yaml") == "a: 2", "a reset restores the current files"
     file.write_bytes(b"\xff")

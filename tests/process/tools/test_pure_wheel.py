@@ -100,6 +100,7 @@ def test_wheel_has_all_modules_and_nothing_built(wheel: Path) -> None:
     assert [path for path in held if path.suffix in (".so", ".pyc") or "site" in path.parts] == []
 
 
+@pytest.mark.sweep
 def test_wheel_is_reproducible(wheel: Path, tmp_path: Path) -> None:
     assert build(tmp_path).read_bytes() == wheel.read_bytes()
 
@@ -139,6 +140,7 @@ for folder in ("client", "integrations", "migration", "seeds", "tools"):
 """
 
 
+@pytest.mark.sweep
 def test_only_known_modules_need_the_core(pure: Pure) -> None:
     """This includes the imports in their functions. The help and the manual list the commands behind these modules."""
     of_nodes = {"cli", "dev", "dev_options", "dev_server", "in_place", "recover", "restore", "restore_work"}
@@ -174,6 +176,7 @@ def test_client_works(pure: Pure) -> None:
     assert pure.python("-c", APPLICATION) == (0, "3\n10.0.0.7\nTrue\n", "")
 
 
+@pytest.mark.sweep
 def test_folder_is_planned_applied_and_exported(pure: Pure, node: NodeProcess) -> None:
     item = "metadata:\n- {dataId: app.yaml, group: DEFAULT_GROUP, type: yaml, values: yes}\n"
     pure.write("in/namespaces/dev/configs/.metadata.yml", item)
@@ -187,6 +190,7 @@ def test_folder_is_planned_applied_and_exported(pure: Pure, node: NodeProcess) -
     assert "No differences, 1 unchanged" in pure.ok("config plan out")
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize(
     ("name", "content", "reason"),
     [
@@ -204,6 +208,7 @@ def test_mistake_stops_an_apply_before_its_first_write(pure: Pure, name: str, co
     assert "0-first.txt" not in pure.ok("config list")
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize("namespace", ["..", "../outside"])
 def test_namespace_cannot_lead_an_export_out_of_its_folder(pure: Pure, namespace: str) -> None:
     """The server would refuse these ids, so the test calls the writer itself."""
@@ -215,6 +220,7 @@ _write_namespace(SeedFolder("out"), {namespace!r}, {{}}, prunes=False)
     assert list(pure.folder.iterdir()) == []
 
 
+@pytest.mark.sweep
 def test_data_is_migrated_and_saved(pure: Pure, tmp_path: Path) -> None:
     with NodeProcess(tmp_path / "source") as source:
         Commands(source.address).ok("config", "set", "moved.txt", "moved")
@@ -232,6 +238,7 @@ def test_data_is_migrated_and_saved(pure: Pure, tmp_path: Path) -> None:
     assert subprocess.check_output(command, cwd=pure.folder, timeout=PATIENCE_S) == b"moved"
 
 
+@pytest.mark.sweep
 def test_server_checks_the_rule_of_a_gray_release(pure: Pure) -> None:
     pure.ok("config set gray.txt old")
     code, _, err = pure.run("config gray start gray.txt new --labels =")
@@ -240,12 +247,14 @@ def test_server_checks_the_rule_of_a_gray_release(pure: Pure) -> None:
     assert "zone=a" in pure.ok("config gray list gray.txt")
 
 
+@pytest.mark.sweep
 def test_skill_is_published(pure: Pure) -> None:
     pure.write("greet/SKILL.md", "---\nname: greet\ndescription: Greets.\n---\nSay hello.\n")
     pure.ok("ai publish skill greet")
     assert "greet" in pure.ok("ai list skill")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("words", "printed"),
     [
@@ -261,6 +270,7 @@ def test_command_works(pure: Pure, words: str, printed: str) -> None:
     assert printed in pure.ok(words)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("words", "start"),
     [
@@ -280,6 +290,7 @@ def test_command_that_needs_the_core_says_so(pure: Pure, words: str, start: str)
     assert list(pure.folder.iterdir()) == []
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("name", ["open_node", "open_cluster", "Node", "Settings", "testing"])
 def test_import_of_a_node_names_the_remedy(pure: Pure, name: str) -> None:
     err = pure.python("-c", f"from nacos_core import {name}").err

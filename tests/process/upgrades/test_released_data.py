@@ -46,6 +46,7 @@ async def test_released_backup_is_restored(tmp_path: Path) -> None:
     assert content.differences(recorded, found) == []
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize("name", ["plain.tar.xz", "plain.backup", "encrypted.tar.xz", "encrypted.backup"])
 @pytest.mark.parametrize("release", READERS)
 async def test_folders_and_backups_of_a_release_open_whole(

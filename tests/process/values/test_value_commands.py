@@ -9,17 +9,19 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-import nacos_core.testing
 from nacos_core.client import open_client
 from nacos_core.client.errors import ServerRefused
 from nacos_core.errors import CasMismatch
 from nacos_core.tools import restore, value_input
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands, hide_values, record_urls
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+    import nacos_core.testing
 
 SECRET = "s3cr3t-Xq9"
 TEMPLATE = "host: ${{ db.host }}\nword: ${{ db.password }}\n"
@@ -31,7 +33,7 @@ SEEDS = {
 
 @pytest.fixture(scope="module")
 def running() -> Iterator[nacos_core.testing.Server]:
-    with nacos_core.testing.server(seeds=SEEDS) as server:
+    with stopped.server(seeds=SEEDS) as server:
         yield server
 
 
@@ -252,7 +254,7 @@ async def test_client_compares_and_sets_with_the_md5_of_the_template(nacos: Comm
 
 
 def test_secret_needs_the_right_to_use_it_and_a_review() -> None:
-    with nacos_core.testing.server(seeds=SEEDS, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+    with stopped.server(seeds=SEEDS, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
         admin = Commands(server.url, "--password", ADMINISTRATOR_PASSWORD)
         admin.ok("user", "add", "ann", stdin=b"password of ann")
         admin.ok("role", "add", "team", "ann")

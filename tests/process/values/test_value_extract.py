@@ -15,6 +15,7 @@ import yaml
 import nacos_core.testing
 from nacos_core import cli
 from nacos_core.tools import value_extract
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands, hide_values, record_urls
 from support.patience import PATIENCE_S
@@ -36,7 +37,7 @@ EXTRACT = ("value", "extract")
 
 @pytest.fixture(scope="module")
 def running() -> Iterator[nacos_core.testing.Server]:
-    with nacos_core.testing.server(seeds={"configs": CONFIGS}) as server:
+    with stopped.server(seeds={"configs": CONFIGS}) as server:
         yield server
 
 
@@ -207,7 +208,7 @@ def test_server_without_values_or_namespace_is_named(nacos: Commands, monkeypatc
 
 
 def test_protected_namespace_gets_one_request() -> None:
-    with nacos_core.testing.server(seeds={"configs": CONFIGS}, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+    with stopped.server(seeds={"configs": CONFIGS}, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
         admin = Commands(server.url, "--password", ADMINISTRATOR_PASSWORD)
         admin.ok("user", "add", "ann", stdin=b"password of ann")
         admin.ok("role", "add", "team", "ann")

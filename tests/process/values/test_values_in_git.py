@@ -8,15 +8,17 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-import nacos_core.testing
 from nacos_core.client.values import set_value
 from nacos_core.tools import config_apply, remote
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+    import nacos_core.testing
 
 SECRET = "s3cr3t-Xq9"
 SCHEMA = {"properties": {"word": {"minLength": 8}, "pool": {"type": "integer", "maximum": 100}}}
@@ -68,7 +70,7 @@ class Team(Commands):
 
 @pytest.fixture(scope="module")
 def running() -> Iterator[nacos_core.testing.Server]:
-    with nacos_core.testing.server() as server:
+    with stopped.server() as server:
         yield server
 
 
@@ -119,6 +121,7 @@ def test_values_and_templates_change_together(team: Team, options: tuple[str, ..
         assert team.read("dev") == {"word": f"{SECRET}dev", "pool": 2, "region": "eu"}
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     ("files", "reason"),
     [
@@ -204,7 +207,7 @@ def test_export_names_a_plain_file_with_a_named_secret(team: Team) -> None:
 
 
 def test_user_without_rights_to_values_applies_its_group(tmp_path: Path) -> None:
-    with nacos_core.testing.server(seeds={"values": {"a": "1"}}, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+    with stopped.server(seeds={"values": {"a": "1"}}, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
         admin = Commands(server.url, "--password", ADMINISTRATOR_PASSWORD)
         admin.ok("user", "add", "ann", stdin=b"password of ann")
         admin.ok("role", "add", "team", "ann")
@@ -256,6 +259,6 @@ def test_export_has_exact_values_and_no_secret(team: Team, tmp_path_factory: pyt
     team.path = tmp_path_factory.mktemp("export")
     team.ok("config", "export", "--folder", team.path)
     assert (team.is_in_step(), SECRET in "".join(team.files().values())) == (True, False)
-    with nacos_core.testing.server(seeds=team.path) as seeded:
+    with stopped.server(seeds=team.path) as seeded:
         copy = Team(seeded.url, team.path)
         assert (copy.is_in_step(), copy.read("prod")["word"]) == (True, "stand-in-for-db.password")

@@ -3,13 +3,13 @@
 import json
 import ssl
 import subprocess
-import sys
 
 from standardwebhooks import Webhook
 
 from nacos_core import cli
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import wait_for_log, wait_published, wait_until
+from support.forks import run_command
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
 from support.reviews import KEY, Team, id_of
@@ -24,8 +24,7 @@ def test_webhook_is_managed_audited_and_checked_again_after_a_restart(start_node
     node = start_node("--auth", "on", "--webhook-networks", "127.0.0.1/32", environment=environment)
 
     def run(*words: str) -> subprocess.CompletedProcess:
-        command = [sys.executable, "-m", "nacos_core", *words, "--server", node.address]
-        return subprocess.run(command, env=clean_environment() | environment, capture_output=True, text=True)
+        return run_command([*words, "--server", node.address], node.folder, clean_environment() | environment)
 
     with Receiver() as receiver:
         secret = run("webhook", "add", "ci", receiver.url, "--events", "config").stdout.strip()

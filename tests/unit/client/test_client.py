@@ -398,25 +398,20 @@ def test_publish_accepts_utf8_bytes(node: NodeThread) -> None:
     run("trio", work)
 
 
-async def test_login_has_its_own_time_limit(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_login_has_its_own_time_limit(monkeypatch: pytest.MonkeyPatch, client_clock, tmp_path: Path) -> None:
     fetch = Login._fetch
 
     async def fetch_slowly(login: Login, server: ServerAddress) -> _LoggedIn:
-        await anyio.sleep(0.3)
+        client_clock.skip(limits.CLIENT_CONNECT_SECONDS + 1)
         return await fetch(login, server)
 
     monkeypatch.setattr(Login, "_fetch", fetch_slowly)
-    monkeypatch.setattr(limits, "CLIENT_CONNECT_SECONDS", 0.2)
-    with NodeThread(tmp_path / "node", admin_password="a secret of tests") as node:
-        async with open_client(
-            node.url, username="nacos", password="a secret of tests", request_timeout_seconds=60
-        ) as client:
-
-            async def is_connected() -> bool:
-                return client.server is not None
-
-            await eventually(is_connected)  # a busy machine needs several attempts within the short limit
-            assert await client.config.get("a") is None
+    user = {"username": "nacos", "password": "a secret of tests"}
+    with (
+        NodeThread(tmp_path / "node", admin_password=user["password"]) as node,
+        nacos_core.connect(node.url, request_timeout_seconds=PATIENCE_S, **user) as client,
+    ):
+        assert client.config.get("a") is None
 
 
 def test_login_names_silent_server(backend: str) -> None:

@@ -25,6 +25,7 @@ from nacos_core.settings import Settings
 from nacos_core.system.authorities import trusting
 from nacos_core.testing.background import Background
 from nacos_core.testing.clock import MovableClock
+from support import stopped
 from support.patience import PATIENCE_S
 from support.ports import closed_address, free_ports
 
@@ -41,7 +42,7 @@ LOGIN = ("--username", "nacos", "--password", "nacos")
 
 @pytest.fixture(scope="module")
 def shared() -> Iterator[Server]:
-    with nacos_core.testing.server(auth=True) as server:
+    with stopped.server(auth=True) as server:
         yield server
 
 
@@ -204,7 +205,7 @@ def test_url_without_a_port_prefers_the_port_of_nacos(
 ) -> None:
     server.config.publish("a", "1")
     get = ("config", "get", "a", *LOGIN)
-    with nacos_core.testing.server() as other:
+    with stopped.server() as other:
         monkeypatch.setitem(servers._WEB_PORTS, "http", port_of(server.address))
         monkeypatch.setattr(servers, "DEFAULT_PORT", port_of(other.address))
         assert command("http://127.0.0.1", "config", "history", "a")[0] == 1
@@ -314,7 +315,7 @@ def test_all_commands_follow_one_login_rule(
 
 def test_password_of_another_server_does_not_stop_commands(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NACOS_CORE_ADMIN_PASSWORD", "of another server")
-    with nacos_core.testing.server() as open_server, open_server.faults.refuse("login"):
+    with stopped.server() as open_server, open_server.faults.refuse("login"):
         for arguments in (("config", "set", "a", "1"), ("config", "list"), ("doctor",)):
             assert command(open_server.url, *arguments)[::2] == (0, "")
 

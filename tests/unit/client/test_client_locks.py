@@ -9,13 +9,14 @@ import nacos_core
 import nacos_core.testing
 from nacos_core.client import locks
 from nacos_core.client.errors import ServerRefused
+from support import stopped
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 
 
 @pytest.fixture
 def server():
-    with nacos_core.testing.server() as running:
+    with stopped.server() as running:
         yield running
 
 
@@ -60,10 +61,11 @@ def test_taken_lock_times_out_and_an_error_in_the_block_releases_it(server, clie
     assert server.locks.acquire("job"), "it is free, and nobody waits"
 
 
-def test_lock_is_renewed(server, client) -> None:
+def test_lock_is_renewed(server, client_clock, client) -> None:
     with client.locks.hold("job", lease_seconds=6) as lock:
         first = server.locks.holder("job")
-        wait_for(lambda: server.locks.holder("job").expires_ms > first.expires_ms)
+        server.advance(seconds=1)
+        client_clock.skip_until(lambda: server.locks.holder("job").expires_ms > first.expires_ms)
         assert (lock.is_held, lock.token) == (True, first.token)
 
 
@@ -87,10 +89,11 @@ def test_lost_lock_is_reported_and_does_not_free_the_next_holder(server, client)
 
 
 def test_lock_and_token_survive_the_loss_of_the_member() -> None:
-    with nacos_core.testing.cluster(3) as cluster, nacos_core.connect(cluster.address) as client:
+    with stopped.cluster(3) as cluster, nacos_core.connect(cluster.address) as client:
         with client.locks.hold("job", lease_seconds=600) as lock:
             token, url = lock.token, client.server
             cluster.kill(cluster.addresses.index(url.removeprefix("http://")))
+            cluster.leader()
             wait_for(lambda: client.server not in (None, url) and lock.is_held)
             cluster.advance(seconds=30)
             assert cluster[cluster.leader()].locks.holder("job").token == token == lock.token

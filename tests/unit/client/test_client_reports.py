@@ -19,6 +19,7 @@ from nacos_core.client.building import Builder
 from nacos_core.client.errors import ServerRefused
 from nacos_core.client.model import Config
 from nacos_core.client.session import Session
+from support import stopped
 from support.cluster_process import wait_until
 from support.node_process import NodeProcess, clean_environment
 from support.patience import PATIENCE_S
@@ -39,7 +40,7 @@ def patient_reports(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def server():
-    with nacos_core.testing.server() as running:
+    with stopped.server() as running:
         running.config.publish(NAME, "pool: 10")
         yield running
 
@@ -142,7 +143,7 @@ def test_report_is_repeated_after_a_restart_of_the_server(tmp_path) -> None:
         wait_for(node, "rejected", "pool is missing")
 
 
-def test_refused_report_is_repeated_and_disturbs_nobody(server, client, monkeypatch) -> None:
+def test_refused_report_is_repeated_and_disturbs_nobody(server, client_clock, client, monkeypatch) -> None:
     request, failures = Session.request, [ServerRefused("busy"), RuntimeError("unexpected")]
 
     async def refuse(session: Session, type: str, *arguments: Any, **named: Any) -> Any:
@@ -151,10 +152,8 @@ def test_refused_report_is_repeated_and_disturbs_nobody(server, client, monkeypa
         return await request(session, type, *arguments, **named)
 
     monkeypatch.setattr(Session, "request", refuse)
-    monkeypatch.setattr(reports.limits, "CLIENT_RETRY_SECONDS", 0.01)
     assert client.config.live(NAME, Pool).value == Pool(10)
-    wait_for(server, "applied")
-    assert not failures
+    client_clock.skip_until(lambda: not failures and find_states(server) == [("applied", "")])
 
 
 class Mode(enum.Enum):

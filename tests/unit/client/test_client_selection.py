@@ -13,9 +13,9 @@ import pytest
 
 import nacos_core
 import nacos_core.testing
-from nacos_core import limits
 from nacos_core.client import AccessDenied, Instance, Unreachable, naming, open_client
 from nacos_core.errors import SettingsError
+from support import stopped
 from support.client_runs import addresses, eventually, run
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
@@ -41,7 +41,7 @@ SEEDS = {
 
 @pytest.fixture
 def server() -> Iterator[Server]:
-    with nacos_core.testing.server(seeds=SEEDS) as started:
+    with stopped.server(seeds=SEEDS) as started:
         yield started
 
 
@@ -182,9 +182,8 @@ def test_refused_subscription_falls_back_to_a_query(server: Server, client: Bloc
         assert selected_port(client) == 1
 
 
-def test_selection_ends_when_the_permission_is_taken_away(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "CLIENT_REFRESH_SECONDS", 0.05)
-    with nacos_core.testing.server(seeds=SEEDS, auth=True) as server:
+def test_selection_ends_when_the_permission_is_taken_away(client_clock) -> None:
+    with stopped.server(seeds=SEEDS, auth=True) as server:
         login = json.loads(call(server, "POST", "/nacos/v1/auth/login", username="nacos", password="nacos"))
         admin = {"accessToken": login["accessToken"]}
         user = {"username": "ann", "password": "a secret of tests"}
@@ -199,14 +198,14 @@ def test_selection_ends_when_the_permission_is_taken_away(monkeypatch: pytest.Mo
             assert selected_port(client) == 1
             call(server, "DELETE", "/nacos/v3/auth/permission", **permission, **admin)
             with pytest.raises(AccessDenied):
-                wait_for_port(client, 0)
+                client_clock.skip_until(lambda: selected_port(client) is None)
 
 
 def test_next_server_is_believed_although_its_clock_is_behind() -> None:
     async def work() -> None:
         (port,) = free_ports(1)
         async with open_client(f"127.0.0.1:{port}", request_timeout_seconds=PATIENCE_S) as client:
-            with nacos_core.testing.server(port=port, seeds=SEEDS):
+            with stopped.server(port=port, seeds=SEEDS):
                 await client.naming.select_one("payments")
                 now = await client.naming.list("payments")
                 hosts = (Instance(ip="10.0.0.9", port=9),)
@@ -217,7 +216,7 @@ def test_next_server_is_believed_although_its_clock_is_behind() -> None:
             async def is_current() -> bool:
                 return await client.naming.select_one("payments") != hosts[0]
 
-            with nacos_core.testing.server(port=port, seeds=SEEDS):
+            with stopped.server(port=port, seeds=SEEDS):
                 await eventually(is_current)
 
     run("asyncio", work)

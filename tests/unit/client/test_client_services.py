@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import anyio
@@ -63,22 +64,20 @@ def test_watch_catches_up_after_server_restart(tmp_path: Path) -> None:
         run("trio", work, started)
 
 
-def test_client_polls_services_above_watch_limit(monkeypatch: pytest.MonkeyPatch, node: NodeThread) -> None:
-    monkeypatch.setattr("nacos_core.client.services.CLIENT_SERVICES_SECONDS", 0.1)
+def test_client_polls_services_above_watch_limit(client_clock, nacos_server, nacos_client) -> None:
+    def has_count(count: int) -> bool:
+        with suppress(TimeoutError):
+            return len(states.next(timeout_seconds=0.01)) == count
+        return False
 
-    async def work() -> None:
-        async with open_client(node.url) as client, open_client(node.url) as other:
-            for number in range(510):
-                await other.naming.register(f"s{number}", "10.0.0.1", 80)
-            async with client.naming.watch("s*") as states:
-                assert len(await next_state(states)) == 510
-                await other.naming.register("s-new", "10.0.0.1", 80)
-                await until(states, lambda found: len(found) == 511)
-            with pytest.raises(ServerRefused, match="more like it"):
-                async with client.naming.watch("s*", group="*"):
-                    pass
-
-    run("trio", work)
+    for number in range(510):
+        nacos_server.naming.register(f"s{number}", "10.0.0.1", 80)
+    with nacos_client.naming.watch("s*") as states:
+        assert len(next(states)) == 510
+        nacos_server.naming.register("s-new", "10.0.0.1", 80)
+        client_clock.skip_until(lambda: has_count(511))
+    with pytest.raises(ServerRefused, match="more like it"), nacos_client.naming.watch("s*", group="*"):
+        pass
 
 
 class SessionWithoutWatches:
@@ -104,27 +103,19 @@ class SessionWithoutWatches:
         return self.names if group == "g" else []
 
 
-def test_client_polls_server_without_fuzzy_watch(
-    backend: str,
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr("nacos_core.client.services.CLIENT_SERVICES_SECONDS", 0.05)
-
-    async def work() -> None:
-        session = SessionWithoutWatches()
-        watches = ServiceWatches(session, "public", session.list_names)  # type: ignore[arg-type]
-        async with anyio.create_task_group() as tasks, watches.watch("sh*", "g") as states:
-            tasks.start_soon(watches.run)
-            assert names(await next_state(states)) == ["shop"]
-            session.names = ["shoes", "other"]
-            assert names(await next_state(states)) == ["shoes"]
-            assert set(session.requests) == {"NamingFuzzyWatchRequest"}
-            with pytest.raises(ServerRefused):
-                async with watches.watch("*", "*"):
-                    pass
-            tasks.cancel_scope.cancel()
-
-    run(backend, work)
+async def test_client_polls_server_without_fuzzy_watch(autojump_clock) -> None:
+    session = SessionWithoutWatches()
+    watches = ServiceWatches(session, "public", session.list_names)  # type: ignore[arg-type]
+    async with anyio.create_task_group() as tasks, watches.watch("sh*", "g") as states:
+        tasks.start_soon(watches.run)
+        assert names(await next_state(states)) == ["shop"]
+        session.names = ["shoes", "other"]
+        assert names(await next_state(states)) == ["shoes"]
+        assert set(session.requests) == {"NamingFuzzyWatchRequest"}
+        with pytest.raises(ServerRefused):
+            async with watches.watch("*", "*"):
+                pass
+        tasks.cancel_scope.cancel()
 
 
 def test_patterns_of_service_names() -> None:

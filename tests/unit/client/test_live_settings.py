@@ -21,10 +21,10 @@ from nacos_core import InvalidSettings, SettingsError
 from nacos_core.client import documents, environment
 from nacos_core.client.binding.budget import Budget
 from nacos_core.integrations.pydantic import ConfigSource
-from support.patience import PATIENCE_S
+from support import stopped
+from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address, free_ports
 from support.settings import build, refuse
-from support.web_applications import wait_until
 
 
 @dataclass
@@ -66,7 +66,7 @@ class Events(queue.Queue):
 
 @pytest.fixture
 def server():
-    with nacos_core.testing.server() as running:
+    with stopped.server() as running:
         yield running
 
 
@@ -223,7 +223,7 @@ def test_restart_gets_the_last_valid_value_from_the_cache(tmp_path) -> None:
         return client, client.config.live(["a.yaml", "b.yaml"], Orders, optional=["b.yaml"], **callbacks)
 
     (port,) = free_ports(1)
-    with nacos_core.testing.server(seeds={"configs": {"a.yaml": "fee: 1"}}, port=port) as server:
+    with stopped.server(seeds={"configs": {"a.yaml": "fee: 1"}}, port=port) as server:
         address = server.address
         start(address)[0].close()
         for spoil in (lambda: server.config.publish("a.yaml", "fee: x"), lambda: server.config.remove("a.yaml")):
@@ -235,7 +235,7 @@ def test_restart_gets_the_last_valid_value_from_the_cache(tmp_path) -> None:
     events = Events()
     client, settings = start(address, **events.callbacks)
     assert (settings.value.fee, settings.error) == (1, None)
-    with client, nacos_core.testing.server(seeds={"configs": {"a.yaml": "fee: 2"}}, port=port):
+    with client, stopped.server(seeds={"configs": {"a.yaml": "fee: 2"}}, port=port):
         assert events.next().fee == 2
 
 
@@ -343,7 +343,7 @@ def test_reload_repeats_no_warning(server, client, caplog) -> None:
 
 
 def test_address_namespace_and_login_come_from_the_environment(monkeypatch) -> None:
-    with nacos_core.testing.server(auth=True) as server:
+    with stopped.server(auth=True) as server:
         server.config.publish("a", "1", namespace="dev")
         variables = {"NACOS_SERVER_ADDR": server.address, "NACOS_CORE_NAMESPACE": "dev", "NACOS_CORE_PASSWORD": "nacos"}
         for name, value in variables.items():
@@ -432,7 +432,7 @@ def test_commas_in_properties_separate_items_where_the_class_has_a_list(server, 
 def test_start_from_the_cache_warns_and_survives_a_change_of_folder(tmp_path, monkeypatch, caplog) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / "other").mkdir()
-    with nacos_core.testing.server() as server:
+    with stopped.server() as server:
         server.config.publish("a.yaml", "fee: 1")
         with nacos_core.connect(server.address, cache="cache") as client:
             monkeypatch.chdir("other")

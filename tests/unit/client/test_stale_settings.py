@@ -12,24 +12,25 @@ import pytest
 
 import nacos_core
 import nacos_core.testing
-from nacos_core import limits
-from nacos_core.client import config, live, outages, session
+from nacos_core.client import outages
 from nacos_core.client.http_fallback import FallbackSession
 from nacos_core.client.opening import run_client
 from nacos_core.client.servers import parse_servers
+from support import stopped
 from support.accounts import Accounts
+from support.client_clock import ClientClock
 from support.client_runs import eventually, run
 from support.node_thread import NodeThread
-from support.patience import PATIENCE_S
+from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address
-from support.web_applications import wait_until
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
 
 class Log:
-    def __init__(self, caplog: pytest.LogCaptureFixture) -> None:
+    def __init__(self, caplog: pytest.LogCaptureFixture, clock: ClientClock) -> None:
         self._caplog = caplog
+        self._clock = clock
 
     def _find(self, lowest: int, highest: int, prefix: str) -> list[str]:
         records = [each for each in list(self._caplog.records) if each.name.startswith(prefix)]
@@ -45,26 +46,30 @@ class Log:
 
     def wait_for_retries(self, count: int = 3) -> None:
         before = len(self._find(logging.DEBUG, logging.DEBUG, outages.__name__))
-        wait_until(lambda: len(self._find(logging.DEBUG, logging.DEBUG, outages.__name__)) >= before + count)
+        self._clock.skip_until(
+            lambda: len(self._find(logging.DEBUG, logging.DEBUG, outages.__name__)) >= before + count
+        )
 
     def check_one_outage(self, text: str) -> None:
-        wait_until(lambda: self.recoveries)
+        self._clock.skip_until(lambda: self.recoveries)
         assert (len(self.warnings), len(self.recoveries)) == (1, 1), self.warnings
         assert text in self.warnings[0]
 
 
 @pytest.fixture
-def log(caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch) -> Log:
+def log(caplog: pytest.LogCaptureFixture, client_clock: ClientClock) -> Log:
     caplog.set_level(logging.DEBUG, "nacos_core.client")
-    monkeypatch.setattr(limits, "CLIENT_RETRY_SECONDS", 0.05)
-    monkeypatch.setattr(outages, "CLIENT_RETRY_SECONDS_MAX", 0.2)
-    monkeypatch.setattr(config, "CLIENT_ACCESS_SECONDS", 0.1)
-    return Log(caplog)
+    return Log(caplog, client_clock)
+
+
+@pytest.fixture
+def until(client_clock: ClientClock):
+    return client_clock.skip_until
 
 
 @pytest.fixture
 def server() -> Iterator[nacos_core.testing.Server]:
-    with nacos_core.testing.server(seeds={"configs": {"a.yaml": "fee: 1", "b.yaml": "fee: 1"}}) as running:
+    with stopped.server(seeds={"configs": {"a.yaml": "fee: 1", "b.yaml": "fee: 1"}}) as running:
         yield running
 
 
@@ -72,18 +77,17 @@ def connect(address: str, **options) -> nacos_core.BlockingClient:
     return nacos_core.connect(address, request_timeout_seconds=PATIENCE_S, **options)
 
 
-def test_each_loss_of_the_server_has_one_warning_and_one_recovery(node: NodeThread, log: Log, monkeypatch) -> None:
-    monkeypatch.setattr(limits, "CLIENT_REFRESH_SECONDS", 0.1)
+def test_each_loss_of_the_server_has_one_warning_and_one_recovery(node: NodeThread, log: Log, until) -> None:
     with connect(f"{node.url},{node.url}") as client, client.naming.subscribe("db"), client.naming.watch():
         settings = client.config.live(["a.yaml", "b.yaml"], dict, optional=True)
         client.naming.register("orders", "10.0.0.1", 80)
         for count in (1, 2):
             assert not settings.is_stale
             node.stop()
-            wait_until(lambda: settings.is_stale)
+            until(lambda: settings.is_stale)
             log.wait_for_retries()
             node.start()
-            wait_until(lambda: len(log.recoveries) == count)  # noqa: B023
+            until(lambda: len(log.recoveries) == count)  # noqa: B023
             assert len(log.warnings) == count
             assert len(client.naming.list("orders").hosts) == 1
         assert "no server answers" in log.warnings[0]
@@ -100,41 +104,45 @@ def test_client_without_watches_only_raises_errors(log: Log) -> None:
     assert log.warnings == []
 
 
-def test_change_to_another_member_is_no_outage(log: Log) -> None:
-    with nacos_core.testing.cluster() as cluster, connect(cluster.address) as client:
+def test_change_to_another_member_is_no_outage(log: Log, until) -> None:
+    with stopped.cluster() as cluster, connect(cluster.address) as client:
         settings = client.config.live("a.yaml", dict, optional=True)
         cluster.kill(cluster.addresses.index(client.server.removeprefix("http://")))
         cluster[cluster.leader()].config.publish("a.yaml", "fee: 2")
-        wait_until(lambda: settings.value)
+        until(lambda: settings.value)
         assert (settings.is_stale, log.warnings) == (False, [])
 
 
-def test_member_without_majority_makes_settings_stale(log: Log) -> None:
-    with nacos_core.testing.cluster() as cluster, connect(cluster.addresses[0]) as client:
+def test_member_without_majority_makes_settings_stale(log: Log, until) -> None:
+    with stopped.cluster() as cluster, connect(cluster.addresses[0]) as client:
         settings = client.config.live("a.yaml", dict, optional=True)
         cluster.partition({0}, {1, 2})
-        wait_until(lambda: cluster.advance(seconds=2) or settings.is_stale)
+        until(lambda: cluster.advance(seconds=2) or settings.is_stale)
         cluster[cluster.leader()].config.publish("a.yaml", "fee: 2")
         cluster.heal()
-        wait_until(lambda: cluster.advance(seconds=1) or (settings.value and not settings.is_stale))
+        until(lambda: cluster.advance(seconds=1) or (settings.value and not settings.is_stale))
         log.check_one_outage("is out of date")
 
 
-def test_silent_server_makes_settings_stale(server, log: Log, monkeypatch) -> None:
+def test_silent_server_makes_settings_stale(server, log: Log, monkeypatch, client_clock: ClientClock, until) -> None:
+    async def get_no_answer(*_) -> None:
+        client_clock.skip(PATIENCE_S)
+        await anyio.sleep_forever()
+
     with connect(server.address) as client:
         settings = client.config.live("a.yaml", dict)
         opened = client._running().client._session
         with monkeypatch.context() as patch:
-            patch.setattr(session, "CLIENT_HEALTH_ANSWER_SECONDS", 0.1)
-            patch.setattr(opened, "_setup_seconds", 0.1)
-            patch.setattr(opened, "_check", lambda *_: anyio.sleep_forever())
-            wait_until(lambda: settings.is_stale)
+            patch.setattr(opened, "_check", get_no_answer)
+            until(lambda: settings.is_stale)
             log.wait_for_retries()
-        wait_until(lambda: not settings.is_stale)
+        until(lambda: not settings.is_stale)
         log.check_one_outage("no response")
 
 
-def test_settings_from_the_cache_are_stale_until_they_have_the_current_value(node, log: Log, tmp_path: Path) -> None:
+def test_settings_from_the_cache_are_stale_until_they_have_the_current_value(
+    node, log: Log, tmp_path: Path, until
+) -> None:
     with connect(node.url, cache=tmp_path) as client, connect(node.url) as other:
         client.config.publish("a.yaml", "fee: 1")
         client.config.live("a.yaml", dict).close()
@@ -147,14 +155,14 @@ def test_settings_from_the_cache_are_stale_until_they_have_the_current_value(nod
         assert (settings.value, settings.is_stale) == ({"fee": 1}, True)
         log.wait_for_retries()
         node.start()
-        wait_until(lambda: not settings.is_stale)
+        until(lambda: not settings.is_stale)
         assert (settings.value, seen) == ({"fee": 2}, [True])
         log.check_one_outage("starting with the cached settings a.yaml")
 
 
-def test_changed_password_and_removed_permission_make_settings_stale(log: Log) -> None:
+def test_changed_password_and_removed_permission_make_settings_stale(log: Log, until) -> None:
     """The server sends no push then, and skips a forbidden key in a request with others."""
-    with nacos_core.testing.server(auth=True) as server:
+    with stopped.server(auth=True) as server:
         accounts = Accounts(int(server.address.rpartition(":")[2]), "nacos")
         accounts.add("ann")
         for name in "ab":
@@ -162,22 +170,22 @@ def test_changed_password_and_removed_permission_make_settings_stale(log: Log) -
         with connect(server.address, username="ann", password="password of ann") as client:
             first, second = (client.config.live(name, dict, optional=True) for name in ("a.yaml", "b.yaml"))
             accounts.forbid("ann", "public:*:config/a.yaml", "r")
-            wait_until(lambda: first.is_stale)
+            until(lambda: first.is_stale)
             for name in ("a.yaml", "b.yaml"):
                 server.config.publish(name, "fee: 2")
-            wait_until(lambda: second.value)
+            until(lambda: second.value)
             log.wait_for_retries()
             assert (first.is_stale, second.is_stale, log.recoveries) == (True, False, [])
             accounts.permit("ann", "public:*:config/a.yaml", "r")
-            wait_until(lambda: not first.is_stale)
+            until(lambda: not first.is_stale)
             assert first.value == {"fee": 2}
             log.check_one_outage("needs the right 'r'")
 
             accounts.do("PUT", "user", username="ann", newPassword="another password")
-            wait_until(lambda: first.is_stale and second.is_stale)
+            until(lambda: first.is_stale and second.is_stale)
             log.wait_for_retries(2)
             accounts.do("PUT", "user", username="ann", newPassword="password of ann")
-            wait_until(lambda: server.advance(seconds=10) or len(log.recoveries) == 2)
+            until(lambda: server.advance(seconds=10) or len(log.recoveries) == 2)
             assert (first.is_stale, second.is_stale, len(log.warnings)) == (False, False, 2)
             assert "password of ann" not in "".join(log.warnings)
 
@@ -191,13 +199,12 @@ def test_invalid_content_is_an_error_but_not_stale(server, log: Log) -> None:
         assert (settings.error is None, settings.is_stale, other.is_stale) == (False, False, True)
 
 
-def test_callback_that_hangs_makes_settings_stale(server, log: Log, monkeypatch) -> None:
-    monkeypatch.setattr(live, "CLIENT_CALLBACK_SECONDS", 0.01)
+def test_callback_that_hangs_makes_settings_stale(server, log: Log, until) -> None:
     may_return = threading.Event()
     with connect(server.address) as client:
         settings = client.config.live("a.yaml", dict, on_change=lambda value: may_return.wait(PATIENCE_S))
         server.config.publish("a.yaml", "fee: 2")
-        wait_until(lambda: settings.is_stale)
+        until(lambda: settings.is_stale)
         may_return.set()
         log.check_one_outage("a callback has not returned")
         assert not settings.is_stale
@@ -229,7 +236,7 @@ def holds_in_fork(check) -> bool:
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs fork")
-def test_forked_process_knows_whether_its_settings_reload(server, log: Log) -> None:
+def test_forked_process_knows_whether_its_settings_reload(server, log: Log, until) -> None:
     async def fork_beside_asynchronous_client() -> None:
         async with nacos_core.open_client(server.address) as client:
             settings = await client.config.live("a.yaml", dict)
@@ -243,20 +250,19 @@ def test_forked_process_knows_whether_its_settings_reload(server, log: Log) -> N
         assert holds_in_fork(lambda: client.close() or settings.is_stale)
         with server.faults.refuse("config.listen"):
             server.config.publish("a.yaml", "fee: 2")
-            wait_until(lambda: settings.is_stale)
+            until(lambda: settings.is_stale)
             assert holds_in_fork(lambda: settings.is_stale and client.config.get("b.yaml") and settings.is_stale)
-        wait_until(lambda: not settings.is_stale)
+        until(lambda: not settings.is_stale)
         with server.faults.refuse("config.listen"):
             server.config.publish("a.yaml", "fee: 3")
-            wait_until(lambda: settings.is_stale)
+            until(lambda: settings.is_stale)
         assert holds_in_fork(lambda: wait_until(lambda: not settings.is_stale) and settings.value == {"fee": 3})
 
 
-def test_busy_configuration_does_not_delay_the_renewal_of_others(server, log: Log, monkeypatch) -> None:
-    monkeypatch.setattr(limits, "CLIENT_REFRESH_SECONDS", 0.5)
+def test_busy_configuration_does_not_delay_the_renewal_of_others(server, log: Log, until) -> None:
     with connect(server.address) as client, server.faults.drop_pushes(name="a.yaml"):
         quiet, _ = client.config.live("a.yaml", dict), client.config.live("b.yaml", dict)
         server.wait_for_clients(timeout_seconds=PATIENCE_S)
         server.config.publish("a.yaml", "fee: 2")
         numbers = iter(range(10**6))
-        wait_until(lambda: [server.config.publish("b.yaml", f"fee: {next(numbers)}")] and quiet.value == {"fee": 2})
+        until(lambda: [server.config.publish("b.yaml", f"fee: {next(numbers)}")] and quiet.value == {"fee": 2})

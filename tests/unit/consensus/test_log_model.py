@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, rule
 
 from nacos_core._core import Appended, Conflict, Log, LogError
+from support.sweeps import extent
 
 PAYLOADS = st.lists(st.binary(max_size=300), min_size=1, max_size=5)
 
@@ -182,4 +183,4 @@ class LogMachine(RuleBasedStateMachine):
 
 
 TestLog = LogMachine.TestCase
-TestLog.settings = settings(max_examples=40, stateful_step_count=30, deadline=None)
+TestLog.settings = settings(max_examples=extent(8, 40), stateful_step_count=30, deadline=None)

@@ -17,7 +17,7 @@ from nacos_core.integrations import asgi, presence
 from nacos_core.integrations.asgi import Registration
 from nacos_core.integrations.gunicorn import register
 from support.client_runs import addresses, eventually, run
-from support.web_applications import wait_until
+from support.patience import wait_until
 
 if TYPE_CHECKING:
     from support.node_thread import NodeThread

@@ -28,9 +28,8 @@ from nacos_core.integrations.httpx import ServiceTransport
 from nacos_core.integrations.requests import ServiceAdapter
 from support import web_applications
 from support.client_runs import run
-from support.patience import PATIENCE_S
+from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address
-from support.web_applications import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -73,6 +73,7 @@ def state_file(tmp_path: Path) -> Path:
 with_copies = pytest.mark.usefixtures("copied")
 
 
+@pytest.mark.sweep(1)
 @with_copies
 @pytest.mark.parametrize("version", [1, 3])
 @pytest.mark.parametrize("direction", ["in", "back"])

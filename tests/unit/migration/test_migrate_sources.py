@@ -172,6 +172,7 @@ def test_export_without_ids_keeps_tags_and_history(node: Node, tmp_path: Path) -
     assert earlier == ["3", "2", "2"]
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("more", [[], ["--history"]], ids=["archive", "one by one"])
 @pytest.mark.parametrize("type", ["yml", "Properties", "unset", "x" * 64])
 def test_unusual_attributes_follow_later_changes(node: Node, tmp_path: Path, type: str, more: list[str]) -> None:

@@ -77,7 +77,7 @@ class Given:
 
 
 async def answer(hub: FakeHub, given: Given) -> None:
-    background = SimpleNamespace(process_events=lambda: hub.calls.append("process events"))
+    background = SimpleNamespace(process_events=lambda: hub.calls.append("process events"), pause=trio.sleep)
     context: Any = SimpleNamespace(hub=hub, background=background)
     request: Any = SimpleNamespace(connection=1, call=2, method="GET", path="/long")
     await send_in_parts(context, request, JSON, given.parts())

@@ -27,6 +27,7 @@ ITEMS = [(path, method, each) for path, item in DOCUMENT["paths"].items() for me
 RESULT = {"$ref": "#/components/schemas/Result"}
 
 
+@pytest.mark.sweep
 def test_document_is_valid() -> None:
     OpenAPIV31SpecValidator(DOCUMENT).validate()
 
@@ -168,6 +169,7 @@ def outcome(method: str, path: str, query: Mapping[str, str], headers: Mapping[s
     return response, [hub.naming.all_instances(*key) for key in keys]
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize(("method", "path"), CORE_ROUTES)
 def test_core_reads_exactly_the_declared_parameters(method: str, path: str) -> None:
     declared = api.parameters(method, path)

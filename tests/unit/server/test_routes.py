@@ -6,12 +6,11 @@ from importlib import import_module
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.node.features import FEATURES, ROUTES, make_routes
 from nacos_core.server import routes
 from nacos_core.server.routes import Routes
 from nacos_core.settings import Settings
-from support.timed_node import TimedNode
+from support import stopped
 from wire import phrases
 from wire.client import GrpcConnection, call_http
 
@@ -39,14 +38,12 @@ def test_node_that_exempts_applications_from_logins_has_all_routes_from_the_star
     [("GET", "review/request/list", 200), ("PATCH", "review/request/list", 405), ("GET", "unknown", 404)],
 )
 def test_first_request_gets_the_same_status_as_later_ones(method: str, path: str, status: int) -> None:
-    with nacos_core.testing.server() as server:
-        assert [call_http(TimedNode(server).port, method, f"/nacos/v3/admin/{path}").status for _ in range(2)] == [
-            status
-        ] * 2
+    with stopped.server() as server:
+        assert [call_http(server.port, method, f"/nacos/v3/admin/{path}").status for _ in range(2)] == [status] * 2
 
 
 def test_first_unknown_grpc_request_gets_the_same_answer_as_later_ones() -> None:
-    with nacos_core.testing.server() as server, GrpcConnection(TimedNode(server).grpc_port) as connection:
+    with stopped.server() as server, GrpcConnection(server.grpc_port) as connection:
         connection.set_up()
         assert [connection.call("UnknownRequest", {}).body["errorCode"] for _ in range(2)] == [302, 302]
 
@@ -55,8 +52,8 @@ def test_requests_of_applications_load_nothing(monkeypatch: pytest.MonkeyPatch) 
     """Python also sees the requests that the core answers, unless the core knows their credentials."""
     loaded = []
     monkeypatch.setattr(routes, "import_module", lambda name: loaded.append(name) or import_module(name))
-    with nacos_core.testing.server(auth=True) as server, GrpcConnection(TimedNode(server).grpc_port) as connection:
+    with stopped.server(auth=True) as server, GrpcConnection(server.grpc_port) as connection:
         connection.set_up()
         assert connection.call("SubscribeServiceRequest", phrases.subscribe("orders")).body["errorCode"] == 403
-        assert call_http(TimedNode(server).port, "GET", "/nacos/v1/ns/instance/list").status == 403
+        assert call_http(server.port, "GET", "/nacos/v1/ns/instance/list").status == 403
     assert loaded == []

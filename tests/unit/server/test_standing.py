@@ -55,6 +55,7 @@ async def health(node: Node) -> tuple[int, Any]:
     return status, json.loads(text)
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("fault", ["follower isolated", "leader isolated", "one way", "link to leader", "removed"])
 def test_client_leaves_a_member_that_cannot_serve_it(fault: str) -> None:
     async def story(nodes: Nodes) -> None:
@@ -82,6 +83,7 @@ def test_client_leaves_a_member_that_cannot_serve_it(fault: str) -> None:
     play(story)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("fault", ["others dead", "all apart", "one address", "others out of reach"])
 def test_client_without_a_better_member_keeps_its_connection(fault: str) -> None:
     async def story(nodes: Nodes) -> None:

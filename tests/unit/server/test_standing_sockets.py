@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import nacos_core
-from nacos_core import testing
+from support import stopped
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 from wire.client import GrpcConnection
@@ -13,7 +13,7 @@ PASSWORD = "correct horse battery staple"
 
 def test_clients_with_a_login_leave_and_one_that_ignores_the_request_is_closed() -> None:
     with (
-        testing.cluster(auth=True, password=PASSWORD) as cluster,
+        stopped.cluster(auth=True, password=PASSWORD) as cluster,
         nacos_core.connect(cluster.address, username="nacos", password=PASSWORD) as client,
     ):
         client.config.publish("app", "old")

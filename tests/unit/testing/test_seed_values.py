@@ -27,6 +27,7 @@ def test_value_is_the_text_as_written(tmp_path: Path, text: str) -> None:
     assert {key: each.text for key, each in seeds.values.items()} == {("public", "007"): text}
 
 
+@pytest.mark.sweep(6)
 @pytest.mark.parametrize(
     ("files", "reason"),
     [

@@ -22,7 +22,6 @@ from nacos_core.features.accounts.limits import TOKEN_TTL_SECONDS
 from nacos_core.features.naming.tasks.heartbeat import EMPTY_SERVICE_SCAN_SECONDS
 from nacos_core.testing.clock import MovableClock
 from support.patience import PATIENCE_S
-from support.stopped_clock import stopped_clock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -30,7 +29,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture(scope="module")
 def shared() -> Iterator[nacos_core.testing.Server]:
-    with nacos_core.testing.server(auth=True) as server:
+    with nacos_core.testing.server(auth=True, stopped_clock=True) as server:
         yield server
 
 
@@ -38,12 +37,6 @@ def shared() -> Iterator[nacos_core.testing.Server]:
 def server(shared: nacos_core.testing.Server) -> Iterator[nacos_core.testing.Server]:
     yield shared
     shared.reset()
-
-
-@pytest.fixture
-def exact_time(server: nacos_core.testing.Server) -> Iterator[None]:
-    with stopped_clock(server):
-        yield
 
 
 def call(server: nacos_core.testing.Server, method: str, path: str, **parameters: object) -> bytes:
@@ -69,7 +62,6 @@ def connections(server: nacos_core.testing.Server) -> list[tuple[int, str]]:
     ],
     ids=["default timeouts", "timeouts in the metadata"],
 )
-@pytest.mark.usefixtures("exact_time")
 def test_instance_without_beats_becomes_unhealthy_and_is_removed(server, metadata, steps) -> None:
     register = {"serviceName": "orders", "ip": "10.0.0.1", "port": 80, "accessToken": log_in(server)}
     call(server, "POST", "/nacos/v1/ns/instance", metadata=json.dumps(metadata), **register)
@@ -83,7 +75,6 @@ def test_instance_without_beats_becomes_unhealthy_and_is_removed(server, metadat
     assert healthy == [both, late, late, gone]
 
 
-@pytest.mark.usefixtures("exact_time")
 def test_metadata_can_shorten_the_timeouts_of_beats(server) -> None:
     short = {"heart.beat.interval": "1000", "heart.beat.timeout": "2000", "ip.delete.timeout": "4000"}
     metadata = json.dumps({f"preserved.{name}": value for name, value in short.items()})
@@ -95,7 +86,6 @@ def test_metadata_can_shorten_the_timeouts_of_beats(server) -> None:
     assert server.naming.list("orders").hosts == ()
 
 
-@pytest.mark.usefixtures("exact_time")
 def test_locks_expire(server) -> None:
     token = server.locks.acquire("report", expires_after_ms=60_000)
     server.advance(seconds=59)

@@ -148,6 +148,7 @@ def test_unittest_runs_without_pytest(tmp_path: Path) -> None:
     assert done.stderr.endswith("OK\n"), done.stderr
 
 
+@pytest.mark.sweep
 def test_each_worker_has_a_server_and_each_test_a_namespace(tmp_path: Path) -> None:
     assert "200 passed" in run_pytest(tmp_path, "-n", "4", test_many=MANY)
     used = [line.split() for line in (tmp_path / "servers").read_text().splitlines()]
@@ -171,7 +172,9 @@ def test_documented_examples_pass(tmp_path: Path) -> None:
     for number, example in enumerate(re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)):
         named = re.match(r"# (\w+)\.py", example)
         files[named[1] if named else f"test_{number}"] = example
-    assert f"{len(files) - 2} passed" in run_pytest(tmp_path, "--ignore=test_shop.py", **files)
+    assert f"{len(files) - 2} passed" in run_pytest(
+        tmp_path, "--ignore=test_shop.py", "-onacos_stopped_clock=true", **files
+    )
     (tmp_path / "pytest.ini").write_text(re.findall(r"^```ini\n(.*?)^```", text, re.MULTILINE | re.DOTALL)[0])
     (tmp_path / "tests" / "nacos" / "configs").mkdir(parents=True)
     (tmp_path / "tests" / "nacos" / "configs" / "shop.yaml").write_text("currency: EUR")
@@ -211,6 +214,7 @@ def test_without_the_fixture():
 """
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("workers", ["0", "2"])
 def test_client_of_an_import_uses_the_server_of_the_fixtures(tmp_path: Path, monkeypatch, workers: str) -> None:
     monkeypatch.setenv("NACOS_CORE_SERVER", closed_address())

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, TypeAlias
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.client.resources import RemoteResource
 from nacos_core.features.ai import archives
 from nacos_core.tools import ai
+from support import stopped
 from support.ai_samples import PACKAGE
 from support.node_process import NodeProcess
 
@@ -21,13 +21,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
+    import nacos_core.testing
+
 Run: TypeAlias = "Callable[..., str]"
 SKILL = b"---\nname: pdf\ndescription: Reads\nversion: 1.2\n---\nOld\n"
 
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[nacos_core.testing.Server]:
-    with nacos_core.testing.server() as running:
+    with stopped.server() as running:
         yield running
 
 

@@ -13,12 +13,11 @@ from typing import TYPE_CHECKING
 import anyio
 import pytest
 
-from nacos_core import testing
 from nacos_core.client.diagnosis import Finding, diagnose
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import tls_for
 from nacos_core.tools import doctor
-from support.cluster_process import wait_until
+from support import stopped
 from support.http2_proxy import http2_proxy
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
@@ -34,7 +33,7 @@ PASSWORD = "correct horse battery staple"
 
 @pytest.fixture(scope="module")
 def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
-    with NodeThread(tmp_path_factory.mktemp("node"), admin_password=PASSWORD) as started:
+    with NodeThread(tmp_path_factory.mktemp("node"), admin_password=PASSWORD, has_real_time=True) as started:
         yield started
 
 
@@ -89,7 +88,8 @@ def test_server_warns_of_http2_proxy(node: NodeThread, caplog: pytest.LogCapture
         connection.open_stream()
         connection.send("ConnectionSetupRequest", {"clientVersion": "test"})
         assert connection.call("ServiceQueryRequest", phrases.query("a")).body["errorCode"] == 301
-    wait_until(lambda: "HTTP/2 proxy in front of the gRPC port" in caplog.text, PATIENCE_S, lambda: caplog.text)
+    node.advance(seconds=1)
+    assert "HTTP/2 proxy in front of the gRPC port" in caplog.text
 
 
 def test_doctor_recognizes_proxy_without_http2(node: NodeThread) -> None:
@@ -155,7 +155,7 @@ def test_doctor_command_exits_with_1_after_problem(node: NodeThread, capsys: pyt
 
 
 def test_troubles_of_the_cluster_are_problems(capsys: pytest.CaptureFixture[str]) -> None:
-    with testing.cluster() as cluster:
+    with stopped.cluster() as cluster:
         arguments = ["--server", cluster.addresses[0]]
         cluster.advance(seconds=1.5)
         assert doctor.main(arguments) == 0

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.features.ai import server_json
 from nacos_core.features.ai.cards import AgentKind
 from nacos_core.features.ai.kind import Content
+from support import stopped
 from support.ai_samples import (
     ADDRESS,
     COMMAND,
@@ -25,12 +25,12 @@ from wire import phrases
 from wire.ai.test_ai_registry import Registry
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
     from wire.client import GrpcConnection
 
 
 @pytest.fixture
-def registry(node: NodeProcess) -> Registry:
+def registry(node: NodeThread) -> Registry:
     return Registry(node.port, phrases.unique("ai"))
 
 
@@ -52,7 +52,7 @@ def test_card_is_served_alike_over_grpc_and_http(registry: Registry, connection:
 def test_documents_that_0_2_0_stored_reach_clients_in_a_usable_form(monkeypatch: pytest.MonkeyPatch) -> None:
     stored = SECURE_CARD | {"url": NEW_INTERFACE["url"], "preferredTransport": "GRPC", "protocolVersion": "1.0"}
     stored |= {"registrationType": "URL", "provider": "Shop", "skills": [{"id": "plan", "examples": ["a", {}]}]}
-    with nacos_core.testing.server() as server:
+    with stopped.server() as server:
         registry = Registry(int(server.address.rpartition(":")[2]), "public")
         with monkeypatch.context() as old:
             old.setattr(AgentKind, "prepare", lambda _, resource, version, files: Content(files))

@@ -17,7 +17,6 @@ from nacos_core.features.ai.api import access
 from nacos_core.server import routes
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import wait_until
-from support.node_process import NodeProcess
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
@@ -33,7 +32,7 @@ VERSIONS = "mcp-server-versions"
 
 
 @pytest.fixture
-def registry(node: NodeProcess) -> Registry:
+def registry(node: NodeThread) -> Registry:
     return Registry(node.port, phrases.unique("ai"))
 
 
@@ -140,11 +139,11 @@ def test_route_of_a_missing_part_says_so(registry: Registry, route: str) -> None
 
 
 def test_resource_from_before_logins_can_become_private(tmp_path: Path) -> None:
-    with NodeProcess(tmp_path) as node:
+    with NodeThread(tmp_path) as node:
         for kind in ("prompt", "mcp"):
             Registry(node.port, "public").add(kind, "1.0.0", name="secret")
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path, "--auth", "on", environment=environment) as node:
+    with NodeThread(tmp_path, "--auth", "on", environment=environment) as node:
         accounts = Accounts(node.port)
         ann, bob = (Registry(node.port, "public", accounts.add(user, all="rw")) for user in ("ann", "bob"))
         server_id = bob.do("GET", "mcp", mcpName="secret")["id"]

@@ -13,7 +13,7 @@ import pytest
 from nacos_core.features.ai.feature import FEATURE
 from nacos_core.node.backup_content import BackupContent
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from support.timed_node import TimedNode
 
 CARD = {"protocolVersion": "0.3.0", "preferredTransport": "JSONRPC", "url": "http://a/", "description": "Plans trips"}
 FILES = {
@@ -71,7 +70,7 @@ class Registry:
 
 
 @pytest.fixture
-def registry(node: NodeProcess) -> Registry:
+def registry(node: NodeThread) -> Registry:
     return Registry(node.port, phrases.unique("ai"))
 
 
@@ -217,8 +216,8 @@ def test_gateways_read_only_the_online_versions_of_a_server(registry: Registry) 
     ) == ({}, 0)
 
 
-def test_http_endpoint_lives_as_long_as_its_heartbeats(timed_node: TimedNode) -> None:
-    server, registry = timed_node.server, Registry(timed_node.port, "public")
+def test_http_endpoint_lives_as_long_as_its_heartbeats(new_node: NodeThread) -> None:
+    registry = Registry(new_node.port, "public")
     registry.headers["X-Nacos-Client-Id"] = "process-1"
     registry.do("POST", "/client/ai/mcp", serverSpecification='{"name":"a","protocol":"mcp-sse","version":"1"}')
 
@@ -228,19 +227,19 @@ def test_http_endpoint_lives_as_long_as_its_heartbeats(timed_node: TimedNode) ->
     for port in (80, 81):
         registry.do("POST", "/client/ai/mcp/endpoints", mcpName="a", address="10.0.0.1", port=port)
     for _ in range(4):
-        server.advance(seconds=10)
+        new_node.advance(seconds=10)
         registry.do("PUT", "/client/ai/mcp/endpoints/heartbeat")
     assert ports() == [80, 81]
     registry.do("DELETE", "/client/ai/mcp/endpoints", mcpName="a", address="10.0.0.1", port=80)
     assert ports() == [81]
-    server.advance(seconds=40)
+    new_node.advance(seconds=40)
     assert (ports(), registry.ask("PUT", "/client/ai/mcp/endpoints/heartbeat").json["code"]) == ([], 50404)
 
 
 @pytest.fixture(scope="module")
 def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, tuple[int, str]]]:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path_factory.mktemp("ai"), "--auth", "on", environment=environment) as running:
+    with NodeThread(tmp_path_factory.mktemp("ai"), "--auth", "on", environment=environment) as running:
         accounts = Accounts(running.port)
         tokens = {"nacos": accounts.token, **{user: accounts.add(user, all="rw") for user in ("ann", "bob")}}
         yield {user: (running.port, token) for user, token in tokens.items()}
@@ -294,7 +293,7 @@ def test_configuration_cannot_replace_a_private_server(guarded: dict[str, tuple[
     ],
 )
 def test_refusal_for_an_official_client_is_no_error_response(
-    node: NodeProcess, kind: str, body: dict[str, Any], expected: tuple[str, int]
+    node: NodeThread, kind: str, body: dict[str, Any], expected: tuple[str, int]
 ) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up(version="Nacos-Java-Client:v3.3.0")
@@ -308,9 +307,9 @@ def test_missing_parts_are_announced(registry: Registry) -> None:
 
 
 def test_node_with_ai_off_serves_nothing_and_keeps_the_data(tmp_path: Path) -> None:
-    with NodeProcess(tmp_path) as node:
+    with NodeThread(tmp_path) as node:
         assert Registry(node.port, "public").add("prompt", "1.0.0").status == 200
-    with NodeProcess(tmp_path, "--ai", "off") as node, GrpcConnection(node.grpc_port) as connection:
+    with NodeThread(tmp_path, "--ai", "off") as node, GrpcConnection(node.grpc_port) as connection:
         registry = Registry(node.port, "public")
         assert {registry.ask("GET", path).status for path in ("resources/list", "mcp/list")} == {404}
         assert "/ai/" not in registry.ask("GET", "/api-docs").text
@@ -321,13 +320,13 @@ def test_node_with_ai_off_serves_nothing_and_keeps_the_data(tmp_path: Path) -> N
         assert not connection.wait_push("SetupAckRequest").body["abilityTable"].keys() & FEATURE.abilities.keys()
         answer = connection.call("QueryPromptRequest", {"promptKey": "a"})
         assert (answer.kind, answer.body["errorCode"]) == ("QueryPromptResponse", 501)
-    with NodeProcess(tmp_path) as node:
+    with NodeThread(tmp_path) as node:
         assert Registry(node.port, "public").served() == [("a", "1.0.0")]
 
 
 def test_applications_need_no_login_with_auth_console(tmp_path: Path) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path, "--auth", "console", environment=environment) as node:
+    with NodeThread(tmp_path, "--auth", "console", environment=environment) as node:
         registry = Registry(node.port, "public")
         assert (registry.served(), registry.ask("GET", "resources/list").status) == ([], 403)
 
@@ -346,7 +345,7 @@ def test_unused_registry_loads_only_its_state() -> None:
 
 
 def test_backup_has_the_resources_of_all_kinds(tmp_path: Path) -> None:
-    with NodeProcess(tmp_path) as node:
+    with NodeThread(tmp_path) as node:
         registry = Registry(node.port, "dev")
         for kind in FILES:
             registry.add(kind, "1.0.0", "draft")

@@ -1,4 +1,7 @@
-"""The console imports tools from MCP servers, but only from networks that the operator allows."""
+"""The console imports tools from MCP servers, but only from networks that the operator allows.
+
+The node is a process: httpx leaves its generators to the garbage collector, and pytest would report that.
+"""
 
 from __future__ import annotations
 

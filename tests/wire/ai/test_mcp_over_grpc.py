@@ -14,7 +14,7 @@ from wire.client import GrpcAnswer, GrpcConnection, call_http
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 PROTOCOLS = ("mcp-sse", "mcp-streamable", "dubbo")
 
@@ -70,7 +70,7 @@ def application(connection: GrpcConnection) -> Application:
 
 
 @pytest.fixture
-def other(node: NodeProcess, application: Application) -> Iterator[Application]:
+def other(node: NodeThread, application: Application) -> Iterator[Application]:
     """Return a second connection that manages the same MCP server."""
     with GrpcConnection(node.grpc_port) as opened:
         opened.set_up()
@@ -79,7 +79,7 @@ def other(node: NodeProcess, application: Application) -> Iterator[Application]:
         yield second
 
 
-def test_mcp_registry_is_among_the_abilities(node: NodeProcess) -> None:
+def test_mcp_registry_is_among_the_abilities(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         connection.open_stream()
         connection.send("ConnectionSetupRequest", {"clientVersion": "t", "labels": {}, "abilityTable": {}})
@@ -156,7 +156,7 @@ def test_endpoint_of_an_http_server_registers_at_its_gateway(application: Applic
     assert ([each["port"] for each in shown["frontendEndpoints"]], shown["backendEndpoints"]) == ([80], [])
 
 
-def test_invalid_mcp_requests_are_refused_with_a_reason(node: NodeProcess, application: Application) -> None:
+def test_invalid_mcp_requests_are_refused_with_a_reason(node: NodeThread, application: Application) -> None:
     assert f"`{application.name}` not found" in application.call_refused(404, "QueryMcpServer")
     assert "mcpName" in application.call_refused(400, "QueryMcpServer", mcpName=" ")
     assert application.call_refused(400, "QueryMcpServer", mcpName="a b").startswith(
@@ -176,7 +176,7 @@ def test_invalid_mcp_requests_are_refused_with_a_reason(node: NodeProcess, appli
     assert application.call_refused(400, "McpServerEndpoint", **wrong)
 
 
-def test_grpc_and_http_manage_the_same_mcp_servers(node: NodeProcess, application: Application) -> None:
+def test_grpc_and_http_manage_the_same_mcp_servers(node: NodeThread, application: Application) -> None:
     server_id = application.release("1", "mcp-sse")
     path = "/nacos/v3/admin/ai/mcp"
     assert call_http(node.port, "GET", path, {"mcpName": application.name}).json["data"]["id"] == server_id

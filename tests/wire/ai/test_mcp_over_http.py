@@ -11,7 +11,7 @@ from wire import phrases
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 ADMIN = "/nacos/v3/admin/ai/mcp"
 CONSOLE = "/nacos/v3/console/ai/mcp"
@@ -83,12 +83,12 @@ class Registry:
 
 
 @pytest.fixture
-def registry(node: NodeProcess) -> Registry:
+def registry(node: NodeThread) -> Registry:
     return Registry(node.port)
 
 
 @pytest.mark.parametrize("path", [ADMIN, CONSOLE])
-def test_local_mcp_server_is_created_read_and_deleted(node: NodeProcess, path: str) -> None:
+def test_local_mcp_server_is_created_read_and_deleted(node: NodeThread, path: str) -> None:
     registry = Registry(node.port, path)
     server_id = registry.call("POST", serverSpecification=local("a"), toolSpecification=TOOLS)
     shown = registry.call("GET", mcpName="a")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from wire import phrases
 from wire.ai.test_mcp_over_http import TOOLS, Registry, local
 from wire.client import call_http
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
-    with NodeProcess(tmp_path_factory.mktemp("mcp"), "--config-validation", "error") as running:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
+    with NodeThread(tmp_path_factory.mktemp("mcp"), "--config-validation", "error") as running:
         yield running
     assert "Traceback" not in running.errors
 
 
-def test_schema_of_a_document_refuses_a_change_of_its_server(node: NodeProcess) -> None:
+def test_schema_of_a_document_refuses_a_change_of_its_server(node: NodeThread) -> None:
     registry = Registry(node.port)
     data_id = registry.call("POST", serverSpecification=local("a"), toolSpecification=TOOLS) + "-1.0.0-mcp-tools.json"
     form = {"tenant": registry.namespace, "group": "mcp-tools", "dataId": data_id, "type": "json"}

@@ -12,7 +12,7 @@ import pytest
 
 from nacos_core.features.ai import archives
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from unit.features.ai.test_archives import named
 from wire.client import HttpAnswer, call_http
 
@@ -31,7 +31,7 @@ def skill(name: str, version: str = "", text: str = "Read it.") -> dict[str, byt
 class Api:
     """The routes of one kind, as one user."""
 
-    def __init__(self, node: NodeProcess, path: str = "skills", token: str = "") -> None:
+    def __init__(self, node: NodeThread, path: str = "skills", token: str = "") -> None:
         self.port, self.path, self.headers = node.port, path, {"accessToken": token} if token else {}
 
     def send(self, method: str, path: str = "", api: str = "admin", **fields: Any) -> HttpAnswer:
@@ -62,7 +62,7 @@ def below(folder: str, files: dict[str, bytes]) -> dict[str, bytes]:
 
 
 @pytest.fixture
-def skills(node: NodeProcess) -> Api:
+def skills(node: NodeThread) -> Api:
     return Api(node)
 
 
@@ -163,7 +163,7 @@ def test_card_makes_and_changes_a_draft(skills: Api) -> None:
     assert (listed["editingVersion"], listed["frontMatter"]) == ("1.0.1", {"name": "card", "description": "a: b"})
 
 
-def test_agent_spec_comes_from_an_archive_or_a_card(node: NodeProcess) -> None:
+def test_agent_spec_comes_from_an_archive_or_a_card(node: NodeThread) -> None:
     specs = Api(node, "agentspecs")
     manifest = json.dumps({"description": "Sells", "tags": ["shop"], "worker": {"suggested_name": "店员 1"}})
     assert data_of(specs.upload({"w/manifest.json": manifest.encode(), "w/config/A.md": b"a"})) == "店员 1"
@@ -183,7 +183,7 @@ def test_agent_spec_comes_from_an_archive_or_a_card(node: NodeProcess) -> None:
 
 
 def test_private_skill_is_hidden_from_other_users(tmp_path: Path) -> None:
-    with NodeProcess(
+    with NodeThread(
         tmp_path, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     ) as node:
         accounts = Accounts(node.port)

@@ -170,6 +170,7 @@ def test_request_is_one_row_from_its_draft_to_its_approval(team, server):
 
 
 def test_copied_message_does_not_hide_a_change_in_a_request(team, server):
+    server.advance(seconds=1)
     id = team.ann.request("threads: 2\n")
     done(team.bob.approve(id))
     server.advance(seconds=1)

@@ -20,9 +20,10 @@ from support.changes import (
     show_change,
     undo,
 )
+from support.patience import wait_until
 from support.reviews import CONFIG, KEY, id_of
 from support.values import done, publish_template, refusal, served, set_value
-from wire.review.test_review import OLD, OPEN, in_node, wait_until
+from wire.review.test_review import OLD, OPEN, in_node
 
 NEW = {"a.yaml": "threads: 2\n", "b": "new"}
 ROLLOUT = "/nacos/v3/admin/cs/rollout"
@@ -123,6 +124,7 @@ def test_approved_value_is_taken_back_with_its_users(team):
 
 
 def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
+    server.advance(seconds=1)
     ann, bob = team.ann, team.bob
     team.protect()
     fields = KEY | OPEN | {"content": "threads: 9\n", "steps": "100", "pauseSeconds": 1}

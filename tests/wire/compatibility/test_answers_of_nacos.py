@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
@@ -21,14 +21,14 @@ CLUSTER = "clusterName=c&checkPort=80&useInstancePort4Check=true&healthChecker="
 PLUGIN = "pluginType=auth&pluginName=nacos"
 
 
-def ask(node: NodeProcess, request: str) -> HttpAnswer:
+def ask(node: NodeThread, request: str) -> HttpAnswer:
     """Send ``METHOD PATH [JSON]``. Like those of Nacos, the routes of the console have no prefix."""
     method, path, *body = request.split(" ", 2)
     prefix = "/v3/" if path.startswith("console/") else "/nacos/v3/"
     return call_http(node.port, method, prefix + path, form=body[0].encode() if body else None)
 
 
-def data(node: NodeProcess, request: str) -> Any:
+def data(node: NodeThread, request: str) -> Any:
     answer = ask(node, request)
     assert (answer.status, answer.json["code"]) == (200, 0), answer.text
     return answer.json["data"]
@@ -42,7 +42,7 @@ def on_both_sides(*rows: tuple[Any, ...]) -> Iterator[tuple[Any, ...]]:
 
 
 @pytest.fixture(scope="module", autouse=True)
-def _content(node: NodeProcess) -> None:
+def _content(node: NodeThread) -> None:
     data(node, f"POST admin/cs/config?{KEY}&content=alpha+one&desc=first&configTags=t&schema=%7B%7D")
     data(node, f"POST admin/cs/config?{KEY}&content=beta&betaIps=10.0.0.1")
     data(node, "POST admin/cs/config?dataId=plain&groupName=G&content=1")
@@ -105,7 +105,7 @@ OWN_REFUSALS = [
 
 
 @pytest.mark.parametrize(("sent", "status", "code", "text"), [*on_both_sides(*REFUSALS, *OWN_REFUSALS)])
-def test_refusal_is_a_result(node: NodeProcess, sent: str, status: int, code: int, text: str) -> None:
+def test_refusal_is_a_result(node: NodeThread, sent: str, status: int, code: int, text: str) -> None:
     answer = ask(node, sent)
     assert (answer.status, answer.headers["content-type"], answer.json["code"]) == (status, "application/json", code)
     assert text in answer.json["data"]
@@ -134,7 +134,7 @@ def test_refusal_is_a_result(node: NodeProcess, sent: str, status: int, code: in
         )
     ],
 )
-def test_request_that_nacos_refuses_keeps_working(node: NodeProcess, sent: str) -> None:
+def test_request_that_nacos_refuses_keeps_working(node: NodeThread, sent: str) -> None:
     assert ask(node, sent).json["code"] == 0
 
 
@@ -164,7 +164,7 @@ def test_request_that_nacos_refuses_keeps_working(node: NodeProcess, sent: str) 
         )
     ],
 )
-def test_answer_has_the_field(node: NodeProcess, sent: str, place: str, value: object) -> None:
+def test_answer_has_the_field(node: NodeThread, sent: str, place: str, value: object) -> None:
     found = data(node, sent)
     for step in place.split():
         found = found[int(step) if step.isdigit() else step]
@@ -182,12 +182,12 @@ def test_answer_has_the_field(node: NodeProcess, sent: str, place: str, value: o
         )
     ],
 )
-def test_failure_with_status_200_has_the_message(node: NodeProcess, sent: str, code: int, message: str) -> None:
+def test_failure_with_status_200_has_the_message(node: NodeThread, sent: str, code: int, message: str) -> None:
     answer = ask(node, sent)
     assert (answer.status, answer.json["code"], answer.json["message"]) == (200, code, message)
 
 
-def test_archive_with_empty_metadata_is_refused(node: NodeProcess) -> None:
+def test_archive_with_empty_metadata_is_refused(node: NodeThread) -> None:
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
         archive.writestr(".metadata.yml", "metadata: []\n")
@@ -198,13 +198,13 @@ def test_archive_with_empty_metadata_is_refused(node: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("path", ["admin/cs/config/export", "console/cs/config/export2"])
-def test_exported_metadata_has_plain_words(node: NodeProcess, path: str) -> None:
+def test_exported_metadata_has_plain_words(node: NodeThread, path: str) -> None:
     with zipfile.ZipFile(io.BytesIO(ask(node, f"GET {path}?ids=1").content)) as archive:
         lines = [line.lstrip("- ") for line in archive.read(".metadata.yml").decode().splitlines()]
     assert {"dataId: a", "group: G", "type: text", 'schema: "{}"'} <= set(lines)
 
 
-def test_state_follows_the_options(node: NodeProcess, tmp_path: Path) -> None:
-    with NodeProcess(tmp_path, "--ai", "off") as without:
+def test_state_follows_the_options(node: NodeThread, tmp_path: Path) -> None:
+    with NodeThread(tmp_path, "--ai", "off") as without:
         states = [ask(each, "GET console/server/state").json for each in (node, without)]
     assert [(each["ai_enabled"], each["ai_hub_enabled"]) for each in states] == [("true", "false"), ("false", "false")]

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcAnswer, GrpcConnection, HttpAnswer, call_http
@@ -59,7 +59,7 @@ class Replay:
 
 @pytest.fixture(scope="module")
 def replay(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Replay]:
-    with NodeProcess(tmp_path_factory.mktemp("replay")) as node:
+    with NodeThread(tmp_path_factory.mktemp("replay")) as node:
         done = Replay()
         for entry in HTTP:
             asked = entry["request"]
@@ -92,7 +92,7 @@ def replay_grpc(connection: GrpcConnection, done: Replay) -> None:
             wait_for_push(connection, seen, GRPC["pushes"][PUSH_FOLLOWS[entry["name"]]]["push"])
 
 
-def wait_for_a_later_push(node: NodeProcess) -> None:
+def wait_for_a_later_push(node: NodeThread) -> None:
     """Cause a push to another client, in another namespace. The node sends those of the replay before it."""
     elsewhere = {"namespace": "elsewhere"}
     with GrpcConnection(node.grpc_port) as other:

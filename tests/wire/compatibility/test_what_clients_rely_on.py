@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, call_http
@@ -60,7 +60,7 @@ def test_cas_compares_over_grpc(connection: GrpcConnection) -> None:
     assert connection.call("ConfigQueryRequest", phrases.config(data_id)).body["content"] == "two"
 
 
-def test_cas_compares_over_http(node: NodeProcess) -> None:
+def test_cas_compares_over_http(node: NodeThread) -> None:
     data_id = phrases.unique("cas")
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=config_form(data_id, "one")).text == "true"
     stale = call_http(
@@ -73,7 +73,7 @@ def test_cas_compares_over_http(node: NodeProcess) -> None:
     assert (right.status, right.text) == (200, "true")
 
 
-def test_persistent_instance_outlives_its_grpc_connection(node: NodeProcess) -> None:
+def test_persistent_instance_outlives_its_grpc_connection(node: NodeThread) -> None:
     name = phrases.unique("persistent")
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
@@ -88,7 +88,7 @@ def test_persistent_instance_outlives_its_grpc_connection(node: NodeProcess) -> 
         assert other.call("ServiceQueryRequest", phrases.query(name)).body["serviceInfo"]["hosts"] == []
 
 
-def test_cluster_filter_applies_to_queries_and_pushes(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_cluster_filter_applies_to_queries_and_pushes(node: NodeThread, connection: GrpcConnection) -> None:
     name = phrases.unique("clusters")
     for port, cluster in [(1, "c1"), (2, "c2"), (3, "c3")]:
         form = {"serviceName": name, "ip": "10.3.0.1", "port": port, "clusterName": cluster}
@@ -119,13 +119,13 @@ def test_cluster_filter_applies_to_queries_and_pushes(node: NodeProcess, connect
         "/nacos/v3/admin/core/state/liveness",
     ],
 )
-def test_health_endpoints_answer_on_the_main_port(node: NodeProcess, path: str) -> None:
+def test_health_endpoints_answer_on_the_main_port(node: NodeThread, path: str) -> None:
     assert call_http(node.port, "GET", path).status == 200
 
 
 @pytest.mark.parametrize(("cluster", "accepted"), [("a_b-9", True), ("a.b", False), ("a b", False), ("c%", False)])
 def test_cluster_name_allows_dashes_and_underscores(
-    node: NodeProcess, connection: GrpcConnection, cluster: str, accepted: bool
+    node: NodeThread, connection: GrpcConnection, cluster: str, accepted: bool
 ) -> None:
     form = {"serviceName": phrases.unique("name"), "ip": "10.3.0.1", "port": 80, "clusterName": cluster}
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).status == (200 if accepted else 400)
@@ -146,7 +146,7 @@ def test_unhealthy_instance_of_a_batch_stays_unhealthy(connection: GrpcConnectio
 
 @pytest.mark.parametrize("host", ["::1", "localhost"])
 def test_both_ports_serve_ipv6_loopback(tmp_path: Path, host: str) -> None:
-    with NodeProcess(tmp_path, "--host", host) as node:
+    with NodeThread(tmp_path, "--host", host) as node:
         reached = "::1" if host == "::1" else "127.0.0.1"
         assert call_http(node.port, "GET", "/nacos/v1/ns/operator/metrics", host=reached).json == {"status": "UP"}
         with GrpcConnection(node.grpc_port, host=reached) as connection:
@@ -155,7 +155,7 @@ def test_both_ports_serve_ipv6_loopback(tmp_path: Path, host: str) -> None:
 
 
 def test_config_published_after_first_start_is_readable_at_once(tmp_path: Path) -> None:
-    with NodeProcess(tmp_path) as node, GrpcConnection(node.grpc_port) as connection:
+    with NodeThread(tmp_path) as node, GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         for attempt in range(20):
             published = connection.call("ConfigPublishRequest", phrases.config("first", content=f"{attempt}"))

@@ -12,7 +12,7 @@ from wire.client import GrpcConnection, call_http
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
     Publish = Callable[..., None]
 
@@ -27,7 +27,7 @@ SDK_DEFAULTS = {"tag": "", "betaIps": "", "appName": "", "config_tags": "", "src
 
 
 @pytest.fixture(params=[*APIS, "grpc"])
-def publish(request: pytest.FixtureRequest, node: NodeProcess, connection: GrpcConnection) -> Publish:
+def publish(request: pytest.FixtureRequest, node: NodeThread, connection: GrpcConnection) -> Publish:
     """Return a function that publishes over one of the APIs; it maps ``tags`` to the parameter name of that API."""
 
     def over_http(data_id: str, content: str, tags: str | None = None, **more: str) -> None:
@@ -44,20 +44,20 @@ def publish(request: pytest.FixtureRequest, node: NodeProcess, connection: GrpcC
     return over_grpc if request.param == "grpc" else over_http
 
 
-def stored(node: NodeProcess, data_id: str) -> dict[str, Any]:
+def stored(node: NodeThread, data_id: str) -> dict[str, Any]:
     key = {"dataId": data_id, "group": phrases.GROUP, "show": "all"}
     data: dict[str, Any] = call_http(node.port, "GET", phrases.V1_CONFIG, key).json
     return {name: data[name] for name in (*NAMED, "configTags", "content")}
 
 
-def test_omitted_attributes_keep_their_value(node: NodeProcess, publish: Publish) -> None:
+def test_omitted_attributes_keep_their_value(node: NodeThread, publish: Publish) -> None:
     data_id = phrases.unique("kept")
     publish(data_id, "{}", tags="a,b", **NAMED)
     publish(data_id, '{"a": 1}')
     assert stored(node, data_id) == NAMED | {"configTags": "a,b", "content": '{"a": 1}'}
 
 
-def test_empty_attributes_are_removed(node: NodeProcess, publish: Publish) -> None:
+def test_empty_attributes_are_removed(node: NodeThread, publish: Publish) -> None:
     data_id = phrases.unique("emptied")
     publish(data_id, "{}", tags="a,b", **NAMED)
     publish(data_id, "{}", tags="", desc="", use="", effect="", appName="")
@@ -66,7 +66,7 @@ def test_empty_attributes_are_removed(node: NodeProcess, publish: Publish) -> No
     assert not any(left.values()), left
 
 
-def test_publishing_plain_content_removes_encrypted_data_key(node: NodeProcess, publish: Publish) -> None:
+def test_publishing_plain_content_removes_encrypted_data_key(node: NodeThread, publish: Publish) -> None:
     data_id = phrases.unique("encrypted")
     publish(data_id, "secret", encryptedDataKey="k")
     publish(data_id, "plain")
@@ -78,7 +78,7 @@ def test_publishing_plain_content_removes_encrypted_data_key(node: NodeProcess, 
     ("ending", "type"),
     [("yaml", "yaml"), ("yml", "yaml"), ("JSON", "json"), ("properties", "properties"), ("d", "text")],
 )
-def test_new_configuration_gets_type_from_data_id(node: NodeProcess, publish: Publish, ending: str, type: str) -> None:
+def test_new_configuration_gets_type_from_data_id(node: NodeThread, publish: Publish, ending: str, type: str) -> None:
     data_id = f"{phrases.unique('named')}.{ending}"
     publish(data_id, "a")
     assert stored(node, data_id)["type"] == type
@@ -86,7 +86,7 @@ def test_new_configuration_gets_type_from_data_id(node: NodeProcess, publish: Pu
     assert stored(node, data_id)["type"] == "yaml"
 
 
-def test_sdk_default_attributes_remove_nothing(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_sdk_default_attributes_remove_nothing(node: NodeThread, connection: GrpcConnection) -> None:
     data_id = phrases.unique("sdk")
     whole = phrases.config(data_id, content="{}", additionMap=NAMED | {"config_tags": "a,b"})
     connection.call("ConfigPublishRequest", whole)

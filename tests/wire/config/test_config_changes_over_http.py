@@ -10,7 +10,7 @@ from wire import phrases
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V1 = phrases.V1_CONFIG
 V2 = "/nacos/v2/cs/config"
@@ -24,7 +24,7 @@ MD5_OF_1 = "c4ca4238a0b923820dcc509a6f75849b"
 class Config:
     """A configuration with a unique data id."""
 
-    def __init__(self, node: NodeProcess) -> None:
+    def __init__(self, node: NodeThread) -> None:
         self.node = node
         self.data_id = phrases.unique("change")
 
@@ -50,7 +50,7 @@ def is_absent(config: Config, path: str) -> bool:
 
 
 @pytest.fixture
-def config(node: NodeProcess) -> Config:
+def config(node: NodeThread) -> Config:
     return Config(node)
 
 
@@ -161,7 +161,7 @@ def test_publish_error_names_the_wrong_parameter(config: Config, path: str) -> N
         (V1, {"code": 200, "message": None, "data": True}),
     ],
 )
-def test_configurations_are_removed_by_ids(node: NodeProcess, path: str, done: dict[str, Any]) -> None:
+def test_configurations_are_removed_by_ids(node: NodeThread, path: str, done: dict[str, Any]) -> None:
     configs = [Config(node) for _ in range(4)]
     for config in configs:
         config.ask("POST", ADMIN, content="1")
@@ -177,7 +177,7 @@ def test_configurations_are_removed_by_ids(node: NodeProcess, path: str, done: d
 
 
 @pytest.mark.parametrize("path", [f"{ADMIN}/batch", f"{CONSOLE}/batchDelete", V1])
-def test_invalid_ids_are_refused(node: NodeProcess, path: str) -> None:
+def test_invalid_ids_are_refused(node: NodeThread, path: str) -> None:
     for ids in ("", "1,x", "-1", "9223372036854775808", ",".join(["1"] * 10_001)):
         answer = call_http(node.port, "DELETE", path, {"ids": ids, "delType": "ids"})
         assert answer.status == 400, ids[:20]

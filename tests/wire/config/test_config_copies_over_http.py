@@ -18,7 +18,7 @@ from wire import phrases
 from wire.client import HttpAnswer, call_http, http_headers
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V1 = phrases.V1_CONFIG
 ADMIN = "/nacos/v3/admin/cs/config"
@@ -30,7 +30,7 @@ PATHS = (V1, *V3)
 class ConfigNamespace:
     """A namespace that only one test uses."""
 
-    def __init__(self, node: NodeProcess, *data_ids: str) -> None:
+    def __init__(self, node: NodeThread, *data_ids: str) -> None:
         self.node = node
         self.namespace = phrases.unique("place")
         path = "/nacos/v3/admin/core/namespace"
@@ -114,7 +114,7 @@ def clone_entry(path: str, item: dict[str, Any], group: str = "", data_id: str =
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clone_copies_all_attributes_under_a_new_name(node: NodeProcess, path: str) -> None:
+def test_clone_copies_all_attributes_under_a_new_name(node: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(node, "a.yaml", "b.yaml"), ConfigNamespace(node)
     first, second = source.listed()
     answer = target.clone(path, [clone_entry(path, first), None, clone_entry(path, second, "H", "c")])
@@ -129,7 +129,7 @@ def test_clone_copies_all_attributes_under_a_new_name(node: NodeProcess, path: s
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clone_policy_applies_to_existing_configs(node: NodeProcess, path: str) -> None:
+def test_clone_policy_applies_to_existing_configs(node: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(node, "a", "b", "c"), ConfigNamespace(node)
     target.publish("b", "mine")
     clones = [clone_entry(path, item) for item in source.listed()]
@@ -146,7 +146,7 @@ def test_clone_policy_applies_to_existing_configs(node: NodeProcess, path: str) 
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_overwriting_clone_removes_old_attributes(node: NodeProcess, path: str) -> None:
+def test_overwriting_clone_removes_old_attributes(node: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(node), ConfigNamespace(node, "a")
     form = {"dataId": "a", "groupName": "G", "namespaceId": source.namespace, "content": "plain"}
     assert call_http(node.port, "POST", ADMIN, form=form).json["data"] is True
@@ -156,7 +156,7 @@ def test_overwriting_clone_removes_old_attributes(node: NodeProcess, path: str) 
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_invalid_clone_requests_are_refused(node: NodeProcess, path: str) -> None:
+def test_invalid_clone_requests_are_refused(node: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(node, "a"), ConfigNamespace(node)
     clones = [clone_entry(path, source.listed()[0])]
     for given, code in (
@@ -185,7 +185,7 @@ EXPORTS = (V1, f"{ADMIN}/export", f"{CONSOLE}/export", f"{CONSOLE}/export2")
 
 
 @pytest.mark.parametrize("path", EXPORTS)
-def test_export_contains_the_selected_configurations(node: NodeProcess, path: str) -> None:
+def test_export_contains_the_selected_configurations(node: NodeThread, path: str) -> None:
     space = ConfigNamespace(node, "a.yaml", "b.yaml", "ü".replace("ü", "u"))
     group = "group" if path == V1 else "groupName"
     for query, names in (
@@ -204,7 +204,7 @@ def test_export_contains_the_selected_configurations(node: NodeProcess, path: st
             assert all(file.read(each) == f"content: {each[2:]}".encode() for each in names)
 
 
-def test_v1_exports_the_second_layout_on_request(node: NodeProcess) -> None:
+def test_v1_exports_the_second_layout_on_request(node: NodeThread) -> None:
     space = ConfigNamespace(node, "a.yaml")
     answer = call_http(node.port, "GET", V1, {"exportV2": "true", "tenant": space.namespace})
     with zipfile.ZipFile(io.BytesIO(answer.content)) as file:
@@ -212,7 +212,7 @@ def test_v1_exports_the_second_layout_on_request(node: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_restores_the_attributes_of_each_layout(node: NodeProcess, path: str) -> None:
+def test_import_restores_the_attributes_of_each_layout(node: NodeThread, path: str) -> None:
     source = ConfigNamespace(node, "a.yaml", "b")
     for export in (V1, f"{ADMIN}/export"):
         target = ConfigNamespace(node)
@@ -226,7 +226,7 @@ def test_import_restores_the_attributes_of_each_layout(node: NodeProcess, path: 
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_follows_policy_and_reports_unknown_files(node: NodeProcess, path: str) -> None:
+def test_import_follows_policy_and_reports_unknown_files(node: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(node, "a", "b"), ConfigNamespace(node, "b")
     buffer = io.BytesIO(source.export(f"{ADMIN}/export").content)
     with zipfile.ZipFile(buffer, "a") as file:
@@ -243,7 +243,7 @@ def test_import_follows_policy_and_reports_unknown_files(node: NodeProcess, path
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_query_overrides_form_fields(node: NodeProcess, path: str) -> None:
+def test_import_query_overrides_form_fields(node: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(node, "a"), ConfigNamespace(node)
     target.publish("a", "old")
     archive = source.export(f"{ADMIN}/export").content
@@ -257,7 +257,7 @@ def test_import_query_overrides_form_fields(node: NodeProcess, path: str) -> Non
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_reports_files_that_cannot_be_published(node: NodeProcess, path: str) -> None:
+def test_import_reports_files_that_cannot_be_published(node: NodeThread, path: str) -> None:
     target = ConfigNamespace(node)
     files = {"G/a": b"1", "G/\u6570\u636e": b"1", "G/blank": b" ", "G/image": b"\xff\xd8", "../b": b"1"}
     packed = zip_of(files)
@@ -274,7 +274,7 @@ def test_import_reports_files_that_cannot_be_published(node: NodeProcess, path: 
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_accepts_an_archive_as_the_whole_body(node: NodeProcess, path: str) -> None:
+def test_import_accepts_an_archive_as_the_whole_body(node: NodeThread, path: str) -> None:
     target = ConfigNamespace(node)
     query = {"import": "true", "namespace": target.namespace, "namespaceId": target.namespace}
     query = {name: value for name, value in query.items() if path == V1 or name == "namespaceId"}
@@ -285,7 +285,7 @@ def test_import_accepts_an_archive_as_the_whole_body(node: NodeProcess, path: st
 
 
 @pytest.mark.parametrize(("group", "data_id"), [("..", "a"), (".", "a"), ("a:", "a"), ("G", ".."), ("G", ".")])
-def test_names_that_are_invalid_in_archives_are_refused(node: NodeProcess, group: str, data_id: str) -> None:
+def test_names_that_are_invalid_in_archives_are_refused(node: NodeThread, group: str, data_id: str) -> None:
     for path, name in ((V1, "group"), (ADMIN, "groupName")):
         key = {"dataId": data_id, name: group}
         refused = call_http(node.port, "POST", path, form=key | {"content": "1"})
@@ -303,7 +303,7 @@ def zip_of(files: dict[str, bytes]) -> bytes:
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_failed_import_changes_nothing(node: NodeProcess, path: str) -> None:
+def test_failed_import_changes_nothing(node: NodeThread, path: str) -> None:
     target = ConfigNamespace(node)
 
     def packed(**entries: str) -> bytes:

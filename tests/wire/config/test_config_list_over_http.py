@@ -10,7 +10,7 @@ from wire import phrases
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V1 = phrases.V1_CONFIG
 V2 = "/nacos/v2/cs/config/searchDetail"
@@ -30,7 +30,7 @@ NAMES_V1_WHOLE |= {"configTags"}
 class Shop:
     """A namespace with three configurations, and functions to query it with each API."""
 
-    def __init__(self, node: NodeProcess) -> None:
+    def __init__(self, node: NodeThread) -> None:
         self.node = node
         self.namespace = phrases.unique("shop")
         self.publish("orders.yaml", "A", "port: 80", type="yaml", appName="till", config_tags="red,blue", desc="d")
@@ -66,7 +66,7 @@ class Shop:
 
 
 @pytest.fixture(scope="module")
-def shop(node: NodeProcess) -> Shop:
+def shop(node: NodeThread) -> Shop:
     Shop(node)  # a second namespace, which must not be listed
     return Shop(node)
 
@@ -202,7 +202,7 @@ def test_search_error_names_the_invalid_parameter(shop: Shop, path: str) -> None
         assert word in answer.text
 
 
-def test_too_large_page_of_contents_is_refused(node: NodeProcess) -> None:
+def test_too_large_page_of_contents_is_refused(node: NodeThread) -> None:
     shop = Shop(node)
     content = "x" * 9_000_000
     for number in range(4):

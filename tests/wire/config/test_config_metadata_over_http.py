@@ -11,11 +11,11 @@ from wire.client import GrpcConnection, call_http
 from wire.config.test_config_changes_over_http import ADMIN, CONSOLE, DONE, V1, V2, V3, Config
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 
 @pytest.fixture
-def config(node: NodeProcess) -> Config:
+def config(node: NodeThread) -> Config:
     return Config(node)
 
 

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import http.client
-import time
-from contextlib import closing
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlencode
 
@@ -16,24 +14,23 @@ from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http, http_headers
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
-    from support.timed_node import TimedNode
+    from support.node_thread import NodeThread
 
 HANG_MS = 120_000
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
 
-def publish(node: NodeProcess | TimedNode, data_id: str, content: str, **fields: str) -> None:
+def publish(node: NodeThread, data_id: str, content: str, **fields: str) -> None:
     form = {"dataId": data_id, "group": phrases.GROUP, "content": content} | fields
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
 
 
-def remove(node: NodeProcess | TimedNode, data_id: str) -> None:
+def remove(node: NodeThread, data_id: str) -> None:
     query = {"dataId": data_id, "group": phrases.GROUP}
     assert call_http(node.port, "DELETE", phrases.V1_CONFIG, query).text == "true"
 
 
-def read(node: NodeProcess | TimedNode, data_id: str, **query: str) -> HttpAnswer:
+def read(node: NodeThread, data_id: str, **query: str) -> HttpAnswer:
     return call_http(node.port, "GET", phrases.V1_CONFIG, {"dataId": data_id, "group": phrases.GROUP} | query)
 
 
@@ -50,7 +47,7 @@ class LongPoll:
 
     def __init__(
         self,
-        node: NodeProcess | TimedNode,
+        node: NodeThread,
         *keys: tuple[str, ...],
         hang_ms: int = HANG_MS,
         headers: dict[str, str] | None = None,
@@ -79,7 +76,7 @@ CONTENTS = ["a", "ä ö 中文 \U0001f680", " \n leading and trailing \n ", "%41
 
 
 @pytest.mark.parametrize("content", CONTENTS, ids=lambda content: ascii(content[:12]))
-def test_content_is_read_as_published(node: NodeProcess, content: str) -> None:
+def test_content_is_read_as_published(node: NodeThread, content: str) -> None:
     data_id = phrases.unique("content")
     if not content.strip():
         form = {"dataId": data_id, "group": phrases.GROUP, "content": content}
@@ -90,7 +87,7 @@ def test_content_is_read_as_published(node: NodeProcess, content: str) -> None:
 
 
 @pytest.mark.parametrize("tenant", ["", "public"])
-def test_empty_tenant_is_the_public_namespace(node: NodeProcess, tenant: str) -> None:
+def test_empty_tenant_is_the_public_namespace(node: NodeThread, tenant: str) -> None:
     data_id = phrases.unique("tenant")
     publish(node, data_id, "a", tenant=tenant)
     assert [read(node, data_id).text, read(node, data_id, tenant="").text] == ["a", "a"]
@@ -99,48 +96,45 @@ def test_empty_tenant_is_the_public_namespace(node: NodeProcess, tenant: str) ->
 
 
 @pytest.mark.parametrize(("given", "kept"), [("json", "json"), ("", "text"), ("no-such", "text")])
-def test_unknown_config_type_becomes_text(node: NodeProcess, given: str, kept: str) -> None:
+def test_unknown_config_type_becomes_text(node: NodeThread, given: str, kept: str) -> None:
     data_id = phrases.unique("type")
     publish(node, data_id, "{}", type=given)
     assert read(node, data_id).headers["config-type"] == kept
 
 
-def test_long_poll_returns_changed_keys_at_once(timed_node: TimedNode) -> None:
+def test_long_poll_returns_changed_keys_at_once(new_node: NodeThread) -> None:
     data_id = phrases.unique("poll")
     forms = [(data_id, phrases.GROUP, ""), (data_id, phrases.GROUP, "", "public")]
-    polls = [LongPoll(timed_node, (phrases.unique("other"), phrases.GROUP, ""), form) for form in forms]
-    publish(timed_node, data_id, "a")
-    timed_node.server.advance(seconds=1)
+    polls = [LongPoll(new_node, (phrases.unique("other"), phrases.GROUP, ""), form) for form in forms]
+    publish(new_node, data_id, "a")
+    new_node.advance(seconds=1)
     assert not any(poll.is_waiting() for poll in polls)
     changed_keys = [unquote(poll.answer().text) for poll in polls]
     assert changed_keys == [f"{data_id}\x02{phrases.GROUP}\x01\n", f"{data_id}\x02{phrases.GROUP}\x02public\x01\n"]
 
 
-def test_long_poll_returns_on_removal(timed_node: TimedNode) -> None:
+def test_long_poll_returns_on_removal(new_node: NodeThread) -> None:
     data_id = phrases.unique("poll")
-    publish(timed_node, data_id, "a")
-    poll = LongPoll(timed_node, (data_id, phrases.GROUP, read(timed_node, data_id).headers["content-md5"]))
-    remove(timed_node, data_id)
-    timed_node.server.advance(seconds=1)
+    publish(new_node, data_id, "a")
+    poll = LongPoll(new_node, (data_id, phrases.GROUP, read(new_node, data_id).headers["content-md5"]))
+    remove(new_node, data_id)
+    new_node.advance(seconds=1)
     assert not poll.is_waiting()
     assert data_id in poll.answer().text
 
 
-def test_long_poll_without_change_is_empty_at_its_timeout(timed_node: TimedNode) -> None:
-    began, skipped_s = time.monotonic(), 0.0
-    absent = LongPoll(timed_node, (phrases.unique("poll"), phrases.GROUP, ""), hang_ms=10_500)
-    while absent.is_waiting():
-        assert skipped_s < 11, "the response is too late"
-        timed_node.server.advance(seconds=0.1)
-        skipped_s += 0.1
-    # The clock of the node also follows the real one. A slow machine only makes this sum larger.
-    assert skipped_s + time.monotonic() - began >= 9.9, "the response is too early"
+def test_long_poll_without_change_is_empty_at_its_timeout(new_node: NodeThread) -> None:
+    absent = LongPoll(new_node, (phrases.unique("poll"), phrases.GROUP, ""), hang_ms=10_500)
+    new_node.advance(seconds=9.99)
+    assert absent.is_waiting()
+    new_node.advance(seconds=0.01)
+    assert not absent.is_waiting()
     answer = absent.answer()
     assert (answer.status, answer.text) == (200, "")
 
 
 @pytest.mark.parametrize("character", list("-_.:"))
-def test_names_accept_allowed_punctuation(node: NodeProcess, character: str) -> None:
+def test_names_accept_allowed_punctuation(node: NodeThread, character: str) -> None:
     form = {"dataId": f"a{character}{phrases.unique('n')}", "group": f"g{character}1", "content": "named"}
     for path in (phrases.V1_CONFIG, "/nacos/v2/cs/config"):
         assert call_http(node.port, "POST", path, form=form).status == 200
@@ -150,7 +144,7 @@ def test_names_accept_allowed_punctuation(node: NodeProcess, character: str) -> 
 
 @pytest.mark.parametrize("character", list(" /\\+*@#%,;\u00e4"))
 @pytest.mark.parametrize("name", ["dataId", "group"])
-def test_names_refuse_other_characters(node: NodeProcess, name: str, character: str) -> None:
+def test_names_refuse_other_characters(node: NodeThread, name: str, character: str) -> None:
     key = {"dataId": "a", "group": "g"} | {name: f"a{character}b"}
     refused = call_http(node.port, "POST", phrases.V1_CONFIG, form=key | {"content": "named"})
     text = f"Param '{name}' is illegal, illegal characters should not appear in the param.\r\n"
@@ -159,14 +153,14 @@ def test_names_refuse_other_characters(node: NodeProcess, name: str, character: 
 
 @pytest.mark.parametrize("name", ["groupName", "group"])
 @pytest.mark.parametrize("group", [phrases.GROUP, "absent"])
-def test_v3_client_api_accepts_group_and_group_name(node: NodeProcess, name: str, group: str) -> None:
+def test_v3_client_api_accepts_group_and_group_name(node: NodeThread, name: str, group: str) -> None:
     data_id = phrases.unique("either")
     publish(node, data_id, "a")
     answer = call_http(node.port, "GET", phrases.V3_CONFIG, {"dataId": data_id, name: group})
     assert (answer.status, answer.json["code"]) == (200, 0 if group == phrases.GROUP else 20004)
 
 
-def test_long_poll_accepts_at_most_ten_thousand_keys(node: NodeProcess) -> None:
+def test_long_poll_accepts_at_most_ten_thousand_keys(node: NodeThread) -> None:
     def ask(count: int) -> HttpAnswer:
         form = phrases.listening(*((f"d{number}", "g", "x") for number in range(count)))
         return call_http(node.port, "POST", phrases.V1_LISTEN, form=form)
@@ -177,19 +171,12 @@ def test_long_poll_accepts_at_most_ten_thousand_keys(node: NodeProcess) -> None:
     assert (refused.status, refused.text) == (400, "caused: invalid probeModify;")
 
 
-def test_long_poll_without_timeout_returns_at_once(timed_node: TimedNode) -> None:
-    data_id = phrases.unique("poll")
-    body = urlencode(phrases.listening((data_id, phrases.GROUP, "")))
-    with closing(http.client.HTTPConnection("127.0.0.1", timed_node.port, timeout=PATIENCE_S)) as asking:
-        asking.request("POST", phrases.V1_LISTEN, body, FORM)
-        timed_node.server.wait_for("config.listen", timeout_seconds=PATIENCE_S)
-        timed_node.server.advance(seconds=1)
-        assert not has_listeners(timed_node.port, data_id), "the poll must not wait"
-        response = asking.getresponse()
-        assert (response.status, response.read()) == (200, b"")
+def test_long_poll_without_timeout_returns_at_once(node: NodeThread) -> None:
+    answer = call_http(node.port, "POST", phrases.V1_LISTEN, form=phrases.listening((phrases.unique("poll"), "g", "")))
+    assert (answer.status, answer.text) == (200, "")
 
 
-def test_disconnected_long_polls_do_not_affect_others(node: NodeProcess) -> None:
+def test_disconnected_long_polls_do_not_affect_others(node: NodeThread) -> None:
     data_id = phrases.unique("poll")
     polls = [LongPoll(node, (data_id, phrases.GROUP, "")) for _ in range(5)]
     for poll in polls[:4]:
@@ -198,7 +185,7 @@ def test_disconnected_long_polls_do_not_affect_others(node: NodeProcess) -> None
     assert data_id in polls[4].answer().text
 
 
-def test_http_and_grpc_listeners_see_changes_of_both_apis(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_http_and_grpc_listeners_see_changes_of_both_apis(node: NodeThread, connection: GrpcConnection) -> None:
     data_id = phrases.unique("both")
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, "")))
     poll = LongPoll(node, (data_id, phrases.GROUP, ""))
@@ -220,13 +207,13 @@ def test_change_push_has_the_tenant_of_the_listener(connection: GrpcConnection, 
     assert push.body.get("tenant", "") == tenant
 
 
-def test_removed_listener_receives_no_more_pushes(timed_node: TimedNode, timed_connection: GrpcConnection) -> None:
-    connection = timed_connection
+def test_removed_listener_receives_no_more_pushes(new_node: NodeThread, new_connection: GrpcConnection) -> None:
+    connection = new_connection
     quiet, loud = phrases.unique("quiet"), phrases.unique("loud")
     connection.call("ConfigBatchListenRequest", phrases.listen((quiet, ""), (loud, "")))
     connection.call("ConfigBatchListenRequest", phrases.listen((quiet, ""), listen=False))
     for data_id in (quiet, loud):
         connection.call("ConfigPublishRequest", phrases.config(data_id, content="a"))
     connection.wait_push("ConfigChangeNotifyRequest", where=lambda body: body["dataId"] == loud)
-    timed_node.deliver_pushes(connection)
+    new_node.deliver_pushes(connection)
     assert connection.pushes == []

@@ -13,6 +13,7 @@ import nacos_core
 import nacos_core.testing
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.rules import CONTENT_JSON_BYTES_MAX
+from support import stopped
 from support.patience import PATIENCE_S
 from wire.client import GrpcConnection, HttpAnswer, call_http
 from wire.config.test_config_attributes import SDK_DEFAULTS
@@ -27,7 +28,7 @@ from wire.config.test_config_copies_over_http import (
 )
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V2 = "/nacos/v2/cs/config"
 ROLLBACK = "/nacos/v3/admin/cs/history/rollback"
@@ -54,7 +55,7 @@ class Space(ConfigNamespace):
 
 
 @pytest.fixture
-def space(node: NodeProcess) -> Space:
+def space(node: NodeThread) -> Space:
     return Space(node)
 
 
@@ -77,7 +78,7 @@ def names_in(answer: HttpAnswer) -> list[str]:
     [(V1, {"delType": "ids"}), (f"{ADMIN}/batch", {}), (f"{CONSOLE}/batchDelete", {})],
     ids=["v1", "admin", "console"],
 )
-def test_removal_by_ids_stays_in_the_named_namespace(node: NodeProcess, path: str, query: dict[str, str]) -> None:
+def test_removal_by_ids_stays_in_the_named_namespace(node: NodeThread, path: str, query: dict[str, str]) -> None:
     named, other = ConfigNamespace(node, "a"), ConfigNamespace(node, "b")
     query = query | {"ids": f"{named.listed()[0]['id']},{other.listed()[0]['id']}"}
     for name in ("namespaceId", "tenant"):
@@ -92,7 +93,7 @@ def test_removal_by_ids_stays_in_the_named_namespace(node: NodeProcess, path: st
 
 
 @pytest.mark.parametrize("path", [V1, f"{ADMIN}/export", f"{CONSOLE}/export2"])
-def test_export_by_ids_stays_in_the_named_namespace(node: NodeProcess, path: str) -> None:
+def test_export_by_ids_stays_in_the_named_namespace(node: NodeThread, path: str) -> None:
     named, other = ConfigNamespace(node, "a"), ConfigNamespace(node, "b")
     ids = f"{named.listed()[0]['id']},{other.listed()[0]['id']}"
     assert names_in(named.export(path, ids=ids)) == ["G/a"]
@@ -102,7 +103,7 @@ def test_export_by_ids_stays_in_the_named_namespace(node: NodeProcess, path: str
 
 
 @pytest.mark.parametrize(("path", "name"), [(ADMIN, "sourceNamespaceId"), (CONSOLE, "namespaceId")])
-def test_clone_reads_only_the_named_namespace(node: NodeProcess, path: str, name: str) -> None:
+def test_clone_reads_only_the_named_namespace(node: NodeThread, path: str, name: str) -> None:
     named, other, target = ConfigNamespace(node, "a"), ConfigNamespace(node, "b"), ConfigNamespace(node)
     own, foreign = (clone_entry(path, each.listed()[0]) for each in (named, other))
     assert target.clone(path, [foreign], **{name: named.namespace}).json["code"] == 100005
@@ -161,7 +162,7 @@ def test_sdk_needs_its_plugin_for_an_encrypted_config(encrypted: Space, connecti
 
 
 def test_embedded_node_keeps_encryption_until_the_removal() -> None:
-    with nacos_core.testing.server() as server:
+    with stopped.server() as server:
         server.config.publish(NAME, SCRAMBLED, encrypted_data_key=KEY)
         with pytest.raises(InvalidParameter, match="remove the encrypted version first"):
             server.config.publish(NAME, PLAIN)
@@ -189,7 +190,7 @@ def test_plain_text_does_not_replace_an_encrypted_gray_release(space: Space) -> 
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_copies_do_not_overwrite_an_encrypted_config(node: NodeProcess, encrypted: Space, path: str) -> None:
+def test_copies_do_not_overwrite_an_encrypted_config(node: NodeThread, encrypted: Space, path: str) -> None:
     source = Space(node, "other")
     source.put(PLAIN)
     archive = source.export(f"{ADMIN}/export").content
@@ -230,7 +231,7 @@ def test_largest_accepted_content_is_readable_over_grpc(character: str, bytes_co
     count, rest_count = divmod(CONTENT_JSON_BYTES_MAX, bytes_count)
     content = character * count + "x" * rest_count
     with (
-        nacos_core.testing.server() as server,
+        stopped.server() as server,
         nacos_core.connect(server.address, request_timeout_seconds=PATIENCE_S) as client,
     ):
         with pytest.raises(InvalidParameter, match=f"over 10477568 bytes: it takes {CONTENT_JSON_BYTES_MAX + 1} bytes"):

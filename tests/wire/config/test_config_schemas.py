@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -11,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.cluster_process import wait_until
 from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
@@ -32,8 +34,8 @@ ENDLESS = json.dumps({"$ref": "#/$defs/0", "$defs": LEVELS | {"60": {"type": "in
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
-    with NodeProcess(tmp_path_factory.mktemp("schemas"), "--config-validation", "error") as running:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
+    with NodeThread(tmp_path_factory.mktemp("schemas"), "--config-validation", "error") as running:
         yield running
     assert "Traceback" not in running.errors
 
@@ -41,7 +43,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
 class Config:
     """A configuration with a unique data id."""
 
-    def __init__(self, node: NodeProcess) -> None:
+    def __init__(self, node: NodeThread) -> None:
         self.node = node
         self.data_id = phrases.unique("schema")
         self.name = f"{phrases.GROUP}/{self.data_id}"
@@ -68,7 +70,7 @@ class Config:
 
 
 @pytest.fixture
-def config(node: NodeProcess) -> Config:
+def config(node: NodeThread) -> Config:
     return Config(node)
 
 
@@ -94,7 +96,7 @@ def test_v2_and_v3_refuse_invalid_content_as_parameter_error(config: Config, pat
     assert config.published_content() == RIGHT
 
 
-def test_grpc_refuses_invalid_content_as_parameter_error(node: NodeProcess, config: Config) -> None:
+def test_grpc_refuses_invalid_content_as_parameter_error(node: NodeThread, config: Config) -> None:
     def publish(content: str, **more: str) -> Any:
         asked = phrases.config(config.data_id, content=content, additionMap={"type": "yaml"} | more)
         return connection.call("ConfigPublishRequest", asked).body
@@ -189,12 +191,12 @@ def test_rollback_restores_the_schema_of_that_version(config: Config) -> None:
 
 
 def test_rollback_to_invalid_content_is_refused(tmp_path: Path) -> None:
-    with NodeProcess(tmp_path, "--config-validation", "warn") as node:
+    with NodeThread(tmp_path, "--config-validation", "warn") as node:
         config = Config(node)
         for content in (WRONG, RIGHT):
             assert config.publish(content).json["data"] is True
         (newest, oldest) = config.events()
-        node.end()
+        node.stop()
         assert node.errors.count(config.schema_error(NO_INTEGER)) == 1, "its publication logged one warning"
         node.arguments = ["--config-validation", "error"]
         node.start()
@@ -215,7 +217,7 @@ def publish_to(space: ConfigNamespace, data_id: str, content: str, schema: str =
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clones_and_archives_contain_the_schema(node: NodeProcess, path: str) -> None:
+def test_clones_and_archives_contain_the_schema(node: NodeThread, path: str) -> None:
     source, cloned, imported = ConfigNamespace(node), ConfigNamespace(node), ConfigNamespace(node)
     publish_to(source, "a", RIGHT)
     copy_result(path, cloned.clone(path, [clone_entry(path, source.listed()[0])]))
@@ -228,7 +230,7 @@ def test_clones_and_archives_contain_the_schema(node: NodeProcess, path: str) ->
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_overwriting_clone_and_import_keep_the_schema(node: NodeProcess, path: str) -> None:
+def test_overwriting_clone_and_import_keep_the_schema(node: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(node), ConfigNamespace(node)
     publish_to(source, "a", WRONG, schema="")
     archive = source.export(path if path == V1 else f"{path}/export").content
@@ -244,8 +246,8 @@ def test_overwriting_clone_and_import_keep_the_schema(node: NodeProcess, path: s
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_with_one_invalid_config_publishes_nothing(node: NodeProcess, path: str, tmp_path: Path) -> None:
-    with NodeProcess(tmp_path) as lax:
+def test_import_with_one_invalid_config_publishes_nothing(node: NodeThread, path: str, tmp_path: Path) -> None:
+    with NodeThread(tmp_path) as lax:
         source, target = ConfigNamespace(lax), ConfigNamespace(node)
         publish_to(source, "a", RIGHT)
         publish_to(source, "b", WRONG)
@@ -256,36 +258,37 @@ def test_import_with_one_invalid_config_publishes_nothing(node: NodeProcess, pat
     assert target.listed() == []
 
 
-def test_endless_schema_check_does_not_block_others(node: NodeProcess, config: Config) -> None:
-    bystander = Config(node)
-    bystander.publish(NONE, "")
-
-    def count_answers_during_a_check() -> int:
-        answered_count = 0
-        with ThreadPoolExecutor(1) as threads:
+@pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
+def test_endless_schema_check_does_not_block_others(tmp_path: Path) -> None:
+    """The validation process is paused until the others have their answers."""
+    others = set(children(os.getpid()))
+    with NodeThread(tmp_path, "--config-validation", "error") as node, ThreadPoolExecutor(1) as threads:
+        config, bystander = Config(node), Config(node)
+        config.publish(RIGHT)
+        (child,) = set(children(os.getpid())) - others
+        bystander.publish(NONE, "")
+        os.kill(child, signal.SIGSTOP)
+        try:
             asking = threads.submit(config.publish, "1", ENDLESS)
-            while not asking.done():
+            for _ in range(10):
                 assert bystander.published_content() == NONE
                 assert bystander.ask("POST", ADMIN, content=NONE).json["data"] is True
-                answered_count += 1
-                time.sleep(0.005)
+            assert not asking.done()
+        finally:
+            os.kill(child, signal.SIGCONT)
         refused = asking.result()
         why = "cannot be checked against its schema: it takes more than 1 s of processor time"
         assert (refused.status, refused.json["data"]) == (400, f"the content of {config.name} {why}")
-        return answered_count
-
-    # A blocked node answers at most one request during a check. A busy machine only needs another attempt.
-    wait_until(lambda: count_answers_during_a_check() > 5, PATIENCE_S, lambda: "others wait for the check")
-    assert config.publish(RIGHT).json["data"] is True
+        assert config.publish(RIGHT).json["data"] is True
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
 def test_validation_process_ends_with_the_node(tmp_path: Path) -> None:
     for end in (NodeProcess.end, NodeProcess.kill):
         with NodeProcess(tmp_path, "--config-validation", "error") as node:
-            assert children(node) == []
+            assert children(node.process.pid) == []
             Config(node).publish(RIGHT)
-            (child,) = children(node)
+            (child,) = children(node.process.pid)
             end(node)
             until = time.monotonic() + PATIENCE_S
             while Path(f"/proc/{child}").exists():
@@ -293,6 +296,6 @@ def test_validation_process_ends_with_the_node(tmp_path: Path) -> None:
                 time.sleep(0.01)
 
 
-def children(node: NodeProcess) -> list[int]:
-    tasks = Path(f"/proc/{node.process.pid}/task").glob("*/children")
+def children(parent: int) -> list[int]:
+    tasks = Path(f"/proc/{parent}/task").glob("*/children")
     return [int(pid) for task in tasks for pid in task.read_text().split()]

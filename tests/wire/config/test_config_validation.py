@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from wire import phrases
 from wire.client import GrpcConnection, call_http
 from wire.config.test_config_copies_over_http import ADMIN, PATHS, V1, ConfigNamespace, clone_entry
@@ -21,19 +21,17 @@ DEEP = "it is nested too deeply"
 @pytest.fixture(scope="module")
 def stored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ConfigNamespace]:
     """Return a namespace of a strict node. Its contents were published while validation was off."""
-    with NodeProcess(tmp_path_factory.mktemp("validation")) as node:
+    with NodeThread(tmp_path_factory.mktemp("validation")) as node:
         space = ConfigNamespace(node)
         for type, content in BOMBS.items():
             for data_id, each in ((type, content), (type, "a = 1"), (f"{type}-now", content)):
                 form = {"dataId": data_id, "groupName": "G", "namespaceId": space.namespace, "type": type}
                 assert call_http(node.port, "POST", ADMIN, form=form | {"content": each}).status == 200
-        node.end()
+        node.stop()
         node.arguments = ["--config-validation", "error"]
         node.start()
-        pid = node.process.pid
         yield space
         assert call_http(node.port, "GET", "/nacos/v1/console/health/readiness").status == 200
-        assert node.process.pid == pid
         assert "Traceback" not in node.errors
 
 
@@ -85,7 +83,7 @@ def test_clone_is_refused_with_the_config_name(stored: ConfigNamespace, path: st
 def test_import_is_refused_with_the_config_name(
     stored: ConfigNamespace, path: str, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
-    with NodeProcess(tmp_path_factory.mktemp("lax")) as node:
+    with NodeThread(tmp_path_factory.mktemp("lax")) as node:
         source = ConfigNamespace(node)
         source.publish("a", BOMBS["yaml"])
         archive = source.export(f"{ADMIN}/export").content

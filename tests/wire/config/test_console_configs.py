@@ -12,7 +12,7 @@ from wire.client import GrpcConnection, call_http
 from wire.config.test_listeners_over_http import poll
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 CONSOLE = "/nacos/v3/console/cs"
 
@@ -21,18 +21,18 @@ def md5(text: str) -> str:
     return hashlib.md5(text.encode(), usedforsecurity=False).hexdigest()
 
 
-def get(node: NodeProcess, path: str, **fields: Any) -> Any:
+def get(node: NodeThread, path: str, **fields: Any) -> Any:
     answer = call_http(node.port, "GET", f"{CONSOLE}/{path}", fields)
     assert (answer.status, answer.json["code"]) == (200, 0), answer.text
     return answer.json["data"]
 
 
-def publish(node: NodeProcess, key: dict[str, str], content: str, **more: str) -> None:
+def publish(node: NodeThread, key: dict[str, str], content: str, **more: str) -> None:
     answer = call_http(node.port, "POST", f"{CONSOLE}/config", form=key | {"content": content} | more)
     assert answer.json["code"] == 0, answer.text
 
 
-def remove(node: NodeProcess, key: dict[str, str]) -> None:
+def remove(node: NodeThread, key: dict[str, str]) -> None:
     assert call_http(node.port, "DELETE", f"{CONSOLE}/config", key).json["code"] == 0
 
 
@@ -41,7 +41,7 @@ def new_key(namespace: str = "") -> dict[str, str]:
     return {"namespaceId": namespace or phrases.unique("of"), "groupName": phrases.GROUP, "dataId": name}
 
 
-def test_changes_have_both_versions(node: NodeProcess) -> None:
+def test_changes_have_both_versions(node: NodeThread) -> None:
     key = new_key()
     publish(node, key, "a", srcUser="ann", desc="first")
     publish(node, key, "b", srcUser="bob", desc="")
@@ -60,7 +60,7 @@ def test_changes_have_both_versions(node: NodeProcess) -> None:
     ]
 
 
-def test_removed_configurations_are_found_until_they_exist_again(node: NodeProcess) -> None:
+def test_removed_configurations_are_found_until_they_exist_again(node: NodeThread) -> None:
     namespace = phrases.unique("of")
     first, second = new_key(namespace), new_key(namespace)
     for key in (first, second):
@@ -76,7 +76,7 @@ def test_removed_configurations_are_found_until_they_exist_again(node: NodeProce
     assert [each["dataId"] for each in get(node, "history/changes", **query)["changes"]] == [second["dataId"]]
 
 
-def test_delivery_shows_the_version_of_each_client(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_delivery_shows_the_version_of_each_client(node: NodeThread, connection: GrpcConnection) -> None:
     key = new_key("public")
     name = key["dataId"]
     publish(node, key, "a")
@@ -84,8 +84,9 @@ def test_delivery_shows_the_version_of_each_client(node: NodeProcess, connection
     shown = get(node, "config/delivery", **key)
     (client,) = shown["clients"]
     assert (client["clientIp"], client["md5"], client["isBehind"]) == ("127.0.0.1", md5("a"), False)
-    publish(node, key, "b")
-    publish(node, key, "c")
+    for content in "bc":
+        node.advance(seconds=1)
+        publish(node, key, content)
     shown = get(node, "config/delivery", **key)
     (client,) = shown["clients"]
     assert (client["md5"], client["currentMd5"], client["isBehind"]) == (md5("a"), md5("c"), True)
@@ -98,7 +99,7 @@ def test_delivery_shows_the_version_of_each_client(node: NodeProcess, connection
     assert [(each["clientCount"], each["behindCount"]) for each in listed["items"]] == [(1, 1)]
 
 
-def test_delivery_includes_clients_that_poll(node: NodeProcess) -> None:
+def test_delivery_includes_clients_that_poll(node: NodeThread) -> None:
     key = new_key("public")
     publish(node, key, "a")
     waiting = poll(node, key["dataId"], md5("a"))
@@ -110,7 +111,7 @@ def test_delivery_includes_clients_that_poll(node: NodeProcess) -> None:
     assert get(node, "config/delivery", **key)["clients"] == []
 
 
-def test_planned_gray_release_shows_its_clients(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_planned_gray_release_shows_its_clients(node: NodeThread, connection: GrpcConnection) -> None:
     key = new_key("public")
     publish(node, key, "a")
     connection.call("ConfigBatchListenRequest", phrases.listen((key["dataId"], md5("a"))))
@@ -122,7 +123,7 @@ def test_planned_gray_release_shows_its_clients(node: NodeProcess, connection: G
     assert (client["currentMd5"], client["grayName"], client["isBehind"]) == (md5("b"), "beta", True)
 
 
-def test_gray_releases_of_a_namespace_are_listed(node: NodeProcess) -> None:
+def test_gray_releases_of_a_namespace_are_listed(node: NodeThread) -> None:
     key = new_key()
     publish(node, key, "a")
     publish(node, key, "b", grayPercent="20")
@@ -132,7 +133,7 @@ def test_gray_releases_of_a_namespace_are_listed(node: NodeProcess) -> None:
     assert (version["release"], version["version"]["content"]) == (release, "b")
 
 
-def test_contents_are_returned_in_parts(node: NodeProcess) -> None:
+def test_contents_are_returned_in_parts(node: NodeThread) -> None:
     namespace = phrases.unique("of")
     for number in range(201):
         key = {"namespaceId": namespace, "groupName": "g", "dataId": f"n{number:03}"}
@@ -145,7 +146,7 @@ def test_contents_are_returned_in_parts(node: NodeProcess) -> None:
     assert rest["configs"][0]["version"]["content"] == "port: 200"
 
 
-def test_import_is_previewed(node: NodeProcess) -> None:
+def test_import_is_previewed(node: NodeThread) -> None:
     names = ("equal", "changed", "new")
     for name in names[:2]:
         publish(node, {"namespaceId": "public", "groupName": "preview", "dataId": name}, "a", type="text")

@@ -11,7 +11,7 @@ import trio
 import nacos_core
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import wait_until
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import call_http
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def poll_outdated(node: NodeProcess, key: dict[str, str], held: str, ip: str = "10.6.0.1") -> None:
+def poll_outdated(node: NodeThread, key: dict[str, str], held: str, ip: str = "10.6.0.1") -> None:
     """Poll with an outdated md5, and wait until Delivery lists the client."""
     form = {"Listening-Configs": "\x02".join((key["dataId"], key["groupName"], held, key["namespaceId"])) + "\x01"}
     headers = {"Long-Pulling-Timeout": "30000", "X-Forwarded-For": ip}
@@ -33,7 +33,7 @@ def poll_outdated(node: NodeProcess, key: dict[str, str], held: str, ip: str = "
     wait_until(lambda: ip in addresses(), PATIENCE_S, lambda: f"Delivery lists only {addresses()}")
 
 
-def test_poll_with_an_old_md5_is_behind(node: NodeProcess) -> None:
+def test_poll_with_an_old_md5_is_behind(node: NodeThread) -> None:
     key = new_key()
     publish(node, key, "a")
     publish(node, key, "b")
@@ -50,7 +50,7 @@ def test_poll_with_an_old_md5_is_behind(node: NodeProcess) -> None:
     assert get(node, "config/delivery/list", namespaceId=key["namespaceId"], behind="true")["items"] == []
 
 
-def test_lists_of_all_namespaces_show_gray_releases(node: NodeProcess) -> None:
+def test_lists_of_all_namespaces_show_gray_releases(node: NodeThread) -> None:
     key = new_key()
     publish(node, key, "a")
     publish(node, key, "b", grayPercent="20")
@@ -62,7 +62,7 @@ def test_lists_of_all_namespaces_show_gray_releases(node: NodeProcess) -> None:
 
 
 def test_lists_of_all_namespaces_count_only_readable_configurations(tmp_path: Path) -> None:
-    with NodeProcess(
+    with NodeThread(
         tmp_path, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     ) as node:
         accounts = Accounts(node.port)
@@ -84,7 +84,7 @@ def test_lists_of_all_namespaces_count_only_readable_configurations(tmp_path: Pa
             assert [each["namespaceId"] for each in items] == ["dev"]
 
 
-def test_gray_release_is_listed_without_a_formal_version(node: NodeProcess) -> None:
+def test_gray_release_is_listed_without_a_formal_version(node: NodeThread) -> None:
     key = new_key()
     publish(node, key, "b", grayPercent="20")
     assert [each["dataId"] for each in get(node, "config/gray/all", namespaceId=key["namespaceId"])] == [key["dataId"]]
@@ -104,7 +104,7 @@ def test_gray_release_is_listed_without_a_formal_version(node: NodeProcess) -> N
     ids=["untouched", "changed", "then described", "then widened", "only described", "changed back", "equal"],
 )
 def test_gray_release_names_a_later_change_of_the_formal_content(
-    node: NodeProcess, steps: list[tuple[str, dict[str, str]]], author: str | None
+    node: NodeThread, steps: list[tuple[str, dict[str, str]]], author: str | None
 ) -> None:
     key = new_key()
     publish(node, key, "earlier")

@@ -8,16 +8,15 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import trio
 
-import nacos_core.testing
 from nacos_core.errors import NotReady
 from nacos_core.features.config.commands import PublishGray, RemoveConfig, RemoveGray
 from nacos_core.features.config.gray import parse_terms
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.replication.commands import encode
 from nacos_core.replication.proposals import Proposer
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import CONFIG, KEY, Team, id_of
-from support.timed_node import TimedNode
 from wire import phrases
 from wire.client import GrpcConnection, call_http
 from wire.config.test_gray_releases import ADMIN, CONSOLE, DONE, INSIDE, V1, V2, Config, changed, query
@@ -33,14 +32,14 @@ HISTORY = "/nacos/v3/admin/cs/history"
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
-    with nacos_core.testing.server() as running:
+    with stopped.server() as running:
         yield running
 
 
 @pytest.fixture
 def config(server: Server) -> Config:
     """Return a configuration with releases of three kinds."""
-    config = Config(TimedNode(server))
+    config = Config(server)
     config.publish_with_beta("experiment")
     assert config.publish("tagged", tag="t1").json == config.publish("share", grayPercent="0").json == DONE
     return config
@@ -69,12 +68,12 @@ def remove_over_grpc(config: Config) -> None:
 
 
 def remove_embedded(config: Config) -> None:
-    server = config.node.server
+    server = config.node
     assert server._background.wait_for(server._running.node.config.remove(config.data_id))
 
 
 def remove_as_0_2_0(config: Config) -> None:
-    server = config.node.server
+    server = config.node
     command = RemoveConfig("public", phrases.GROUP, config.data_id)
     raft = server._running.node._raft
     past_all_steps = Proposer(raft, lambda command, complete: raft.propose(encode(command), complete))
@@ -131,7 +130,7 @@ def test_event_of_a_release_has_its_name_in_the_further_attributes(config: Confi
 
 
 def test_undo_of_a_creation_ends_the_releases(server: Server) -> None:
-    config = Config(TimedNode(server))
+    config = Config(server)
     id = apply(config, "publish", content="formal")
     config.publish("experiment", betaIps=INSIDE)
     assert config.ask("POST", f"{APPLY}/undo", id=id).status == 200
@@ -166,7 +165,7 @@ def test_second_removal_ends_the_orphans(config: Config) -> None:
 
 def test_creation_keeps_releases_published_after_the_removal(config: Config) -> None:
     remove_as_0_2_0(config)
-    config.node.server.advance(seconds=1)
+    config.node.advance(seconds=1)
     config.publish("experiment", betaIps=INSIDE)
     config.publish("another", tag="t1")
     config.publish("new")
@@ -174,7 +173,7 @@ def test_creation_keeps_releases_published_after_the_removal(config: Config) -> 
 
 
 def test_removal_keeps_a_release_that_follows_it_in_the_same_batch(config: Config) -> None:
-    server, key = config.node.server, ("public", phrases.GROUP, config.data_id)
+    server, key = config.node, ("public", phrases.GROUP, config.data_id)
     terms = parse_terms("", "t1", {}.get)
     assert terms is not None
 
@@ -189,7 +188,7 @@ def test_removal_keeps_a_release_that_follows_it_in_the_same_batch(config: Confi
 
 
 def test_release_that_cannot_be_ended_is_reported(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
-    versions = config.node.server._running.node._context.own(Versions)
+    versions = config.node._running.node._context.own(Versions)
     admit = versions.encode
 
     def refuse_endings(command: Any) -> bytes:
@@ -204,18 +203,18 @@ def test_release_that_cannot_be_ended_is_reported(config: Config, monkeypatch: p
 
 
 def test_removal_through_a_follower_ends_the_releases_on_all_members() -> None:
-    with nacos_core.testing.cluster() as cluster:
-        config = Config(TimedNode(cluster[(cluster.leader() + 1) % 3]))
+    with stopped.cluster() as cluster:
+        config = Config(cluster[(cluster.leader() + 1) % 3])
         config.publish_with_beta()
         assert config.ask("DELETE", ADMIN).json == DONE
         for number in range(3):
-            config.node = TimedNode(cluster[number])
+            config.node = cluster[number]
             assert config.read(INSIDE).status == 404
 
 
 def test_approved_removal_ends_the_releases_that_its_request_names() -> None:
-    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as running:
-        team = Team(TimedNode(running).port)
+    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as running:
+        team = Team(running.port)
         team.force("threads: 9\n", betaIps=INSIDE)
         opened = team.ann.publish("threads: 2\n", review="open", changeMessage="fix")
         assert "the clients of 1 gray release will not get the change" in opened.json["message"]
@@ -243,5 +242,5 @@ def test_previous_version_is_never_a_gray_release(config: Config, path: str) -> 
 
 
 def test_missing_configuration_has_an_empty_detail_in_v1(server: Server) -> None:
-    answer = Config(TimedNode(server)).ask("GET", V1, show="all")
+    answer = Config(server).ask("GET", V1, show="all")
     assert (answer.status, answer.text) == (200, "")

@@ -22,8 +22,7 @@ from wire.config.test_config_over_http import LongPoll
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.node_process import NodeProcess
-    from support.timed_node import TimedNode
+    from support.node_thread import NodeThread
 
 V1 = phrases.V1_CONFIG
 V2 = "/nacos/v2/cs/config"
@@ -37,7 +36,7 @@ INSIDE, OUTSIDE = "10.0.0.1", "10.0.0.2"
 class Config:
     """A configuration with a unique data id."""
 
-    def __init__(self, node: NodeProcess | TimedNode) -> None:
+    def __init__(self, node: NodeThread) -> None:
         self.node = node
         self.data_id = phrases.unique("gray")
 
@@ -64,16 +63,16 @@ class Config:
 
 
 @pytest.fixture
-def config(node: NodeProcess) -> Config:
+def config(node: NodeThread) -> Config:
     return Config(node)
 
 
 @pytest.fixture
-def connect(node: NodeProcess) -> Iterator[Callable[..., GrpcConnection]]:
+def connect(node: NodeThread) -> Iterator[Callable[..., GrpcConnection]]:
     """Return a function that connects a gRPC client with its own address and labels."""
     opened: list[GrpcConnection] = []
 
-    def open_one(ip: str, to: NodeProcess | TimedNode = node, /, **labels: str) -> GrpcConnection:
+    def open_one(ip: str, to: NodeThread = node, /, **labels: str) -> GrpcConnection:
         connection = GrpcConnection(to.grpc_port)
         opened.append(connection)
         connection.set_up(labels={"source": "sdk"} | labels, client_ip=ip)
@@ -216,11 +215,11 @@ def test_percentage_release_is_stable_and_grows(config: Config) -> None:
 
 
 def test_grpc_listener_is_notified_of_its_own_version(
-    timed_node: TimedNode, connect: Callable[..., GrpcConnection]
+    new_node: NodeThread, connect: Callable[..., GrpcConnection]
 ) -> None:
-    config = Config(timed_node)
+    config = Config(new_node)
     config.publish("formal")
-    inside, outside = connect(INSIDE, timed_node), connect(OUTSIDE, timed_node)
+    inside, outside = connect(INSIDE, new_node), connect(OUTSIDE, new_node)
 
     def listen_again() -> None:
         for connection in (inside, outside):
@@ -229,7 +228,7 @@ def test_grpc_listener_is_notified_of_its_own_version(
     def expect(change: HttpAnswer, notified: GrpcConnection, other: GrpcConnection) -> None:
         assert change.status == 200
         notified.wait_push("ConfigChangeNotifyRequest", where=lambda body: body["dataId"] == config.data_id)
-        timed_node.deliver_pushes(other)
+        new_node.deliver_pushes(other)
         assert other.pushes == []
         listen_again()
 

@@ -12,7 +12,7 @@ from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V1 = "/nacos/v1/cs/history"
 V2 = "/nacos/v2/cs/history"
@@ -29,7 +29,7 @@ NAMES_V3_WHOLE = NAMES_V3 | {"content", "encryptedDataKey", "grayName", "extInfo
 class Config:
     """A configuration with a unique data id that has been inserted, updated and removed."""
 
-    def __init__(self, node: NodeProcess, namespace: str = "") -> None:
+    def __init__(self, node: NodeThread, namespace: str = "") -> None:
         self.node = node
         self.data_id = phrases.unique("history")
         self.namespace = namespace
@@ -62,7 +62,7 @@ class Config:
 
 
 @pytest.fixture(scope="module")
-def config(node: NodeProcess) -> Config:
+def config(node: NodeThread) -> Config:
     return Config(node)
 
 
@@ -108,7 +108,7 @@ def test_previous_event_is_found_by_id(config: Config) -> None:
     assert config.v1(f"{V1}/previous", id=oldest).status == 404
 
 
-def test_previous_event_is_found_by_config_id(node: NodeProcess) -> None:
+def test_previous_event_is_found_by_config_id(node: NodeThread) -> None:
     config = Config(node)
     config.publish("3")
     config.publish("4")
@@ -156,7 +156,7 @@ def test_v2_event_detail_contains_both_versions(config: Config) -> None:
     assert "content" not in updated
 
 
-def test_configurations_of_a_namespace_are_listed(node: NodeProcess) -> None:
+def test_configurations_of_a_namespace_are_listed(node: NodeThread) -> None:
     namespace = phrases.unique("ns")
     configs = [Config(node, namespace) for _ in range(3)]
     for config in configs[:2]:
@@ -177,7 +177,7 @@ def test_configurations_of_a_namespace_are_listed(node: NodeProcess) -> None:
     assert call_http(node.port, "GET", f"{V1}/configs", {"tenant": phrases.unique("none")}).json == []
 
 
-def test_history_contains_the_address_of_grpc_clients(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_history_contains_the_address_of_grpc_clients(node: NodeThread, connection: GrpcConnection) -> None:
     data_id = phrases.unique("history")
     assert connection.call("ConfigPublishRequest", phrases.config(data_id, content="1")).body["resultCode"] == 200
     assert connection.call("ConfigRemoveRequest", phrases.config(data_id)).body["resultCode"] == 200
@@ -186,7 +186,7 @@ def test_history_contains_the_address_of_grpc_clients(node: NodeProcess, connect
     assert [(item["opType"], item["srcIp"]) for item in items] == [("D", "127.0.0.1"), ("I", "127.0.0.1")]
 
 
-def test_config_without_history_has_an_empty_page(node: NodeProcess) -> None:
+def test_config_without_history_has_an_empty_page(node: NodeThread) -> None:
     key = {"dataId": phrases.unique("none"), "groupName": phrases.GROUP}
     page = call_http(node.port, "GET", f"{V3[0]}/list", key).json["data"]
     assert page == {"totalCount": 0, "pageNumber": 1, "pagesAvailable": 0, "pageItems": []}
@@ -205,7 +205,7 @@ def test_unknown_event_id_is_not_found(config: Config) -> None:
         assert (answer.status, answer.json["code"], answer.json["data"]) == (404, 20004, text)
 
 
-def test_event_of_another_config_is_refused(config: Config, node: NodeProcess) -> None:
+def test_event_of_another_config_is_refused(config: Config, node: NodeThread) -> None:
     other = Config(node)
     newest = config.ids()[0]
     answer = other.v1(nid=newest)
@@ -239,7 +239,7 @@ SYNONYMS |= dict.fromkeys(("nid", "id"), ("nid", "id"))
 
 
 @pytest.mark.parametrize(("path", "name"), MISSING)
-def test_missing_parameter_is_named(node: NodeProcess, path: str, name: str) -> None:
+def test_missing_parameter_is_named(node: NodeThread, path: str, name: str) -> None:
     path, _, search = path.partition("?")
     left_out = SYNONYMS.get(name, (name,))
     query = {key: value for key, value in KEY.items() if key not in left_out} | (
@@ -256,7 +256,7 @@ def test_missing_parameter_is_named(node: NodeProcess, path: str, name: str) -> 
 
 
 @pytest.mark.parametrize("value", ["x", "-1", "1.5", "9223372036854775808", "9" * 5000, "²", "", "\0"])
-def test_invalid_numbers_are_refused(node: NodeProcess, value: str) -> None:
+def test_invalid_numbers_are_refused(node: NodeThread, value: str) -> None:
     for path, name in ((V1, "nid"), (V2, "nid"), (V3[0], "nid"), (f"{V3[1]}/previous", "id")):
         assert call_http(node.port, "GET", path, KEY | {name: value}).status == 400
     for name in ("pageNo", "pageSize"):
@@ -265,14 +265,14 @@ def test_invalid_numbers_are_refused(node: NodeProcess, value: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["pageNo", "pageSize"])
-def test_page_numbers_and_sizes_start_at_one(node: NodeProcess, name: str) -> None:
+def test_page_numbers_and_sizes_start_at_one(node: NodeThread, name: str) -> None:
     answer = call_http(node.port, "GET", f"{V3[0]}/list", KEY | {name: 0})
     text = f"Required parameter '{name}' should be positive integer, current is 0"
     assert (answer.status, answer.json["code"], answer.json["data"]) == (400, 20002, text)
 
 
 @pytest.mark.parametrize("path", [V1, f"{V1}/previous", f"{V2}/list", V3[0], f"{V3[1]}/list"])
-def test_invalid_names_are_refused(node: NodeProcess, path: str) -> None:
+def test_invalid_names_are_refused(node: NodeThread, path: str) -> None:
     for name, changed in (("dataId", "dataId"), ("group", "group"), ("group", "groupName")):
         answer = call_http(node.port, "GET", path, KEY | {changed: "a b?"})
         is_asked = changed != ("group" if "/v3/" in path else "groupName")
@@ -287,7 +287,7 @@ def test_invalid_names_are_refused(node: NodeProcess, path: str) -> None:
             assert answer.status != 400
 
 
-def test_invalid_namespace_is_refused(node: NodeProcess) -> None:
+def test_invalid_namespace_is_refused(node: NodeThread) -> None:
     for path, name in ((f"{V1}/configs", "tenant"), (f"{V3[0]}/configs", "namespaceId")):
         for namespace in ("a b", "n\u00e9"):
             answer = call_http(node.port, "GET", path, {name: namespace})
@@ -296,13 +296,13 @@ def test_invalid_namespace_is_refused(node: NodeProcess) -> None:
             assert text.startswith("Param 'namespaceId/tenant' is illegal")
 
 
-def test_history_endpoints_refuse_post(node: NodeProcess) -> None:
+def test_history_endpoints_refuse_post(node: NodeThread) -> None:
     for path in (V1, f"{V2}/list", *V3):
         answer = call_http(node.port, "POST", path, form=KEY)
         assert (answer.status, answer.headers["allow"]) == (405, "GET, HEAD, OPTIONS")
 
 
-def test_rollback_restores_the_version_of_an_event(node: NodeProcess) -> None:
+def test_rollback_restores_the_version_of_an_event(node: NodeThread) -> None:
     config = Config(node)
     removed, updated, inserted = config.ids()
 
@@ -326,7 +326,7 @@ def test_rollback_restores_the_version_of_an_event(node: NodeProcess) -> None:
     assert [item["srcUser"] for item in listed][:3] == ["dan", None, "dan"]
 
 
-def test_rollback_notifies_listeners(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_rollback_notifies_listeners(node: NodeThread, connection: GrpcConnection) -> None:
     config = Config(node)
     connection.call("ConfigBatchListenRequest", phrases.listen((config.data_id, "")))
     form = {"dataId": config.data_id, "groupName": phrases.GROUP, "nid": config.ids()[0]}
@@ -334,7 +334,7 @@ def test_rollback_notifies_listeners(node: NodeProcess, connection: GrpcConnecti
     connection.wait_push("ConfigChangeNotifyRequest", where=lambda body: body["dataId"] == config.data_id)
 
 
-def test_events_are_compared(node: NodeProcess) -> None:
+def test_events_are_compared(node: NodeThread) -> None:
     config = Config(node)
     config.publish("a\n2\nb\n")
     config.publish("a\n3\nb\n")
@@ -350,7 +350,7 @@ def test_events_are_compared(node: NodeProcess) -> None:
         assert config.v3(f"{path}/diff", **{"from": newest, "to": newest}).json["data"] == ""
 
 
-def test_invalid_events_for_diff_and_rollback_are_refused(config: Config, node: NodeProcess) -> None:
+def test_invalid_events_for_diff_and_rollback_are_refused(config: Config, node: NodeThread) -> None:
     other = Config(node)
     for nid, status in (("x", 400), ("", 400), (2**63 - 1, 404), (other.ids()[0], 403)):
         form = {"dataId": config.data_id, "groupName": phrases.GROUP, "nid": nid}
@@ -360,7 +360,7 @@ def test_invalid_events_for_diff_and_rollback_are_refused(config: Config, node: 
             assert config.v3(f"{V3[0]}/diff", **{"from": config.ids()[0], "to": nid}).status == status
 
 
-def test_rollback_of_a_gray_event_is_refused(node: NodeProcess) -> None:
+def test_rollback_of_a_gray_event_is_refused(node: NodeThread) -> None:
     config = Config(node)
     config.publish("3", tag="new")
     form = {"dataId": config.data_id, "groupName": phrases.GROUP, "nid": config.ids()[0]}

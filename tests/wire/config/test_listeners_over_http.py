@@ -14,7 +14,7 @@ from wire import phrases
 from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 ADMIN = "/nacos/v3/admin/cs"
 CONSOLE = "/nacos/v3/console/cs"
@@ -26,18 +26,18 @@ def md5(text: str) -> str:
     return hashlib.md5(text.encode(), usedforsecurity=False).hexdigest()
 
 
-def publish(node: NodeProcess, data_id: str, content: str) -> None:
+def publish(node: NodeThread, data_id: str, content: str) -> None:
     form = {"dataId": data_id, "group": phrases.GROUP, "content": content}
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
 
 
-def get(node: NodeProcess, path: str, **fields: Any) -> Any:
+def get(node: NodeThread, path: str, **fields: Any) -> Any:
     answer = call_http(node.port, "GET", path, fields)
     assert (answer.status, answer.json["code"]) == (200, 0), answer.text
     return answer.json["data"]
 
 
-def poll(node: NodeProcess, data_id: str, held: str) -> threading.Thread:
+def poll(node: NodeThread, data_id: str, held: str) -> threading.Thread:
     entry = f"{data_id}\x02{phrases.GROUP}\x02{held}\x01"
     form = {"Listening-Configs": entry}
     thread = threading.Thread(
@@ -56,7 +56,7 @@ def poll(node: NodeProcess, data_id: str, held: str) -> threading.Thread:
 
 
 @pytest.mark.parametrize("path", [f"{ADMIN}/config/listener", f"{CONSOLE}/config/listener"])
-def test_listeners_are_listed_with_their_md5(node: NodeProcess, connection: GrpcConnection, path: str) -> None:
+def test_listeners_are_listed_with_their_md5(node: NodeThread, connection: GrpcConnection, path: str) -> None:
     data_id = phrases.unique("listened")
     publish(node, data_id, "a")
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, md5("a"))))
@@ -76,7 +76,7 @@ def test_listeners_are_listed_with_their_md5(node: NodeProcess, connection: Grpc
 
 
 @pytest.mark.parametrize("path", [f"{ADMIN}/listener", f"{CONSOLE}/config/listener/ip"])
-def test_configurations_of_a_grpc_listener_are_listed(node: NodeProcess, connection: GrpcConnection, path: str) -> None:
+def test_configurations_of_a_grpc_listener_are_listed(node: NodeThread, connection: GrpcConnection, path: str) -> None:
     data_id, other = phrases.unique("a"), phrases.unique("b")
     connection.call("ConfigBatchListenRequest", phrases.listen((data_id, "")))
     connection.call("ConfigBatchListenRequest", phrases.listen((other, "x"), tenant="far"))
@@ -91,7 +91,7 @@ def test_configurations_of_a_grpc_listener_are_listed(node: NodeProcess, connect
     assert get(node, path, ip="10.5.0.1")["listenersStatus"] == {}
 
 
-def test_configurations_of_a_long_poll_are_listed(node: NodeProcess) -> None:
+def test_configurations_of_a_long_poll_are_listed(node: NodeThread) -> None:
     data_id = phrases.unique("polled")
     hanging = poll(node, data_id, "")
     held = {f"{data_id}+{phrases.GROUP}+public": ""}
@@ -102,7 +102,7 @@ def test_configurations_of_a_long_poll_are_listed(node: NodeProcess) -> None:
     hanging.join()
 
 
-def test_missing_and_invalid_parameters_are_refused(node: NodeProcess) -> None:
+def test_missing_and_invalid_parameters_are_refused(node: NodeThread) -> None:
     for path in (f"{ADMIN}/config/listener", f"{CONSOLE}/config/listener"):
         assert call_http(node.port, "GET", path, {"dataId": "a"}).json["code"] == 10000
         refused = call_http(node.port, "GET", path, {"dataId": "a b", "groupName": "g"})

@@ -11,7 +11,7 @@ from nacos_core import Settings
 from nacos_core.errors import ConfigRefused
 from nacos_core.node import run_node
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.reviews import CONFIG, KEY, Team, User, upload_of
 from wire import phrases
 from wire.client import GrpcConnection
@@ -29,7 +29,7 @@ OLD_KEY = {"tenant": "prod", "namespaceId": "prod", "group": "G", "dataId": "a.y
 @pytest.fixture(scope="module")
 def team(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Team]:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path_factory.mktemp("masks"), "--auth", "on", environment=environment) as node:
+    with NodeThread(tmp_path_factory.mktemp("masks"), "--auth", "on", environment=environment) as node:
         team = Team(node.port)
         team.admin.do("DELETE", "/nacos/v3/admin/review/protection", namespaceId="prod")
         assert team.admin.publish(STORED, type="yaml").status == 200

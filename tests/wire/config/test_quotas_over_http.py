@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 from wire.config.test_config_copies_over_http import PATHS, ConfigNamespace, clone_entry, copy_result
@@ -26,16 +26,16 @@ DONE = {"code": 0, "message": "success", "data": True}
 
 
 @pytest.fixture(scope="module")
-def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     """Start a node with a quota of three configurations per namespace and 20 bytes per configuration."""
     folder = tmp_path_factory.mktemp("quotas")
     settings = ("--config-quota", "on", "--config-quota-namespace", "3", "--config-quota-bytes", "20")
-    with NodeProcess(folder, *settings) as running:
+    with NodeThread(folder, *settings) as running:
         yield running
     assert "Traceback" not in running.errors
 
 
-def fill(node: NodeProcess) -> str:
+def fill(node: NodeThread) -> str:
     """Create a namespace that has reached its quota."""
     space = ConfigNamespace(node)
     for data_id in ("a", "b", "c"):
@@ -43,20 +43,20 @@ def fill(node: NodeProcess) -> str:
     return space.namespace
 
 
-def publish(node: NodeProcess, path: str, namespace: str, data_id: str, content: str = "1") -> HttpAnswer:
+def publish(node: NodeThread, path: str, namespace: str, data_id: str, content: str = "1") -> HttpAnswer:
     namespace_field = "tenant" if path == V1 else "namespaceId"
     group = "groupName" if path == V3 else "group"
     form = {"dataId": data_id, group: "G", namespace_field: namespace, "content": content}
     return call_http(node.port, "POST", path, form=form)
 
 
-def capacity(node: NodeProcess, **query: str) -> dict[str, Any]:
+def capacity(node: NodeThread, **query: str) -> dict[str, Any]:
     shown: dict[str, Any] = call_http(node.port, "GET", CAPACITY, query).json["data"]
     return shown
 
 
 @pytest.mark.parametrize("path", [V2, V3])
-def test_exceeded_quota_is_refused_with_its_code(strict: NodeProcess, path: str) -> None:
+def test_exceeded_quota_is_refused_with_its_code(strict: NodeThread, path: str) -> None:
     namespace = fill(strict)
     answer = publish(strict, path, namespace, "d")
     text = f"namespace '{namespace}' has 3 configurations, and its quota is 3"
@@ -75,7 +75,7 @@ def test_exceeded_quota_is_refused_with_its_code(strict: NodeProcess, path: str)
     assert (answer.status, answer.json) == (400, {"code": 5032, "message": "group is over its quota", "data": text})
 
 
-def test_v1_quota_error_is_a_text(strict: NodeProcess) -> None:
+def test_v1_quota_error_is_a_text(strict: NodeThread) -> None:
     namespace = fill(strict)
     answer = publish(strict, V1, namespace, "d")
     text = f"caused: errCode: 5033, errMsg: namespace '{namespace}' has 3 configurations, and its quota is 3;"
@@ -83,7 +83,7 @@ def test_v1_quota_error_is_a_text(strict: NodeProcess) -> None:
     assert publish(strict, V1, namespace, "a", "2").text == "true"
 
 
-def test_grpc_quota_error_has_the_quota_code(strict: NodeProcess) -> None:
+def test_grpc_quota_error_has_the_quota_code(strict: NodeThread) -> None:
     namespace = fill(strict)
     with GrpcConnection(strict.grpc_port) as connection:
         connection.set_up()
@@ -96,7 +96,7 @@ def test_grpc_quota_error_has_the_quota_code(strict: NodeProcess) -> None:
         assert connection.call("ConfigPublishRequest", fields | {"dataId": "a"}).body["success"]
 
 
-def test_promotion_and_rollback_respect_the_quota(strict: NodeProcess) -> None:
+def test_promotion_and_rollback_respect_the_quota(strict: NodeThread) -> None:
     namespace = fill(strict)
     over = {"code": 5033, "message": "namespace is over its quota"}
     over["data"] = f"namespace '{namespace}' has 3 configurations, and its quota is 3"
@@ -120,7 +120,7 @@ def test_promotion_and_rollback_respect_the_quota(strict: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clone_lists_the_configs_over_the_quota(strict: NodeProcess, path: str) -> None:
+def test_clone_lists_the_configs_over_the_quota(strict: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(strict), ConfigNamespace(strict)
     for data_id in ("a", "b", "c"):
         source.publish(data_id, "1")
@@ -137,7 +137,7 @@ def test_clone_lists_the_configs_over_the_quota(strict: NodeProcess, path: str) 
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_over_the_quota_follows_its_policy(strict: NodeProcess, path: str) -> None:
+def test_import_over_the_quota_follows_its_policy(strict: NodeThread, path: str) -> None:
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
         for data_id in ("a", "b", "c", "large", "d"):
@@ -154,7 +154,7 @@ def test_import_over_the_quota_follows_its_policy(strict: NodeProcess, path: str
 
 @pytest.mark.parametrize("policy", ["ABORT", "SKIP"])
 @pytest.mark.parametrize("path", PATHS)
-def test_import_reports_failed_and_skipped_configs(strict: NodeProcess, path: str, policy: str) -> None:
+def test_import_reports_failed_and_skipped_configs(strict: NodeThread, path: str, policy: str) -> None:
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
         for data_id in ("a", "b", "c"):
@@ -170,7 +170,7 @@ def test_import_reports_failed_and_skipped_configs(strict: NodeProcess, path: st
         assert copied == {"succCount": 2, "skipCount": 1, "skipData": [b]}
 
 
-def test_quota_and_usage_are_read_and_set(strict: NodeProcess) -> None:
+def test_quota_and_usage_are_read_and_set(strict: NodeThread) -> None:
     namespace = fill(strict)
     shown = {"namespaceId": namespace, "groupName": None, "quota": 3, "usage": 3, "maxSize": 20}
     shown |= {"maxAggrCount": 0, "maxAggrSize": 0, "enforced": True}
@@ -189,7 +189,7 @@ def test_quota_and_usage_are_read_and_set(strict: NodeProcess) -> None:
     assert publish(strict, V3, namespace, "d", "2").json == DONE, "updates are allowed above the quota"
 
 
-def test_v1_capacity_api_uses_v1_names(strict: NodeProcess) -> None:
+def test_v1_capacity_api_uses_v1_names(strict: NodeThread) -> None:
     namespace = fill(strict)
     answer = call_http(strict.port, "POST", CAPACITY_V1, form={"tenant": namespace, "group": "G", "quota": "9"})
     assert answer.json == {"code": 200, "message": None, "data": True}
@@ -201,7 +201,7 @@ def test_v1_capacity_api_uses_v1_names(strict: NodeProcess) -> None:
 
 def test_cluster_quota_is_shown_and_enforced(tmp_path: Any) -> None:
     settings = ("--config-quota", "on", "--config-quota-cluster", "2")
-    with NodeProcess(tmp_path, *settings) as node:
+    with NodeThread(tmp_path, *settings) as node:
         for namespace in ("one", "two"):
             assert publish(node, V3, namespace, "a").json == DONE
         answer = publish(node, V3, "three", "a")
@@ -216,11 +216,11 @@ def test_cluster_quota_is_shown_and_enforced(tmp_path: Any) -> None:
 
 
 def test_quotas_survive_a_restart_and_can_be_disabled(tmp_path: Any) -> None:
-    with NodeProcess(tmp_path, "--config-quota", "on") as node:
+    with NodeThread(tmp_path, "--config-quota", "on") as node:
         call_http(node.port, "POST", CAPACITY, form={"namespaceId": "dev", "quota": "1"})
         assert publish(node, V3, "dev", "a").json == DONE
         assert publish(node, V3, "dev", "b").json["code"] == 5033
-        node.kill()
+        node.stop()
         node.start()
         assert publish(node, V3, "dev", "b").json["code"] == 5033
         node.stop()
@@ -232,7 +232,7 @@ def test_quotas_survive_a_restart_and_can_be_disabled(tmp_path: Any) -> None:
 
 
 @pytest.mark.parametrize("path", [CAPACITY_V1, CAPACITY])
-def test_invalid_quotas_are_refused(strict: NodeProcess, path: str) -> None:
+def test_invalid_quotas_are_refused(strict: NodeThread, path: str) -> None:
     namespace_field = "tenant" if path == CAPACITY_V1 else "namespaceId"
     for form, words in (
         ({"quota": "1"}, "the quota of the cluster is a setting"),
@@ -251,7 +251,7 @@ def test_invalid_quotas_are_refused(strict: NodeProcess, path: str) -> None:
     assert call_http(strict.port, "GET", path, {namespace_field: "a b?"}).status == 400
 
 
-def test_quotas_are_not_enforced_by_default(node: NodeProcess) -> None:
+def test_quotas_are_not_enforced_by_default(node: NodeThread) -> None:
     space = ConfigNamespace(node)
     call_http(node.port, "POST", CAPACITY, form={"namespaceId": space.namespace, "quota": "1", "maxSize": "1"})
     for data_id in ("a", "b"):

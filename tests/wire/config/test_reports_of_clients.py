@@ -16,13 +16,13 @@ from wire.config.test_console_configs import get, md5, new_key, publish
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 REPORT = "/nacos/v3/client/cs/config/report"
 IP = "10.7.0.1"
 
 
-def report(node: NodeProcess, key: dict[str, str], content: str, outcome: str, **more: str) -> HttpAnswer:
+def report(node: NodeThread, key: dict[str, str], content: str, outcome: str, **more: str) -> HttpAnswer:
     return call_http(node.port, "POST", REPORT, form=key | {"md5": md5(content), "outcome": outcome, "ip": IP} | more)
 
 
@@ -30,7 +30,7 @@ def listen(client: GrpcConnection, key: dict[str, str], content: str) -> None:
     client.call("ConfigBatchListenRequest", phrases.listen((key["dataId"], md5(content))))
 
 
-def count(node: NodeProcess, key: dict[str, str]) -> tuple[int, int, int] | None:
+def count(node: NodeThread, key: dict[str, str]) -> tuple[int, int, int] | None:
     """Return the numbers of listeners, of applied and of rejected ones; None unless both endpoints agree."""
     items = get(node, "config/delivery/list", **key)["items"]
     shown = get(node, "config/delivery", **key)
@@ -40,7 +40,7 @@ def count(node: NodeProcess, key: dict[str, str]) -> tuple[int, int, int] | None
     return counts if listed == [counts] else None
 
 
-def test_report_counts_for_one_listener_at_its_address(node: NodeProcess) -> None:
+def test_report_counts_for_one_listener_at_its_address(node: NodeThread) -> None:
     key = new_key("public")
     publish(node, key, "a")
     with GrpcConnection(node.grpc_port) as first, GrpcConnection(node.grpc_port) as second:
@@ -59,7 +59,7 @@ def test_report_counts_for_one_listener_at_its_address(node: NodeProcess) -> Non
         assert count(node, key) == (2, 0, 0)
 
 
-def test_rejection_without_a_listener_is_listed_with_a_bounded_reason(node: NodeProcess) -> None:
+def test_rejection_without_a_listener_is_listed_with_a_bounded_reason(node: NodeThread) -> None:
     key = new_key()
     publish(node, key, "a")
     assert report(node, key, "a", "rejected", reason="x\n" * 5000, appName="orders").json["data"] is True
@@ -72,12 +72,12 @@ def test_rejection_without_a_listener_is_listed_with_a_bounded_reason(node: Node
     ("fields", "message"),
     [({"md5": ""}, "md5"), ({"md5": "abc"}, "32 hexadecimal digits"), ({"outcome": "ok"}, "applied or rejected")],
 )
-def test_invalid_report_is_refused(node: NodeProcess, fields: dict[str, str], message: str) -> None:
+def test_invalid_report_is_refused(node: NodeThread, fields: dict[str, str], message: str) -> None:
     answer = call_http(node.port, "POST", REPORT, form=new_key() | {"md5": md5("a"), "outcome": "applied"} | fields)
     assert (answer.status, message in answer.text) == (400, True)
 
 
-def test_grpc_request_with_too_many_reports_is_refused(node: NodeProcess) -> None:
+def test_grpc_request_with_too_many_reports_is_refused(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as client:
         client.set_up()
         reports = [{"dataId": "a", "group": "G", "md5": md5("a"), "outcome": "applied"}] * 101

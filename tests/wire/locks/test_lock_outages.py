@@ -8,6 +8,7 @@ import nacos_core
 import nacos_core.testing
 from nacos_core.client import locks
 from nacos_core.features.locks.rules import LOCK_MS_MAX
+from support import stopped
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 from wire.locks.test_lock_owners import GRACE_S, Owner, is_cut, listed
@@ -28,7 +29,7 @@ def wait_for(is_so) -> None:
 
 @pytest.mark.parametrize("kind", ["REENTRANT", "NACOS_LOCK"])
 def test_lock_outlives_a_restart_that_is_longer_than_its_lease(kind: str) -> None:
-    with nacos_core.testing.cluster(1) as cluster:
+    with stopped.cluster(1) as cluster:
         with Owner(cluster[0], "a", kind) as a:
             token = a.ask("ACQUIRE", expiredTime=LEASE_MS)["fencingToken"]
             assert a.ask("ACQUIRE", key="abandoned", expiredTime=LEASE_MS)["result"]
@@ -44,7 +45,7 @@ def test_lock_outlives_a_restart_that_is_longer_than_its_lease(kind: str) -> Non
 
 
 def test_lease_that_ends_long_after_a_start_is_not_prolonged() -> None:
-    with nacos_core.testing.server() as server, Owner(server, "a") as a, Owner(server, "b") as b:
+    with stopped.server() as server, Owner(server, "a") as a, Owner(server, "b") as b:
         assert a.ask("ACQUIRE", expiredTime=5000)["result"]
         server.advance(seconds=5)
         assert b.ask("ACQUIRE")["result"]
@@ -53,7 +54,7 @@ def test_lease_that_ends_long_after_a_start_is_not_prolonged() -> None:
 @pytest.mark.parametrize("seconds", [0, 40])
 def test_node_renews_for_a_java_client_whose_renewal_has_failed(seconds: int) -> None:
     """That client never renews again. With 40 s, the lease ends while there is no leader."""
-    with nacos_core.testing.cluster(3) as cluster, Owner(cluster[0], "a") as a, Owner(cluster[1], "b") as b:
+    with stopped.cluster(3) as cluster, Owner(cluster[0], "a") as a, Owner(cluster[1], "b") as b:
         token = a.ask("ACQUIRE", expiredTime=LEASE_MS)["fencingToken"]
         cluster.partition([0], [1], [2])
         fail_renewal(cluster, a)
@@ -71,7 +72,7 @@ def test_node_renews_for_a_java_client_whose_renewal_has_failed(seconds: int) ->
 
 
 def test_node_renews_over_a_later_connection() -> None:
-    with nacos_core.testing.cluster(3) as cluster:
+    with stopped.cluster(3) as cluster:
         with Owner(cluster[0], "a") as a:
             assert a.ask("ACQUIRE", expiredTime=LEASE_MS)["result"]
             cluster.partition([0], [1], [2])
@@ -83,7 +84,7 @@ def test_node_renews_over_a_later_connection() -> None:
 
 
 def test_holder_that_moves_after_its_member_has_recovered_keeps_its_lock() -> None:
-    with nacos_core.testing.cluster(3) as cluster:
+    with stopped.cluster(3) as cluster:
         with Owner(cluster[0], "a") as a:
             assert a.ask("ACQUIRE")["result"]
             cluster.partition([0], [1, 2])
@@ -96,7 +97,7 @@ def test_holder_that_moves_after_its_member_has_recovered_keeps_its_lock() -> No
 
 
 def test_holder_for_which_the_node_renews_is_not_sent_away() -> None:
-    with nacos_core.testing.cluster(3) as cluster, Owner(cluster[0], "a") as a, Owner(cluster[0], "b") as b:
+    with stopped.cluster(3) as cluster, Owner(cluster[0], "a") as a, Owner(cluster[0], "b") as b:
         assert a.ask("ACQUIRE")["result"]
         cluster.partition([0], [1], [2])
         fail_renewal(cluster, a)
@@ -108,7 +109,7 @@ def test_holder_for_which_the_node_renews_is_not_sent_away() -> None:
 
 
 def test_node_does_not_renew_a_lock_that_its_holder_has_tried_to_release() -> None:
-    with nacos_core.testing.cluster(3) as cluster, Owner(cluster[0], "a") as a:
+    with stopped.cluster(3) as cluster, Owner(cluster[0], "a") as a:
         assert a.ask("ACQUIRE", expiredTime=LEASE_MS)["result"]
         cluster.partition([0], [1], [2])
         cluster.advance(seconds=4)  # so no request stays in the log of the former leader
@@ -123,7 +124,7 @@ def test_node_does_not_renew_a_lock_that_its_holder_has_tried_to_release() -> No
 def test_our_client_resumes_its_lock_after_its_lease(auth: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     login = {"username": "nacos", "password": "a password for tests"} if auth else {}
     with (
-        nacos_core.testing.cluster(1, auth=auth, password="a password for tests") as cluster,
+        stopped.cluster(1, auth=auth, password="a password for tests") as cluster,
         nacos_core.connect(cluster.address, **login) as client,
         client.locks.hold("job") as lock,
     ):

@@ -8,18 +8,20 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
-from nacos_core.features.locks.tasks import LOCK_GRACE_MS
+from nacos_core.features.locks.tasks import LOCK_GRACE_MS, REMINDER_SECONDS
 from nacos_core.features.replicas.tasks.versions import Versions
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import ClusterProcess, wait_until
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+    import nacos_core.testing
 
 LONG_MS = 600_000
 """Longer than any test takes."""
@@ -30,9 +32,9 @@ class Owner(GrpcConnection):
     """A thread of a Java client, with a connection of its own."""
 
     def __init__(
-        self, server: nacos_core.testing.ServerNode | NodeProcess, name: str | None, kind: str = "REENTRANT"
+        self, server: nacos_core.testing.ServerNode | NodeThread, name: str | None, kind: str = "REENTRANT"
     ) -> None:
-        super().__init__(port_of(server) + 1000)
+        super().__init__(server.grpc_port)
         self.lock = {"key": "k", "lockType": kind, "owner": name, "expiredTime": LONG_MS, "waitTime": -1}
         self.set_up(labels={"source": "sdk", "module": "lock"})
 
@@ -53,12 +55,8 @@ class Owner(GrpcConnection):
         return int(self.ask("ACQUIRE", waitTime=LONG_MS, waiterRetry=True)["fencingToken"])
 
 
-def port_of(server: nacos_core.testing.ServerNode | NodeProcess) -> int:
-    return int(server.address.rpartition(":")[2])
-
-
-def listed(server: nacos_core.testing.ServerNode | NodeProcess) -> list[dict[str, Any]]:
-    return list(call_http(port_of(server), "GET", "/nacos/v3/console/core/lock/list", {}).json["data"]["locks"])
+def listed(server: nacos_core.testing.ServerNode | NodeThread) -> list[dict[str, Any]]:
+    return list(call_http(server.port, "GET", "/nacos/v3/console/core/lock/list", {}).json["data"]["locks"])
 
 
 def is_cut(lock: dict[str, Any]) -> bool:
@@ -67,7 +65,7 @@ def is_cut(lock: dict[str, Any]) -> bool:
 
 @pytest.fixture
 def server() -> Iterator[nacos_core.testing.ServerNode]:
-    with nacos_core.testing.server() as running:
+    with stopped.server() as running:
         yield running
 
 
@@ -93,6 +91,7 @@ def test_waiters_get_the_lock_after_release_expiry_and_close(server: nacos_core.
         assert [each.wait() for each in (b, c, d)] == [0, 1, 2]
         assert a.ask("RELEASE")["result"]
         assert b.notice() == "AVAILABLE", "it is repeated"
+        server.advance(seconds=REMINDER_SECONDS)
         tokens.append(b.take_turn())
         assert b.ask("RENEW", expiredTime=1)["result"]
         server.advance(seconds=1)
@@ -116,14 +115,14 @@ def test_administrator_sees_the_queue_and_frees_the_lock(server: nacos_core.test
         (lock,) = listed(server)
         assert (lock["type"], lock["ownerId"], lock["count"], lock["waiterCount"]) == ("REENTRANT", "a", 2, 1)
         assert [(each["owner"], each["ownerId"]) for each in lock["waiters"]] == [("127.0.0.1", "b")]
-        freed = call_http(port_of(server), "DELETE", "/nacos/v3/console/core/lock", {"key": "k", "type": "REENTRANT"})
+        freed = call_http(server.port, "DELETE", "/nacos/v3/console/core/lock", {"key": "k", "type": "REENTRANT"})
         assert freed.json["data"] is True
         assert b.take_turn() > lock["token"]
 
 
 def test_token_names_an_acquisition_only_for_its_user(tmp_path: Path) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path, "--auth", "on", environment=environment) as node, contextlib.ExitStack() as stack:
+    with NodeThread(tmp_path, "--auth", "on", environment=environment) as node, contextlib.ExitStack() as stack:
         accounts = Accounts(node.port)
         logins = {user: {"accessToken": accounts.add(user)} for user in ("app", "other")}
 
@@ -145,10 +144,7 @@ def test_token_names_an_acquisition_only_for_its_user(tmp_path: Path) -> None:
 def test_redirected_client_can_keep_its_lock(server: nacos_core.testing.ServerNode) -> None:
     with Owner(server, "a") as a:
         token = a.ask("ACQUIRE")["fencingToken"]
-        assert (
-            call_http(port_of(server), "POST", "/nacos/v3/admin/core/loader/reloadCurrent", {"count": "0"}).status
-            == 200
-        )
+        assert call_http(server.port, "POST", "/nacos/v3/admin/core/loader/reloadCurrent", {"count": "0"}).status == 200
         a.wait_push("ConnectResetRequest")
     wait_until(lambda: all(is_cut(each) for each in listed(server)), PATIENCE_S, lambda: "the lease is not cut")
     with Owner(server, "a") as a:
@@ -157,7 +153,7 @@ def test_redirected_client_can_keep_its_lock(server: nacos_core.testing.ServerNo
 
 def test_cluster_with_an_old_member_serves_only_plain_locks(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Versions, "by_address", lambda self: {"old:8848": 1})
-    with nacos_core.testing.server() as server, Owner(server, None, "NACOS_LOCK") as a:
+    with stopped.server() as server, Owner(server, None, "NACOS_LOCK") as a:
         assert a.ask("ACQUIRE", waitTime=LONG_MS)["fencingToken"]
         assert (a.wait(), a.ask("CANCEL_WAIT")["result"], a.ask("RELEASE")["result"]) == (-1, True, True)
         token = a.ask("ACQUIRE")["fencingToken"]
@@ -166,7 +162,7 @@ def test_cluster_with_an_old_member_serves_only_plain_locks(monkeypatch: pytest.
 
 
 def test_lock_and_queue_survive_a_change_of_leader() -> None:
-    with nacos_core.testing.cluster(3) as cluster:
+    with stopped.cluster(3) as cluster:
         one, other = (cluster[number] for number in range(3) if number != cluster.leader())
         with Owner(one, "a") as a, Owner(other, "b") as b:
             token = a.ask("ACQUIRE")["fencingToken"]
@@ -179,7 +175,7 @@ def test_lock_and_queue_survive_a_change_of_leader() -> None:
 
 @pytest.mark.parametrize("restarts", [False, True])
 def test_lost_member_frees_the_locks_that_nobody_renews(restarts: bool) -> None:
-    with nacos_core.testing.cluster(3) as cluster:
+    with stopped.cluster(3) as cluster:
         lost = cluster.leader()
         other = cluster[(lost + 1) % 3]
         with Owner(cluster[lost], "a") as a:

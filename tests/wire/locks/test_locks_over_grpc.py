@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
+from support import stopped
 from support.cluster_process import wait_until
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
@@ -15,6 +15,9 @@ from wire.client import GrpcAnswer, GrpcConnection
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+    import nacos_core.testing
+    from support.node_thread import NodeThread
 
 HELD_MS = 600_000
 """Longer than any test takes."""
@@ -45,7 +48,7 @@ def release(connection: GrpcConnection, key: str) -> bool:
     return bool(body["result"])
 
 
-def test_lock_has_one_owner_and_any_client_releases_it(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_lock_has_one_owner_and_any_client_releases_it(node: NodeThread, connection: GrpcConnection) -> None:
     key = phrases.unique("lock")
     with GrpcConnection(node.grpc_port) as other:
         other.set_up()
@@ -64,7 +67,7 @@ def connect(server: nacos_core.testing.ServerNode) -> GrpcConnection:
 
 
 def test_lock_outlives_the_connection_of_its_owner() -> None:
-    with nacos_core.testing.server() as server, connect(server) as connection:
+    with stopped.server() as server, connect(server) as connection:
         with connect(server) as owner:
             assert acquire(owner, "lock", HELD_MS)
         server.advance(seconds=60)
@@ -72,7 +75,7 @@ def test_lock_outlives_the_connection_of_its_owner() -> None:
 
 
 def test_lock_expires() -> None:
-    with nacos_core.testing.server() as server, connect(server) as connection:
+    with stopped.server() as server, connect(server) as connection:
         assert acquire(connection, "lock", HELD_MS)
         server.advance(seconds=HELD_MS / 2000)
         assert acquire(connection, "lock") == 0
@@ -84,7 +87,7 @@ def test_lock_expires() -> None:
 
 
 def test_late_release_does_not_free_the_next_holder() -> None:
-    with nacos_core.testing.server() as server, connect(server) as late, connect(server) as next_holder:
+    with stopped.server() as server, connect(server) as late, connect(server) as next_holder:
         assert acquire(late, "lock", HELD_MS)
         server.advance(seconds=HELD_MS / 1000)
         token = acquire(next_holder, "lock")
@@ -154,7 +157,7 @@ def test_lock_is_held_at_every_node_and_after_leader_change() -> None:
         with connect(cluster[number]) as connection:
             return acquire(connection, key, held_ms)
 
-    with nacos_core.testing.cluster(3) as cluster:
+    with stopped.cluster(3) as cluster:
         tokens = [acquire_at(number, f"of-{number}") for number in range(3)]
         assert tokens == sorted(tokens)
         assert tokens[0] > 0

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 LOADER = "/nacos/v3/admin/core/loader"
 
 
-def test_connections_are_listed_by_id(node: NodeProcess) -> None:
+def test_connections_are_listed_by_id(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as shown:
         wanted = shown.set_up()
         shown_connection = call_http(node.port, "GET", f"{LOADER}/current").json["data"][wanted]
@@ -22,7 +22,7 @@ def test_connections_are_listed_by_id(node: NodeProcess) -> None:
     assert type(meta["lastActiveTime"]) is int
 
 
-def test_one_client_is_redirected(node: NodeProcess) -> None:
+def test_one_client_is_redirected(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as asked, GrpcConnection(node.grpc_port) as spared:
         wanted = asked.set_up()
         spared.set_up()
@@ -36,7 +36,7 @@ def test_one_client_is_redirected(node: NodeProcess) -> None:
         assert [kind for kind in (push.kind for push in spared.pushes) if kind == "ConnectResetRequest"] == []
 
 
-def test_clients_are_redirected_down_to_a_count(node: NodeProcess) -> None:
+def test_clients_are_redirected_down_to_a_count(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as one, GrpcConnection(node.grpc_port) as other:
         one.set_up()
         other.set_up()
@@ -47,7 +47,7 @@ def test_clients_are_redirected_down_to_a_count(node: NodeProcess) -> None:
             )
 
 
-def test_invalid_reload_requests_are_refused(node: NodeProcess) -> None:
+def test_invalid_reload_requests_are_refused(node: NodeThread) -> None:
     unknown = call_http(node.port, "POST", f"{LOADER}/reloadClient", form={"connectionId": "nobody"})
     assert (unknown.status, unknown.json["code"]) == (404, 20004)
     assert "nobody" in unknown.json["data"]

@@ -9,6 +9,7 @@ import trio
 import nacos_core
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.limits import GRPC_PORT_OFFSET
+from nacos_core.server.samples import SAMPLE_SECONDS
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 from wire import phrases
@@ -17,7 +18,7 @@ from wire.client import GrpcConnection, call_http
 if TYPE_CHECKING:
     import pytest
 
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 CONSOLE = "/nacos/v3/console/ns"
 
@@ -34,7 +35,7 @@ def use_everything(client: GrpcConnection, name: str) -> None:
     client.call("ConfigBatchListenRequest", phrases.listen((name, "")))
 
 
-def test_connected_clients_are_found(node: NodeProcess) -> None:
+def test_connected_clients_are_found(node: NodeThread) -> None:
     application = phrases.unique("shop")
     with GrpcConnection(node.grpc_port) as idle, GrpcConnection(node.grpc_port) as busy:
         idle.set_up(labels={"AppName": application}, version="Nacos-Go-Client:v2")
@@ -80,32 +81,21 @@ async def test_client_is_described_by_any_member() -> None:
             await trio.to_thread.run_sync(converse, *ports[:2])
 
 
-async def test_any_member_lists_the_load_of_all(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nacos_core.server.samples.SAMPLE_SECONDS", 1)
+def test_any_member_lists_the_load_of_all(nacos_cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    here, there = nacos_cluster[0].port, nacos_cluster[1].port
+    with GrpcConnection(there + GRPC_PORT_OFFSET) as client:
+        client.set_up(labels={"AppName": "shop"})
+        for _ in range(2):  # a rate needs two samples
+            client.call("SubscribeServiceRequest", phrases.subscribe("used"))
+            nacos_cluster.advance(seconds=SAMPLE_SECONDS)
+        members = {int(each["nodeAddress"].split(":")[-1]): each for each in get(here, "client/load")}
+    (load,) = members[there]["clients"]
+    assert (load["appName"], load["ip"], load["connections"]) == ("shop", "127.0.0.1", 1)
+    assert load["sentBytes"] > load["requests"] > 0
+    assert [each["isReporting"] for each in members.values()] == [True] * 3, "idle members report, too"
+    assert [port for port, each in members.items() if "shop" in str(each["clients"])] == [there]
 
-    def converse(here: int, there: int) -> None:
-        members: dict[int, Any] = {}
-        with GrpcConnection(there + GRPC_PORT_OFFSET) as client:
-            client.set_up(labels={"AppName": "shop"})
-
-            def is_measured() -> bool:
-                client.call("SubscribeServiceRequest", phrases.subscribe("used"))
-                members.update({int(each["nodeAddress"].split(":")[-1]): each for each in get(here, "client/load")})
-                return any(each["appName"] == "shop" and each["requests"] for each in members[there]["clients"])
-
-            wait_until(is_measured, PATIENCE_S, lambda: str(members))
-        (load,) = members[there]["clients"]
-        assert (load["ip"], load["connections"]) == ("127.0.0.1", 1)
-        assert load["sentBytes"] > load["requests"] > 0
-        assert [each["isReporting"] for each in members.values()] == [True] * 3, "idle members report, too"
-        assert [port for port, each in members.items() if "shop" in str(each["clients"])] == [there]
-
-        # Members of 0.1.0 return no rows for a subject that they do not know.
-        unknown = ClientQuery("clients", ("unknown",))
-        monkeypatch.setattr("nacos_core.features.naming.api.connected.HEAVIEST_CLIENTS", unknown)
-        assert [(each["isReporting"], each["clients"]) for each in get(here, "client/load")] == [(False, [])] * 3
-
-    with trio.fail_after(PATIENCE_S):
-        async with nacos_core.open_cluster(3) as cluster:
-            ports = [node.http_port or 0 for node in cluster.nodes]
-            await trio.to_thread.run_sync(converse, *ports[:2])
+    # Members of 0.1.0 return no rows for a subject that they do not know.
+    unknown = ClientQuery("clients", ("unknown",))
+    monkeypatch.setattr("nacos_core.features.naming.api.connected.HEAVIEST_CLIENTS", unknown)
+    assert [(each["isReporting"], each["clients"]) for each in get(here, "client/load")] == [(False, [])] * 3

@@ -10,20 +10,19 @@ from wire import phrases
 from wire.client import call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
-    from support.timed_node import TimedNode
+    from support.node_thread import NodeThread
     from wire.client import GrpcConnection
 
 CLUSTER = "/nacos/v3/console/core/cluster"
 
 
-def get(node: NodeProcess | TimedNode, path: str, **query: object) -> Any:
+def get(node: NodeThread, path: str, **query: object) -> Any:
     answer = call_http(node.port, "GET", path, query)
     assert answer.json["code"] == 0, answer
     return answer.json["data"]
 
 
-def test_members_are_described(node: NodeProcess) -> None:
+def test_members_are_described(node: NodeThread) -> None:
     found = get(node, f"{CLUSTER}/overview")
     assert (found["standsAlone"], found["isReady"], found["seesMajority"]) == (True, True, True)
     (member,) = found["members"]
@@ -32,18 +31,18 @@ def test_members_are_described(node: NodeProcess) -> None:
     assert member["memoryBytes"] > 10_000_000
 
 
-def test_samples_show_the_load_of_the_node(timed_node: TimedNode) -> None:
+def test_samples_show_the_load_of_the_node(new_node: NodeThread) -> None:
     for _ in range(3):
-        get(timed_node, f"{CLUSTER}/samples")
-        timed_node.server.advance(seconds=5)
-    last = get(timed_node, f"{CLUSTER}/samples")[-1]
+        get(new_node, f"{CLUSTER}/samples")
+        new_node.advance(seconds=5)
+    last = get(new_node, f"{CLUSTER}/samples")[-1]
     assert last["httpRequests"] > 0
     assert abs(last["time"] / 1000 - time.time()) < 60
     assert last["processors"] > 0
     assert last["memoryBytes"] > 10_000_000
 
 
-def test_namespaces_have_the_number_of_their_resources(node: NodeProcess) -> None:
+def test_namespaces_have_the_number_of_their_resources(node: NodeThread) -> None:
     created, used = phrases.unique("created"), phrases.unique("used")
     form = {"customNamespaceId": created, "namespaceName": "Created", "namespaceDesc": "for tests"}
     assert call_http(node.port, "POST", "/nacos/v3/console/core/namespace", form=form).json["data"]
@@ -65,7 +64,7 @@ def test_namespaces_have_the_number_of_their_resources(node: NodeProcess) -> Non
     assert found["public"]["isCreated"] is False
 
 
-def test_quotas_are_listed_with_their_usage(node: NodeProcess) -> None:
+def test_quotas_are_listed_with_their_usage(node: NodeThread) -> None:
     namespace = phrases.unique("limited")
     form = {"namespaceId": namespace, "groupName": "g", "quota": 7}
     assert call_http(node.port, "POST", "/nacos/v3/admin/cs/capacity", form=form).json["data"]
@@ -76,7 +75,7 @@ def test_quotas_are_listed_with_their_usage(node: NodeProcess) -> None:
     assert ("public", "", 0) in {(each["namespace"], each["group"], each["ownCountMax"]) for each in found["quotas"]}
 
 
-def test_held_lock_is_listed_and_released(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_held_lock_is_listed_and_released(node: NodeThread, connection: GrpcConnection) -> None:
     key = phrases.unique("report")
     lock = {"key": key, "lockType": "NACOS_LOCK", "expiredTime": 60_000}
     request = {"lockInstance": lock, "lockOperationEnum": "ACQUIRE"}

@@ -16,7 +16,7 @@ from support.patience import PATIENCE_S
 from wire.client import GrpcConnection, HttpAnswer, http_headers
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 PATHS = ("/nacos/v3/admin/cs/metrics/cluster", "/nacos/v3/admin/cs/metrics/ip")
 
@@ -48,7 +48,7 @@ def answer_metrics(client: GrpcConnection, name: str, **more: Any) -> Any:
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_client_reports_its_configurations(node: NodeProcess, path: str) -> None:
+def test_client_reports_its_configurations(node: NodeThread, path: str) -> None:
     with GrpcConnection(node.grpc_port) as first, GrpcConnection(node.grpc_port) as second:
         for client in (first, second):
             client.acknowledges = False
@@ -63,7 +63,7 @@ def test_client_reports_its_configurations(node: NodeProcess, path: str) -> None
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_malformed_client_metrics_are_ignored(node: NodeProcess, path: str) -> None:
+def test_malformed_client_metrics_are_ignored(node: NodeThread, path: str) -> None:
     with GrpcConnection(node.grpc_port) as odd, GrpcConnection(node.grpc_port) as even:
         for client in (odd, even):
             client.acknowledges = False
@@ -75,13 +75,15 @@ def test_malformed_client_metrics_are_ignored(node: NodeProcess, path: str) -> N
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clients_without_metrics_support_are_left_out(node: NodeProcess, path: str) -> None:
+def test_clients_without_metrics_support_are_left_out(node: NodeThread, path: str) -> None:
     with GrpcConnection(node.grpc_port) as silent, GrpcConnection(node.grpc_port) as other:
         silent.acknowledges = False
         silent.set_up(version=JAVA, client_ip="10.7.0.2")
         other.set_up(version="Nacos-Go-Client:v2", client_ip="10.7.0.2")
-        assert PendingQuery(node.port, path, ip="10.7.0.2").answer().json["data"] == MORE[path]
+        question = PendingQuery(node.port, path, ip="10.7.0.2")
         assert silent.wait_push("ClientConfigMetricRequest").body["metricsKeys"] == []
+        node.advance(seconds=1)
+        assert question.answer().json["data"] == MORE[path]
         other.call("HealthCheckRequest", {})  # the response follows earlier messages
         assert [push.kind for push in other.pushes] == []
     assert PendingQuery(node.port, path, ip="10.7.0.3").answer().json["data"] == MORE[path]

@@ -10,6 +10,7 @@ import pytest
 
 from nacos_core.features.members.api import operations
 from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
@@ -22,39 +23,39 @@ OLD_RAFT = "/nacos/v2/core/ops/raft"
 
 
 @pytest.fixture(scope="module")
-def own(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def own(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     """A node whose loggers and log belong to this module."""
-    with NodeProcess(tmp_path_factory.mktemp("operations")) as running:
+    with NodeThread(tmp_path_factory.mktemp("operations")) as running:
         yield running
     assert "Traceback" not in running.errors
 
 
-def set_level(node: NodeProcess, path: str, name: str, level: str) -> HttpAnswer:
+def set_level(node: NodeThread, path: str, name: str, level: str) -> HttpAnswer:
     return call_http(node.port, "PUT", path, {"logName": name, "logLevel": level})
 
 
-def operate(node: NodeProcess, path: str = RAFT, **wanted: str | None) -> HttpAnswer:
+def operate(node: NodeThread, path: str = RAFT, **wanted: str | None) -> HttpAnswer:
     return call_http(node.port, "POST", path, form=json.dumps(wanted).encode())
 
 
-def raft_state(node: NodeProcess) -> dict[str, int]:
+def raft_state(node: NodeThread) -> dict[str, int]:
     return dict(call_http(node.port, "GET", "/nacos/v3/admin/core/raft/state").json["data"])
 
 
-def take_snapshot(node: NodeProcess, path: str = RAFT) -> HttpAnswer:
+def take_snapshot(node: NodeThread, path: str = RAFT) -> HttpAnswer:
     """Publish a configuration, so that the snapshot has new content, and take a snapshot."""
     form = {"dataId": phrases.unique("op"), "group": phrases.GROUP, "content": "x"}
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
     return operate(node, path, command="doSnapshot")
 
 
-def count_logged_snapshots(node: NodeProcess) -> int:
+def count_logged_snapshots(node: NodeThread) -> int:
     return node.errors.count("DEBUG nacos_core.consensus.raft.driver: snapshot saved: ")
 
 
 @pytest.mark.parametrize("path", LOGS)
 @pytest.mark.parametrize("name", ["nacos_core.consensus.raft.driver", "nacos_core.drivers", "nacos_core", "core-raft"])
-def test_log_level_applies_to_the_named_logger(own: NodeProcess, path: str, name: str) -> None:
+def test_log_level_applies_to_the_named_logger(own: NodeThread, path: str, name: str) -> None:
     def logs_a_snapshot() -> bool:
         before = count_logged_snapshots(own)
         assert take_snapshot(own).status == 200
@@ -71,7 +72,7 @@ def test_log_level_applies_to_the_named_logger(own: NodeProcess, path: str, name
     ("name", "status"),
     [("nacos_core.drivers.absent", 400), ("nacos_core.drivers.distro", 200), ("naming-main", 200), ("core-auth", 200)],
 )
-def test_log_level_of_another_name_leaves_the_logger_alone(own: NodeProcess, name: str, status: int) -> None:
+def test_log_level_of_another_name_leaves_the_logger_alone(own: NodeThread, name: str, status: int) -> None:
     before = count_logged_snapshots(own)
     assert set_level(own, LOGS[0], name, "debug").status == status
     assert take_snapshot(own).status == 200
@@ -84,7 +85,7 @@ def test_old_and_foreign_names_of_loggers_stand_for_modules() -> None:
     assert [name for name in names if find_spec(f"nacos_core.{name}") is None] == []
 
 
-def test_log_level_is_accepted_as_json_and_on_old_paths(own: NodeProcess) -> None:
+def test_log_level_is_accepted_as_json_and_on_old_paths(own: NodeThread) -> None:
     wanted = json.dumps({"logName": "nacos_core", "logLevel": "WARN"}).encode()
     assert call_http(own.port, "PUT", LOGS[0], form=wanted).json["code"] == 0
     assert set_level(own, "/nacos/v1/ns/operator/log", "nacos_core", "error").text == "ok"
@@ -92,7 +93,7 @@ def test_log_level_is_accepted_as_json_and_on_old_paths(own: NodeProcess) -> Non
         assert set_level(own, path, "nacos_core", "info").status == 200
 
 
-def test_invalid_log_levels_and_names_are_refused(own: NodeProcess) -> None:
+def test_invalid_log_levels_and_names_are_refused(own: NodeThread) -> None:
     level = set_level(own, LOGS[0], "nacos_core", "loud")
     assert (level.status, level.json["code"]) == (400, 20002)
     assert "'loud'" in level.json["data"]
@@ -107,7 +108,7 @@ def test_invalid_log_levels_and_names_are_refused(own: NodeProcess) -> None:
         assert call_http(own.port, "PUT", LOGS[0], form=body).status == 400, body
 
 
-def test_snapshot_is_taken_on_request(own: NodeProcess) -> None:
+def test_snapshot_is_taken_on_request(own: NodeThread) -> None:
     before = raft_state(own)
     assert take_snapshot(own).json == {"code": 0, "message": "success", "data": None}
     after = raft_state(own)
@@ -144,14 +145,14 @@ def test_snapshot_and_later_entries_survive_a_crash(
 
 
 @pytest.mark.parametrize("command", ["removePeers", "changePeers", "restRaftCluster", "resetRaftCluster"])
-def test_unsafe_raft_commands_are_refused_with_an_alternative(own: NodeProcess, command: str) -> None:
+def test_unsafe_raft_commands_are_refused_with_an_alternative(own: NodeThread, command: str) -> None:
     answer = operate(own, command=command, value="127.0.0.1:1")
     assert (answer.status, answer.json["code"]) == (400, 20002)
     assert f"{command} is not offered" in answer.json["data"]
     assert "/nacos/v3/admin/core/cluster/member" in answer.json["data"]
 
 
-def test_invalid_raft_commands_are_refused(own: NodeProcess) -> None:
+def test_invalid_raft_commands_are_refused(own: NodeThread) -> None:
     def refusal(**wanted: str | None) -> str:
         answer = operate(own, **wanted)
         assert answer.status == 400, wanted
@@ -168,7 +169,7 @@ def test_invalid_raft_commands_are_refused(own: NodeProcess) -> None:
     assert "'x'" in old.json["message"]
 
 
-def test_member_lookup_is_refused_with_an_alternative(own: NodeProcess) -> None:
+def test_member_lookup_is_refused_with_an_alternative(own: NodeThread) -> None:
     for path in ("lookup", "node/list"):
         for root in ("/nacos/v3/admin/core/cluster", "/nacos/v2/core/cluster"):
             answer = call_http(own.port, "PUT", f"{root}/{path}", {"type": "file"})
@@ -176,7 +177,7 @@ def test_member_lookup_is_refused_with_an_alternative(own: NodeProcess) -> None:
             assert "/nacos/v3/admin/core/cluster/member" in answer.json["data"]
 
 
-def test_ids_operation_reports_one_counter(own: NodeProcess) -> None:
+def test_ids_operation_reports_one_counter(own: NodeThread) -> None:
     def id_generator() -> dict[str, object]:
         [generator] = call_http(own.port, "GET", "/nacos/v3/admin/core/ops/ids").json["data"]
         return dict(generator)
@@ -190,7 +191,7 @@ def test_ids_operation_reports_one_counter(own: NodeProcess) -> None:
     assert id_generator()["info"]["currentId"] == int(shown["id"]) == before["info"]["currentId"] + 1  # type: ignore[index]
 
 
-def test_single_node_reports_loads_like_a_cluster(own: NodeProcess) -> None:
+def test_single_node_reports_loads_like_a_cluster(own: NodeThread) -> None:
     with GrpcConnection(own.grpc_port) as one, GrpcConnection(own.grpc_port) as other:
         ids = {one.set_up(), other.set_up()}
         report = call_http(own.port, "GET", "/nacos/v3/admin/core/loader/cluster").json["data"]
@@ -208,7 +209,7 @@ def test_single_node_reports_loads_like_a_cluster(own: NodeProcess) -> None:
         assert call_http(own.port, "POST", "/nacos/v3/admin/core/loader/smartReloadCluster").json["data"] == "ignore"
 
 
-def test_v2_reload_uses_get_and_returns_a_word(own: NodeProcess) -> None:
+def test_v2_reload_uses_get_and_returns_a_word(own: NodeThread) -> None:
     with GrpcConnection(own.grpc_port) as connection:
         wanted = connection.set_up()
         root = "/nacos/v2/core/loader"
@@ -220,7 +221,7 @@ def test_v2_reload_uses_get_and_returns_a_word(own: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("factor", ["-1", "x", "nan", "inf"])
-def test_invalid_loader_factor_is_refused(own: NodeProcess, factor: str) -> None:
+def test_invalid_loader_factor_is_refused(own: NodeThread, factor: str) -> None:
     for name in ("loaderFactor", "loaderFactorStr"):
         path = "/nacos/v3/admin/core/loader/smartReloadCluster"
         answer = call_http(own.port, "POST", path, form={name: factor})

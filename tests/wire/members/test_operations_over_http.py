@@ -16,8 +16,7 @@ from wire.client import GrpcConnection, call_http
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.node_process import NodeProcess
-    from support.timed_node import TimedNode
+    from support.node_thread import NodeThread
 
 SWITCHES = (
     "/nacos/v1/ns/operator/switches",
@@ -30,20 +29,20 @@ SAMPLE = re.compile(r'^([a-z][a-z0-9_]+)(?:\{((?:[a-zA-Z_]+="(?:[^"\\\n]|\\.)*",
 
 
 @pytest.fixture(autouse=True)
-def defaults(node: NodeProcess) -> Iterator[None]:
+def defaults(node: NodeThread) -> Iterator[None]:
     """Restore the defaults, because other tests share the node."""
     yield
     for entry, value in (("lightBeatEnabled", "true"), ("pushEnabled", "true"), ("overriddenServerStatus", "")):
         call_http(node.port, "PUT", SWITCHES[-1], form={"entry": entry, "value": value})
 
 
-def switches(node: NodeProcess, path: str) -> dict[str, Any]:
+def switches(node: NodeThread, path: str) -> dict[str, Any]:
     shown: dict[str, Any] = call_http(node.port, "GET", path).json
     return shown if "/v1/" in path else shown["data"]
 
 
 @pytest.mark.parametrize("path", SWITCHES)
-def test_switch_is_set_and_shown(node: NodeProcess, path: str) -> None:
+def test_switch_is_set_and_shown(node: NodeThread, path: str) -> None:
     before = switches(node, path)
     assert (before["lightBeatEnabled"], before["checkTimes"], before["distroThreshold"]) == (True, 3, 0.7)
     assert before["tcpHealthParams"] == {"max": 5000, "min": 1000, "factor": 0.75}
@@ -56,7 +55,7 @@ def test_switch_is_set_and_shown(node: NodeProcess, path: str) -> None:
     assert call_http(node.port, "PUT", phrases.V1_BEAT, beat).json["lightBeatEnabled"] is False
 
 
-def test_unknown_switches_and_invalid_values_are_refused(node: NodeProcess) -> None:
+def test_unknown_switches_and_invalid_values_are_refused(node: NodeThread) -> None:
     for form in ({"entry": "unheard", "value": "1"}, {"entry": "healthCheckTimes", "value": "0"}):
         answer = call_http(node.port, "PUT", SWITCHES[-1], form=form)
         assert (answer.status, answer.json["code"]) == (400, 20002)
@@ -65,8 +64,8 @@ def test_unknown_switches_and_invalid_values_are_refused(node: NodeProcess) -> N
     assert call_http(node.port, "PUT", SWITCHES[-1], form={"value": "1"}).json["code"] == 10000
 
 
-def test_disabled_pushes_are_sent_after_reenabling(timed_node: TimedNode) -> None:
-    node = timed_node
+def test_disabled_pushes_are_sent_after_reenabling(new_node: NodeThread) -> None:
+    node = new_node
     name = phrases.unique("switched")
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
@@ -85,7 +84,7 @@ def test_disabled_pushes_are_sent_after_reenabling(timed_node: TimedNode) -> Non
 @pytest.mark.parametrize(
     "path", ["/nacos/v1/ns/ops/metrics", "/nacos/v2/ns/operator/metrics", "/nacos/v3/admin/ns/ops/metrics"]
 )
-def test_naming_metrics_count_the_registry(new_node: NodeProcess, path: str) -> None:
+def test_naming_metrics_count_the_registry(new_node: NodeThread, path: str) -> None:
     def metrics(**fields: str) -> dict[str, Any]:
         answer = call_http(new_node.port, "GET", path, fields).json
         shown: dict[str, Any] = answer if "/v1/" in path else answer["data"]
@@ -103,7 +102,7 @@ def test_naming_metrics_count_the_registry(new_node: NodeProcess, path: str) -> 
 
 
 @pytest.mark.parametrize("path", ["/nacos/v1/ns/operator/push/state", "/nacos/v1/ns/ops/push/state"])
-def test_push_metrics_are_reported(new_node: NodeProcess, path: str) -> None:
+def test_push_metrics_are_reported(new_node: NodeThread, path: str) -> None:
     name = phrases.unique("pushed")
     with GrpcConnection(new_node.grpc_port) as connection:
         connection.set_up()
@@ -124,7 +123,7 @@ def test_push_metrics_are_reported(new_node: NodeProcess, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", ["/nacos/v1/ns/health/checkers", "/nacos/v3/admin/ns/health/checkers"])
-def test_health_checkers_are_listed(node: NodeProcess, path: str) -> None:
+def test_health_checkers_are_listed(node: NodeThread, path: str) -> None:
     answer = call_http(node.port, "GET", path).json
     checkers = answer if "/v1/" in path else answer["data"]
     assert set(checkers) == {"TCP", "HTTP", "MYSQL", "NONE"}
@@ -132,7 +131,7 @@ def test_health_checkers_are_listed(node: NodeProcess, path: str) -> None:
     assert checkers["HTTP"]["expectedResponseCode"] == 200
 
 
-def test_cluster_accepts_a_mysql_health_checker(node: NodeProcess) -> None:
+def test_cluster_accepts_a_mysql_health_checker(node: NodeThread) -> None:
     name = phrases.unique("mysql")
     base = "/nacos/v3/admin/ns"
     assert call_http(node.port, "POST", f"{base}/service", {"serviceName": name}).json["code"] == 0
@@ -144,7 +143,7 @@ def test_cluster_accepts_a_mysql_health_checker(node: NodeProcess) -> None:
     assert detail["clusterMap"]["c"]["healthChecker"] == checker | {"type": "MYSQL"}
 
 
-def test_missing_beats_are_reported(node: NodeProcess) -> None:
+def test_missing_beats_are_reported(node: NodeThread) -> None:
     name = phrases.unique("silent")
     metadata = json.dumps({"preserved.heart.beat.interval": "1000", "preserved.heart.beat.timeout": "3000"})
     form = {"serviceName": name, "ip": "10.7.0.3", "port": 80, "metadata": metadata}
@@ -182,7 +181,7 @@ def samples(text: str) -> dict[str, float]:
     return found
 
 
-def test_prometheus_metrics_are_complete(new_node: NodeProcess) -> None:
+def test_prometheus_metrics_are_complete(new_node: NodeThread) -> None:
     def scrape() -> dict[str, float]:
         answer = call_http(new_node.port, "GET", "/nacos/actuator/prometheus")
         assert answer.status == 200
@@ -211,7 +210,7 @@ def test_prometheus_metrics_are_complete(new_node: NodeProcess) -> None:
     assert f'version="{__version__}"' in info
 
 
-def test_actuator_and_console_probes_are_answered(node: NodeProcess) -> None:
+def test_actuator_and_console_probes_are_answered(node: NodeThread) -> None:
     assert call_http(node.port, "GET", "/nacos/actuator/health").json == {"status": "UP"}
     for probe in ("liveness", "readiness"):
         answer = call_http(node.port, "GET", f"/nacos/v3/console/health/{probe}")
@@ -220,7 +219,7 @@ def test_actuator_and_console_probes_are_answered(node: NodeProcess) -> None:
         assert call_http(node.port, "GET", f"/nacos/actuator/{dump}").status == 404
 
 
-def test_console_gets_the_server_state(node: NodeProcess) -> None:
+def test_console_gets_the_server_state(node: NodeThread) -> None:
     console = "/nacos/v3/console"
     state = call_http(node.port, "GET", f"{console}/server/state").json
     assert (state["version"], state["startup_mode"]) == (__version__, "standalone")
@@ -236,12 +235,12 @@ def test_console_gets_the_server_state(node: NodeProcess) -> None:
         assert call_http(node.port, "GET", f"{console}/server/{page}").json["code"] == 0
 
 
-def test_console_cannot_make_members_leave(node: NodeProcess) -> None:
+def test_console_cannot_make_members_leave(node: NodeThread) -> None:
     path = "/nacos/v3/console/core/cluster/server/leave"
     answer = call_http(node.port, "POST", path, form=json.dumps([node.address]).encode())
     assert (answer.status, "/nacos/v3/admin/core/cluster/member" in answer.json["data"]) == (501, True)
 
 
-def test_node_reports_the_free_port_it_uses(node: NodeProcess) -> None:
+def test_node_reports_the_free_port_it_uses(node: NodeThread) -> None:
     state = call_http(node.port, "GET", "/nacos/v3/admin/core/state").json["data"]
     assert state["server_port"] == str(node.port)

@@ -10,10 +10,10 @@ from wire import phrases
 from wire.client import call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 
-def test_server_state_is_returned(node: NodeProcess) -> None:
+def test_server_state_is_returned(node: NodeThread) -> None:
     v3 = call_http(node.port, "GET", "/nacos/v3/admin/core/state").json["data"]
     assert (v3["version"], v3["startup_mode"]) == (__version__, "standalone")
     assert v3["config_retention_days"] == "30"
@@ -22,7 +22,7 @@ def test_server_state_is_returned(node: NodeProcess) -> None:
     assert (v1["version"], v1["auth_enabled"]) == (__version__, "false")
 
 
-def test_health_paths_answer_without_a_reason_when_ready(node: NodeProcess) -> None:
+def test_health_paths_answer_without_a_reason_when_ready(node: NodeThread) -> None:
     for path in ("/health", "/health/live", "/health/ready"):
         answer = call_http(node.port, "GET", path)
         assert (answer.status, answer.json) == (200, {"status": "UP"})
@@ -37,7 +37,7 @@ def without_time(shown: Any) -> Any:
     return shown
 
 
-def test_single_node_is_listed_as_the_only_member(node: NodeProcess) -> None:
+def test_single_node_is_listed_as_the_only_member(node: NodeThread) -> None:
     own = without_time(call_http(node.port, "GET", "/nacos/v3/admin/core/cluster/node/self").json["data"])
     assert without_time(call_http(node.port, "GET", "/nacos/v3/admin/core/cluster/node/list").json["data"]) == [own]
     raft_address = f"127.0.0.1:{own['extendInfo']['raftPort']}"
@@ -55,7 +55,7 @@ def test_single_node_is_listed_as_the_only_member(node: NodeProcess) -> None:
     assert "stands alone" in answer.json["data"]
 
 
-def test_members_are_filtered_by_address_and_state(node: NodeProcess) -> None:
+def test_members_are_filtered_by_address_and_state(node: NodeThread) -> None:
     def listed(**wanted: str) -> int:
         return len(call_http(node.port, "GET", "/nacos/v3/admin/core/cluster/node/list", wanted).json["data"])
 
@@ -64,7 +64,7 @@ def test_members_are_filtered_by_address_and_state(node: NodeProcess) -> None:
     assert listed(address=f":{node.port}", state="DOWN") == 0
 
 
-def test_old_member_lists_have_their_own_formats(node: NodeProcess) -> None:
+def test_old_member_lists_have_their_own_formats(node: NodeThread) -> None:
     def shown(path: str) -> dict[str, Any]:
         answer: dict[str, Any] = call_http(node.port, "GET", f"/nacos{path}").json
         return answer | {"data": without_time(answer["data"])}
@@ -78,20 +78,20 @@ def test_old_member_lists_have_their_own_formats(node: NodeProcess) -> None:
     assert shown("/v3/admin/core/cluster/node/self/health")["data"] == "UP"
 
 
-def test_server_list_endpoint_returns_the_members(node: NodeProcess) -> None:
+def test_server_list_endpoint_returns_the_members(node: NodeThread) -> None:
     own = call_http(node.port, "GET", "/nacos/v3/admin/core/cluster/node/self").json["data"]["address"]
     answer = call_http(node.port, "GET", "/nacos/serverlist", {"nofix": "1"})
     assert (answer.status, answer.text) == (200, f"{own}\n")
     assert answer.headers["content-type"].startswith("text/plain")
 
 
-def test_old_and_new_probe_paths_are_answered(node: NodeProcess) -> None:
+def test_old_and_new_probe_paths_are_answered(node: NodeThread) -> None:
     assert call_http(node.port, "GET", "/nacos/v1/cs/health").text == "UP"
     for name in ("liveness", "readiness"):
         assert call_http(node.port, "GET", f"/nacos/v3/admin/core/ops/{name}").json["data"] == "ok"
 
 
-def test_publishers_of_a_service_are_listed(node: NodeProcess) -> None:
+def test_publishers_of_a_service_are_listed(node: NodeThread) -> None:
     name = phrases.unique("published")
     form = {"serviceName": name, "ip": "10.3.0.1", "port": 80}
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"

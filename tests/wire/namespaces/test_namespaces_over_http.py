@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import pytest
 
+from support.node_thread import NodeThread
 from wire import phrases
 from wire.client import HttpAnswer, call_http
-
-if TYPE_CHECKING:
-    from support.node_process import NodeProcess
 
 V1 = "/nacos/v1/console/namespaces"
 V2 = "/nacos/v2/console/namespace"
@@ -23,22 +21,22 @@ DONE = {"code": 0, "message": "success", "data": True}
 DEFAULT = {"namespace": "public", "namespaceShowName": "public", "namespaceDesc": "Default Namespace"}
 
 
-def ask(node: NodeProcess, path: str, **query: str) -> HttpAnswer:
+def ask(node: NodeThread, path: str, **query: str) -> HttpAnswer:
     return call_http(node.port, "GET", path, query)
 
 
-def create(node: NodeProcess, path: str, id: str | None, name: str | None = "A name", **more: str) -> HttpAnswer:
+def create(node: NodeThread, path: str, id: str | None, name: str | None = "A name", **more: str) -> HttpAnswer:
     form = more | ({ID_NAMES[path]: id} if id is not None else {})
     form |= {"namespaceName": name} if name is not None else {}
     return call_http(node.port, "POST", path, form=form)
 
 
-def listed(node: NodeProcess, path: str = f"{ADMIN}/list") -> list[dict[str, Any]]:
+def listed(node: NodeThread, path: str = f"{ADMIN}/list") -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = ask(node, path).json["data"]
     return found
 
 
-def ids(node: NodeProcess) -> list[str]:
+def ids(node: NodeThread) -> list[str]:
     return [each["namespace"] for each in listed(node)]
 
 
@@ -47,7 +45,7 @@ def refusal(answer: HttpAnswer) -> tuple[int, int, str]:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_namespace_is_created_updated_and_removed(node: NodeProcess, path: str) -> None:
+def test_namespace_is_created_updated_and_removed(node: NodeThread, path: str) -> None:
     id = phrases.unique("ns")
     assert create(node, path, f" {id} ", namespaceDesc="what for").json == DONE
     shown = {"namespace": id, "namespaceShowName": "A name", "namespaceDesc": "what for"}
@@ -66,7 +64,7 @@ def test_namespace_is_created_updated_and_removed(node: NodeProcess, path: str) 
     )
 
 
-def test_v1_namespace_api_returns_bare_values(node: NodeProcess) -> None:
+def test_v1_namespace_api_returns_bare_values(node: NodeThread) -> None:
     id = phrases.unique("ns")
     form = {"customNamespaceId": id, "namespaceName": "A name", "namespaceDesc": "what for"}
     assert call_http(node.port, "POST", V1, form=form).text == "true"
@@ -87,7 +85,7 @@ def test_v1_namespace_api_returns_bare_values(node: NodeProcess) -> None:
     assert call_http(node.port, "DELETE", V1, {"namespaceId": id}).text == "true"
 
 
-def test_v1_returns_false_for_invalid_requests(node: NodeProcess) -> None:
+def test_v1_returns_false_for_invalid_requests(node: NodeThread) -> None:
     before = ids(node)
     for id, name in (("a b", "n"), ("a" * 65, "n"), ("public", "n"), ("fine", "n@"), ("fine", "")):
         answer = call_http(node.port, "POST", V1, form={"customNamespaceId": id, "namespaceName": name})
@@ -97,7 +95,7 @@ def test_v1_returns_false_for_invalid_requests(node: NodeProcess) -> None:
     assert ids(node) == before
 
 
-def test_v1_names_the_missing_parameter(node: NodeProcess) -> None:
+def test_v1_names_the_missing_parameter(node: NodeThread) -> None:
     asked: list[tuple[str, dict[str, str], str]] = [
         ("POST", {"customNamespaceId": "a"}, "namespaceName"),
         ("PUT", {"namespaceShowName": "a"}, "namespace"),
@@ -112,7 +110,7 @@ def test_v1_names_the_missing_parameter(node: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_missing_namespace_id_is_generated(node: NodeProcess, path: str) -> None:
+def test_missing_namespace_id_is_generated(node: NodeThread, path: str) -> None:
     for id in (None, "", " "):
         before = set(ids(node))
         assert create(node, path, id).json == DONE
@@ -121,7 +119,7 @@ def test_missing_namespace_id_is_generated(node: NodeProcess, path: str) -> None
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_existing_namespace_id_is_refused(node: NodeProcess, path: str) -> None:
+def test_existing_namespace_id_is_refused(node: NodeThread, path: str) -> None:
     id = phrases.unique("ns")
     create(node, path, id)
     answer = create(node, path, id, "Another")
@@ -133,7 +131,7 @@ def test_existing_namespace_id_is_refused(node: NodeProcess, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_invalid_namespace_ids_and_names_are_refused(node: NodeProcess, path: str) -> None:
+def test_invalid_namespace_ids_and_names_are_refused(node: NodeThread, path: str) -> None:
     before = ids(node)
 
     def check(answer: HttpAnswer, text: str, text_of_filter: str) -> None:
@@ -157,7 +155,7 @@ def test_invalid_namespace_ids_and_names_are_refused(node: NodeProcess, path: st
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_missing_parameter_is_named(node: NodeProcess, path: str) -> None:
+def test_missing_parameter_is_named(node: NodeThread, path: str) -> None:
     name = "required parameter 'namespaceName' is missing"
     assert refusal(create(node, path, "a", None)) == (400, 10000, name)
     assert refusal(call_http(node.port, "PUT", path, form={"namespaceId": "a"})) == (400, 10000, name)
@@ -170,7 +168,7 @@ def test_missing_parameter_is_named(node: NodeProcess, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_absent_namespace_is_not_found(node: NodeProcess, path: str) -> None:
+def test_absent_namespace_is_not_found(node: NodeThread, path: str) -> None:
     id = phrases.unique("none")
     absent = (404, 22001, f"namespaceId [ {id} ] not exist")
     assert refusal(ask(node, path, namespaceId=id)) == absent
@@ -179,7 +177,7 @@ def test_absent_namespace_is_not_found(node: NodeProcess, path: str) -> None:
 
 
 @pytest.mark.parametrize("path", RESULTS)
-def test_default_namespace_exists_and_cannot_be_changed(node: NodeProcess, path: str) -> None:
+def test_default_namespace_exists_and_cannot_be_changed(node: NodeThread, path: str) -> None:
     first = listed(node, f"{path}/list")[0]
     assert {name: first[name] for name in DEFAULT} == DEFAULT
     assert (first["quota"], first["type"]) == (200, 0)
@@ -190,7 +188,7 @@ def test_default_namespace_exists_and_cannot_be_changed(node: NodeProcess, path:
     assert refusal(call_http(node.port, "DELETE", path, {"namespaceId": "public"}))[:2] == (400, 22000)
 
 
-def test_namespace_id_check_finds_taken_ids(node: NodeProcess) -> None:
+def test_namespace_id_check_finds_taken_ids(node: NodeThread) -> None:
     id = phrases.unique("ns")
     asked = [(id, 0, False), ("public", 0, True), ("", 0, False)]
     for each, count, is_taken in asked:
@@ -201,7 +199,7 @@ def test_namespace_id_check_finds_taken_ids(node: NodeProcess) -> None:
     assert ask(node, f"{CONSOLE}/exist", customNamespaceId=id).json["data"] is True
 
 
-def test_configs_are_counted_and_outlive_their_namespace(node: NodeProcess) -> None:
+def test_configs_are_counted_and_outlive_their_namespace(node: NodeThread) -> None:
     id = phrases.unique("ns")
     of_default = listed(node)[0]["configCount"]
     form = {"dataId": "a", "group": phrases.GROUP, "tenant": id, "content": "1"}
@@ -218,13 +216,11 @@ def test_configs_are_counted_and_outlive_their_namespace(node: NodeProcess) -> N
 
 
 def test_namespaces_survive_a_restart(tmp_path_factory: pytest.TempPathFactory) -> None:
-    from support.node_process import NodeProcess
-
-    with NodeProcess(tmp_path_factory.mktemp("namespaces")) as node:
+    with NodeThread(tmp_path_factory.mktemp("namespaces")) as node:
         create(node, ADMIN, "dev")
         form = {"dataId": "a", "group": "G", "content": "1", "tenant": "dev"}
         assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
-        node.kill()
+        node.stop()
         node.start()
         assert ask(node, ADMIN, namespaceId="dev").json["data"]["configCount"] == 1
         key = {"dataId": "a", "groupName": "G", "namespaceId": "dev"}

@@ -11,24 +11,24 @@ from wire import phrases
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V1 = "/nacos/v1/ns"
 V2 = "/nacos/v2/ns"
 IP = "10.8.0.1"
 
 
-def call(node: NodeProcess, path: str, **query: Any) -> HttpAnswer:
+def call(node: NodeThread, path: str, **query: Any) -> HttpAnswer:
     return call_http(node.port, "GET", path, query)
 
 
-def register(node: NodeProcess, name: str, port: int, **fields: Any) -> None:
+def register(node: NodeThread, name: str, port: int, **fields: Any) -> None:
     form = {"serviceName": name, "ip": IP, "port": port} | fields
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
 
 
 @pytest.fixture
-def name(node: NodeProcess) -> str:
+def name(node: NodeThread) -> str:
     """Register two healthy instances, one of them disabled, and an unhealthy one in cluster c1; return the service."""
     name = phrases.unique("catalog")
     register(node, name, 80)
@@ -37,7 +37,7 @@ def name(node: NodeProcess) -> str:
     return name
 
 
-def test_instances_are_listed_in_pages(node: NodeProcess, name: str) -> None:
+def test_instances_are_listed_in_pages(node: NodeThread, name: str) -> None:
     path = f"{V1}/catalog/instances"
     pages = [call(node, path, serviceName=name, pageNo=number, pageSize=2).json for number in (1, 2, 3)]
     assert [(page["count"], len(page["list"])) for page in pages] == [(3, 2), (3, 1), (3, 0)]
@@ -52,7 +52,7 @@ def test_instances_are_listed_in_pages(node: NodeProcess, name: str) -> None:
     assert call(node, path, serviceName=name, pageNo=1).status == 400
 
 
-def test_v2_instance_list_filters_by_state(node: NodeProcess, name: str) -> None:
+def test_v2_instance_list_filters_by_state(node: NodeThread, name: str) -> None:
     def listed(**query: Any) -> dict[str, Any]:
         answer = call(node, f"{V2}/catalog/instances", serviceName=name, pageNo=1, pageSize=10, **query).json
         assert (answer["code"], set(answer["data"])) == (0, {"instances", "count"})
@@ -67,7 +67,7 @@ def test_v2_instance_list_filters_by_state(node: NodeProcess, name: str) -> None
     assert (absent.status, absent.json["code"]) == (404, 21008)
 
 
-def test_service_detail_contains_its_clusters(node: NodeProcess, name: str) -> None:
+def test_service_detail_contains_its_clusters(node: NodeThread, name: str) -> None:
     checker = json.dumps({"type": "HTTP", "path": "/x"})
     cluster = {"clusterName": "c1", "checkPort": 81, "useInstancePort4Check": "false", "healthChecker": checker}
     assert call_http(node.port, "PUT", f"{V1}/cluster", {"serviceName": name, **cluster}).text == "ok"
@@ -95,7 +95,7 @@ def test_service_detail_contains_its_clusters(node: NodeProcess, name: str) -> N
     assert call(node, f"{V1}/catalog/service", serviceName=phrases.unique("absent")).status == 404
 
 
-def test_service_names_are_found_by_substring(node: NodeProcess, name: str) -> None:
+def test_service_names_are_found_by_substring(node: NodeThread, name: str) -> None:
     register(node, name, 80, namespaceId="names", groupName="g")
     register(node, phrases.unique("other"), 80, namespaceId="names")
     grouped = f"{phrases.GROUP}@@{name}"
@@ -107,7 +107,7 @@ def test_service_names_are_found_by_substring(node: NodeProcess, name: str) -> N
     assert (none["services"], none["count"]) == ({"nowhere": []}, 0)
 
 
-def test_instance_health_is_listed_by_address(node: NodeProcess, name: str) -> None:
+def test_instance_health_is_listed_by_address(node: NodeThread, name: str) -> None:
     def health_of(key: str) -> list[str]:
         return sorted(call(node, f"{V1}/instance/statuses", key=key).json["ips"])
 
@@ -123,5 +123,5 @@ def test_instance_health_is_listed_by_address(node: NodeProcess, name: str) -> N
         assert call(node, f"{V1}/instance/statuses", key=wrong).status == 400, wrong
 
 
-def test_naming_health_endpoint_answers(node: NodeProcess, name: str) -> None:
+def test_naming_health_endpoint_answers(node: NodeThread, name: str) -> None:
     assert "healthy" in call(node, f"{V1}/health/server").json["msg"]

@@ -12,21 +12,21 @@ from wire import phrases
 from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 ADMIN = "/nacos/v3/admin/ns"
 V2 = "/nacos/v2/ns"
 BASES = (ADMIN, V2)
 
 
-def get(node: NodeProcess, path: str, **fields: Any) -> Any:
+def get(node: NodeThread, path: str, **fields: Any) -> Any:
     answer = call_http(node.port, "GET", path, fields)
     assert (answer.status, answer.json["code"]) == (200, 0), answer.text
     return answer.json["data"]
 
 
 @pytest.mark.parametrize("base", BASES)
-def test_clients_are_listed_and_shown(node: NodeProcess, base: str) -> None:
+def test_clients_are_listed_and_shown(node: NodeThread, base: str) -> None:
     name = phrases.unique("clients")
     for ephemeral in ("true", "false"):
         form = {"serviceName": f"{name}-{ephemeral}", "ip": "10.4.0.1", "port": 80, "ephemeral": ephemeral}
@@ -52,14 +52,14 @@ def test_clients_are_listed_and_shown(node: NodeProcess, base: str) -> None:
     assert client_id not in get(node, f"{base}/client/list")
 
 
-def test_client_shows_reported_version_and_app(node: NodeProcess) -> None:
+def test_client_shows_reported_version_and_app(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         client_id = connection.set_up(version="Nacos-Go-Client:v2.2.7", labels={"AppName": "shop"})
         shown = get(node, f"{ADMIN}/client", clientId=client_id)
         assert (shown["version"], shown["appName"]) == ("Nacos-Go-Client:v2.2.7", "shop")
 
 
-def test_publications_of_a_client_are_listed(node: NodeProcess) -> None:
+def test_publications_of_a_client_are_listed(node: NodeThread) -> None:
     name = phrases.unique("clients")
     with GrpcConnection(node.grpc_port) as connection:
         client_id = connection.set_up()
@@ -89,7 +89,7 @@ def test_publications_of_a_client_are_listed(node: NodeProcess) -> None:
             assert get(node, f"{ADMIN}/{path}", **({"serviceName": name} | other)) == []
 
 
-def test_subscriptions_of_a_client_are_listed(node: NodeProcess) -> None:
+def test_subscriptions_of_a_client_are_listed(node: NodeThread) -> None:
     name = phrases.unique("clients")
     with GrpcConnection(node.grpc_port) as connection:
         client_id = connection.set_up(version="Nacos-Java-Client:v2.4.3", labels={"AppName": "shop"})
@@ -116,7 +116,7 @@ def test_subscriptions_of_a_client_are_listed(node: NodeProcess) -> None:
         assert get(node, f"{ADMIN}/client/subscribe/list", clientId=client_id) == []
 
 
-def test_subscribers_are_listed_by_connection_and_udp(new_node: NodeProcess) -> None:
+def test_subscribers_are_listed_by_connection_and_udp(new_node: NodeThread) -> None:
     name = phrases.unique("subscribed")
     with (
         GrpcConnection(new_node.grpc_port) as connection,
@@ -177,7 +177,7 @@ def test_subscribers_are_listed_by_connection_and_udp(new_node: NodeProcess) -> 
 
 
 @pytest.mark.parametrize("base", BASES)
-def test_unknown_client_is_not_found(node: NodeProcess, base: str) -> None:
+def test_unknown_client_is_not_found(node: NodeThread, base: str) -> None:
     for path in ("client", "client/publish/list", "client/subscribe/list"):
         for client_id in ("nobody", "10.9.9.9:1#true", "10.9.9.9#true", "#", "10.4.0.1:80#maybe"):
             answer = call_http(node.port, "GET", f"{base}/{path}", {"clientId": client_id})
@@ -190,7 +190,7 @@ def test_unknown_client_is_not_found(node: NodeProcess, base: str) -> None:
         assert refused.status == 200 or refused.json["code"] == 20002
 
 
-def test_responsible_member_of_an_address_is_named(node: NodeProcess) -> None:
+def test_responsible_member_of_an_address_is_named(node: NodeThread) -> None:
     address = {"ip": "10.4.0.1", "port": 80}
     assert get(node, f"{ADMIN}/client/distro", **address) == {"responsibleServer": node.address}
     v1 = call_http(node.port, "GET", "/nacos/v1/ns/operator/distro/client", address)

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.node.embedded_cluster import cluster_settings
+from support import stopped
 from support.cluster_process import wait_until
 from support.discovery_clients import INSTANCE, SERVICE, Consumer, Reader, listed, register
 from support.patience import PATIENCE_S
@@ -19,10 +19,10 @@ from wire.client import GrpcConnection, call_http
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    import nacos_core.testing
     from nacos_core.settings import Settings
 
-GRACE_S = 90
-"""Long, because the real duration of a test adds to the skipped time."""
+GRACE_S = 15
 BEAT_S = 5
 
 
@@ -75,7 +75,7 @@ def site(monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
         return [replace(each, distro_connection_grace_ms=GRACE_S * 1000) for each in cluster_settings(count, **options)]
 
     monkeypatch.setattr(import_module("nacos_core.testing.cluster"), "cluster_settings", with_grace)
-    with nacos_core.testing.cluster(3) as cluster, ExitStack() as stack:
+    with stopped.cluster(3) as cluster, ExitStack() as stack:
         cluster.advance(seconds=3)  # the members share the responsibility for beating clients
         yield Site(cluster, stack)
 
@@ -126,6 +126,7 @@ def test_redirected_nacos_client_stays_listed(site: Site) -> None:
             site.check_listed(["10.0.0.1"], 2)
     assert [set(reader.seen) for reader in readers] == [{("10.0.0.1",)}] * 3
     connection.close()
+    site.cluster.advance(seconds=1)
     site.wait_listed([])
 
 

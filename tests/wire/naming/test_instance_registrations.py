@@ -10,28 +10,28 @@ from wire import phrases
 from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 CONSOLE = "/nacos/v3/console/ns"
 
 
-def get(node: NodeProcess, path: str, **fields: Any) -> Any:
+def get(node: NodeThread, path: str, **fields: Any) -> Any:
     answer = call_http(node.port, "GET", f"{CONSOLE}/{path}", fields)
     assert (answer.status, answer.json["code"]) == (200, 0), answer.text
     return answer.json["data"]
 
 
-def register(node: NodeProcess, name: str, **fields: Any) -> None:
+def register(node: NodeThread, name: str, **fields: Any) -> None:
     form = {"serviceName": name, "ip": "10.4.0.1", "port": 80} | fields
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
 
 
-def explain(node: NodeProcess, name: str) -> Any:
+def explain(node: NodeThread, name: str) -> Any:
     (found,) = get(node, "instance/registrations", serviceName=name, ip="10.4.0.1", port=80)
     return found
 
 
-def test_instances_are_omitted_if_unchanged(node: NodeProcess) -> None:
+def test_instances_are_omitted_if_unchanged(node: NodeThread) -> None:
     name = phrases.unique("listed")
     register(node, name)
     first = get(node, "instance/all", serviceName=name)
@@ -42,7 +42,7 @@ def test_instances_are_omitted_if_unchanged(node: NodeProcess) -> None:
     assert changed["weight"] == 2
 
 
-def test_instance_names_its_client_and_its_end(node: NodeProcess) -> None:
+def test_instance_names_its_client_and_its_end(node: NodeThread) -> None:
     beating, staying, persistent = phrases.unique("beats"), phrases.unique("stays"), phrases.unique("kept")
     register(node, beating)
     found = explain(node, beating)
@@ -68,7 +68,7 @@ def test_instance_names_its_client_and_its_end(node: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("only_unhealthy", [False, True])
-def test_services_with_unhealthy_instances_are_found(node: NodeProcess, only_unhealthy: bool) -> None:
+def test_services_with_unhealthy_instances_are_found(node: NodeThread, only_unhealthy: bool) -> None:
     namespace = phrases.unique("health")
     for name, healthy in (("a", "true"), ("b", "false"), ("c", "true"), ("d", "false")):
         register(node, name, namespaceId=namespace, healthy=healthy, ephemeral="false")

@@ -12,7 +12,7 @@ from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V1 = "/nacos/v1/ns"
 V3 = "/nacos/v3/admin/ns"
@@ -53,7 +53,7 @@ class Operator:
 
 
 @pytest.fixture
-def operator(node: NodeProcess) -> Operator:
+def operator(node: NodeThread) -> Operator:
     return Operator(node.port, phrases.unique("admin"))
 
 

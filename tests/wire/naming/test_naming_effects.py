@@ -9,14 +9,12 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from support.patience import PATIENCE_S
-from support.stopped_clock import stopped_clock
 from wire import phrases
 from wire.client import call_http
 from wire.naming.test_naming_administration import IP, V1, V3, Operator, succeeded
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
-    from support.timed_node import TimedNode
+    from support.node_thread import NodeThread
     from wire.client import GrpcConnection
 
 CONSOLE = "/nacos/v3/console/ns"
@@ -32,14 +30,14 @@ LONG_LIFE = json.dumps({"enableClientBeat": "true"})
 
 
 @pytest.fixture
-def operator(node: NodeProcess) -> Operator:
+def operator(node: NodeThread) -> Operator:
     return Operator(node.port, phrases.unique("effect"))
 
 
 @pytest.fixture
-def timed(timed_node: TimedNode) -> Operator:
+def timed(new_node: NodeThread) -> Operator:
     """Return the operator of a service that stays, on a node with a virtual clock."""
-    operator = Operator(timed_node.port, phrases.unique("effect"))
+    operator = Operator(new_node.port, phrases.unique("effect"))
     assert succeeded(operator.call("POST", f"{V1}/service", ephemeral="true"))
     return operator
 
@@ -100,24 +98,24 @@ def test_health_needs_the_cluster_of_the_instance(operator: Operator) -> None:
     assert operator.instance("PUT", f"{V1}/health/instance", clusterName="c1", healthy="false").status == 404
 
 
-def test_disable_waits_for_the_first_registration(timed: Operator, timed_node: TimedNode) -> None:
+def test_disable_waits_for_the_first_registration(timed: Operator, new_node: NodeThread) -> None:
     assert succeeded(timed.instance("PUT", f"{V1}/instance", enabled="false"))
-    timed_node.server.advance(seconds=150)
+    new_node.advance(seconds=150)
     timed.register()
     assert timed.listed()["hosts"] == []
 
 
 @pytest.mark.parametrize(("is_repeated", "count"), [(False, 1), (True, 0)])
 def test_disable_ends_after_its_instance_unless_repeated(
-    timed: Operator, timed_node: TimedNode, is_repeated: bool, count: int
+    timed: Operator, new_node: NodeThread, is_repeated: bool, count: int
 ) -> None:
     timed.register()
     assert succeeded(timed.instance("PUT", f"{V1}/instance", enabled="false"))
     assert succeeded(timed.instance("DELETE", f"{V1}/instance"))
-    timed_node.server.advance(seconds=50)
+    new_node.advance(seconds=50)
     if is_repeated:
         assert succeeded(timed.instance("PUT", f"{V1}/instance", enabled="false"))
-    timed_node.server.advance(seconds=100)
+    new_node.advance(seconds=100)
     timed.register()
     assert len(timed.listed()["hosts"]) == count
 
@@ -162,12 +160,12 @@ def test_removal_that_leaves_the_instance_is_refused(operator: Operator, connect
 
 
 @pytest.mark.parametrize(("created", "other"), [("false", "true"), ("true", "false")])
-def test_created_service_takes_the_other_kind_after_a_minute(timed_node: TimedNode, created: str, other: str) -> None:
-    operator = Operator(timed_node.port, phrases.unique("effect"))
+def test_created_service_takes_the_other_kind_after_a_minute(new_node: NodeThread, created: str, other: str) -> None:
+    operator = Operator(new_node.port, phrases.unique("effect"))
     assert succeeded(operator.call("POST", f"{V1}/service", ephemeral=created, metadata="team=a"))
     refused = operator.instance("POST", f"{V1}/instance", ephemeral=other)
     assert (refused.status, f"create it with ephemeral={other}" in refused.text) == (400, True)
-    timed_node.server.advance(seconds=60)
+    new_node.advance(seconds=60)
     operator.register(ephemeral=other)
     assert (operator.detail()["ephemeral"], operator.detail()["metadata"]) == (other == "true", {"team": "a"})
     assert operator.instance("POST", f"{V1}/instance", ephemeral=created, port="81").status == 400
@@ -181,7 +179,7 @@ def test_id_of_a_grpc_instance_has_its_group(operator: Operator, connection: Grp
     assert operator.host()["instanceId"] == f"{IP}#80#DEFAULT#{operator.grouped}"
 
 
-def test_udp_push_waits_for_the_acknowledgement(timed: Operator, timed_node: TimedNode) -> None:
+def test_udp_push_waits_for_the_acknowledgement(timed: Operator, new_node: NodeThread) -> None:
     def receive() -> tuple[dict[str, Any], Any, list[int]]:
         datagram, sender = listener.recvfrom(65536)
         push = json.loads(datagram)
@@ -190,9 +188,9 @@ def test_udp_push_waits_for_the_acknowledgement(timed: Operator, timed_node: Tim
     def change(*weights: int) -> None:
         for weight in weights:
             timed.register(weight=weight, metadata=LONG_LIFE)
-            timed_node.server.advance(seconds=0.6)
+            new_node.advance(seconds=0.6)
 
-    with stopped_clock(timed_node.server), socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
         listener.bind(("127.0.0.1", 0))
         listener.settimeout(PATIENCE_S)
         query = {"serviceName": timed.name, "udpPort": listener.getsockname()[1]}
@@ -203,5 +201,5 @@ def test_udp_push_waits_for_the_acknowledgement(timed: Operator, timed_node: Tim
         listener.sendto(json.dumps({"type": "push-ack", "lastRefTime": push["lastRefTime"]}).encode(), sender)
         assert receive()[2] == [3]
         change(4, 5)
-        timed_node.server.advance(seconds=15)
+        new_node.advance(seconds=15)
         assert [receive()[2], receive()[2]] == [[5], [5]], "after the limit of the wait; only the newest is repeated"

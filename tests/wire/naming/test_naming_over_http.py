@@ -14,8 +14,7 @@ from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
-    from support.timed_node import TimedNode
+    from support.node_thread import NodeThread
 
 JAVA_AGENT = "Nacos-Java-Client:v1.4.0"
 SHORT_TIMEOUTS = {
@@ -27,24 +26,24 @@ LONG_TIMEOUTS = {"preserved.heart.beat.timeout": "3000000", "preserved.ip.delete
 """For a virtual clock: so long that the real duration of a test does not matter."""
 
 
-def register(node: NodeProcess | TimedNode, name: str, port: int = 80, **fields: Any) -> HttpAnswer:
+def register(node: NodeThread, name: str, port: int = 80, **fields: Any) -> HttpAnswer:
     form = {"serviceName": name, "ip": "10.3.0.1", "port": port} | fields
     return call_http(node.port, "POST", phrases.V1_INSTANCE, form=form)
 
 
-def listed(node: NodeProcess | TimedNode, name: str, **query: Any) -> list[dict[str, Any]]:
+def listed(node: NodeThread, name: str, **query: Any) -> list[dict[str, Any]]:
     answer = call_http(node.port, "GET", phrases.V1_LIST, {"serviceName": name} | query)
     hosts: list[dict[str, Any]] = answer.json["hosts"]
     return hosts
 
 
-def beat(node: NodeProcess | TimedNode, name: str, port: int = 80, **fields: Any) -> dict[str, Any]:
+def beat(node: NodeThread, name: str, port: int = 80, **fields: Any) -> dict[str, Any]:
     query = {"serviceName": name, "ip": "10.3.0.1", "port": port} | fields
     answer: dict[str, Any] = call_http(node.port, "PUT", phrases.V1_BEAT, query).json
     return answer
 
 
-def test_light_beat_of_unknown_instance_asks_to_register(node: NodeProcess) -> None:
+def test_light_beat_of_unknown_instance_asks_to_register(node: NodeThread) -> None:
     name = phrases.unique("beat")
     assert beat(node, name)["code"] == 20404
     assert register(node, name).text == "ok"
@@ -52,7 +51,7 @@ def test_light_beat_of_unknown_instance_asks_to_register(node: NodeProcess) -> N
     assert beat(node, name, port=81)["code"] == 20404
 
 
-def test_full_beat_registers_its_instance(node: NodeProcess) -> None:
+def test_full_beat_registers_its_instance(node: NodeThread) -> None:
     name = phrases.unique("beat")
     instance = {"ip": "10.3.0.2", "port": 90, "serviceName": f"{phrases.GROUP}@@{name}", "cluster": "c1", "weight": 2}
     instance["metadata"] = {"a": "1"}
@@ -62,7 +61,7 @@ def test_full_beat_registers_its_instance(node: NodeProcess) -> None:
     assert host["metadata"] == {"a": "1"}
 
 
-def test_instance_fields_accept_numbers_as_strings(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_instance_fields_accept_numbers_as_strings(node: NodeThread, connection: GrpcConnection) -> None:
     """Scripts confuse the types. Refusing their beats would remove their instances after 30 seconds."""
     name = phrases.unique("beat")
     instance = {"ip": "10.3.0.2", "port": "90", "weight": "2", "metadata": {"version": 3, "canary": True, "none": None}}
@@ -77,7 +76,7 @@ def test_instance_fields_accept_numbers_as_strings(node: NodeProcess, connection
 
 
 @pytest.mark.parametrize("path", [phrases.V1_INSTANCE, "/nacos/v2/ns/instance", "/nacos/v3/admin/ns/instance"])
-def test_flags_accept_common_spellings_and_refuse_others(node: NodeProcess, path: str) -> None:
+def test_flags_accept_common_spellings_and_refuse_others(node: NodeThread, path: str) -> None:
     """A misspelt flag that counted as false would make an instance persistent or hide it."""
     name = phrases.unique("flags")
     form = {"serviceName": name, "ip": "10.3.0.1", "port": 80}
@@ -94,27 +93,27 @@ def test_flags_accept_common_spellings_and_refuse_others(node: NodeProcess, path
     assert call_http(node.port, "GET", phrases.V1_LIST, {"serviceName": name, "healthyOnly": "maybe"}).status == 400
 
 
-def test_metadata_sets_the_beat_interval(node: NodeProcess) -> None:
+def test_metadata_sets_the_beat_interval(node: NodeThread) -> None:
     name = phrases.unique("beat")
     register(node, name, metadata=json.dumps({"preserved.heart.beat.interval": "3000"}))
     assert beat(node, name)["clientBeatInterval"] == 3000
 
 
-def test_timeout_shorter_than_the_beat_interval_is_refused(node: NodeProcess) -> None:
+def test_timeout_shorter_than_the_beat_interval_is_refused(node: NodeThread) -> None:
     short = {"preserved.heart.beat.interval": "5000", "preserved.heart.beat.timeout": "1000"}
     assert register(node, phrases.unique("beat"), metadata=json.dumps(short)).status == 400
 
 
 def test_missing_beats_make_an_instance_unhealthy_then_remove_it(
-    timed_node: TimedNode, timed_connection: GrpcConnection
+    new_node: NodeThread, new_connection: GrpcConnection
 ) -> None:
-    node, connection = timed_node, timed_connection
+    node, connection = new_node, new_connection
     name, alive = phrases.unique("silent"), phrases.unique("alive")
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
     for each in (name, alive):
         register(node, each, metadata=json.dumps(LONG_TIMEOUTS))
     for seconds, expected in ((0, [True]), (2940, [True]), (70, [False]), (2920, [False]), (70, [])):
-        node.server.advance(seconds=seconds)
+        node.advance(seconds=seconds)
         assert [host["healthy"] for host in listed(node, alive)] == [True], "an instance that sends beats stays healthy"
         beat(node, alive)
         node.deliver_pushes(connection)
@@ -122,25 +121,26 @@ def test_missing_beats_make_an_instance_unhealthy_then_remove_it(
     assert beat(node, name)["code"] == 20404
 
 
-def test_beat_makes_an_instance_healthy_again(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_beat_makes_an_instance_healthy_again(node: NodeThread, connection: GrpcConnection) -> None:
     name = phrases.unique("healed")
     slow = SHORT_TIMEOUTS | {"preserved.ip.delete.timeout": "60000"}
     register(node, name, metadata=json.dumps(slow))
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
+    node.advance(seconds=3)
     connection.wait_push("NotifySubscriberRequest", PATIENCE_S, lambda body: healths(body) == [False])
     assert listed(node, name, healthyOnly="true") == []
     assert beat(node, name)["code"] == 10200
     connection.wait_push("NotifySubscriberRequest", PATIENCE_S, lambda body: healths(body) == [True])
 
 
-def test_operators_can_extend_the_timeouts_of_an_instance(timed_node: TimedNode) -> None:
-    node, name = timed_node, phrases.unique("patient")
+def test_operators_can_extend_the_timeouts_of_an_instance(new_node: NodeThread) -> None:
+    node, name = new_node, phrases.unique("patient")
     key = {"serviceName": name, "ip": "10.3.0.1", "port": 80}
     register(node, name, metadata=json.dumps(LONG_TIMEOUTS))
     patience = {"preserved.heart.beat.interval": "3000", "preserved.heart.beat.timeout": "60000000"}
     more = json.dumps(patience | {"preserved.ip.delete.timeout": "60000000"})
     assert call_http(node.port, "PUT", phrases.V1_INSTANCE, key | {"metadata": more}).text == "ok"
-    node.server.advance(seconds=7000)
+    node.advance(seconds=7000)
     assert [host["healthy"] for host in listed(node, name)] == [True]
     assert beat(node, name)["clientBeatInterval"] == 3000
 
@@ -149,7 +149,7 @@ def healths(body: dict[str, Any]) -> list[bool]:
     return [host["healthy"] for host in body["serviceInfo"]["hosts"]]
 
 
-def test_deregistration_matches_the_address_and_is_idempotent(node: NodeProcess) -> None:
+def test_deregistration_matches_the_address_and_is_idempotent(node: NodeThread) -> None:
     name = phrases.unique("leaves")
     register(node, name, 1)
     register(node, name, 2)
@@ -159,7 +159,7 @@ def test_deregistration_matches_the_address_and_is_idempotent(node: NodeProcess)
     assert phrases.ports(listed(node, name)) == [2]
 
 
-def test_service_names_are_listed_by_group_and_page(node: NodeProcess) -> None:
+def test_service_names_are_listed_by_group_and_page(node: NodeThread) -> None:
     group = phrases.unique("group")
     names = [f"service-{number}" for number in range(5)]
     for name in names:
@@ -177,7 +177,7 @@ def test_service_names_are_listed_by_group_and_page(node: NodeProcess) -> None:
     assert page(0, 10) == page(1, 10)
 
 
-def test_groups_and_namespaces_are_separate(node: NodeProcess) -> None:
+def test_groups_and_namespaces_are_separate(node: NodeThread) -> None:
     name = phrases.unique("apart")
     register(node, name, 1)
     register(node, name, 2, groupName="other")
@@ -189,7 +189,7 @@ def test_groups_and_namespaces_are_separate(node: NodeProcess) -> None:
     assert phrases.ports(listed(node, name, namespaceId="public")) == [1]
 
 
-def test_snowflake_generator_creates_unique_instance_ids(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_snowflake_generator_creates_unique_instance_ids(node: NodeThread, connection: GrpcConnection) -> None:
     name, generator = phrases.unique("ids"), {"preserved.instance.id.generator": "snowflake"}
     for port in (80, 81):
         register(node, name, port, metadata=json.dumps(generator), clusterName="c1")
@@ -213,20 +213,20 @@ def test_snowflake_generator_creates_unique_instance_ids(node: NodeProcess, conn
 
 
 @pytest.mark.parametrize("metadata", ['{"a":"1","b":"2"}', "a=1,b=2"])
-def test_metadata_is_accepted_as_json_and_as_pairs(node: NodeProcess, metadata: str) -> None:
+def test_metadata_is_accepted_as_json_and_as_pairs(node: NodeThread, metadata: str) -> None:
     name = phrases.unique("metadata")
     assert register(node, name, metadata=metadata).text == "ok"
     assert [host["metadata"] for host in listed(node, name)] == [{"a": "1", "b": "2"}]
 
 
-def test_alternative_parameter_names_are_accepted(node: NodeProcess) -> None:
+def test_alternative_parameter_names_are_accepted(node: NodeThread) -> None:
     name = phrases.unique("spelling")
     register(node, name, cluster="c1", enable="false")
     register(node, name, 81, cluster="c1", enabled="true")
     assert [(host["port"], host["clusterName"]) for host in listed(node, name)] == [(81, "c1")]
 
 
-def test_v3_client_api_registers_renews_and_removes(node: NodeProcess) -> None:
+def test_v3_client_api_registers_renews_and_removes(node: NodeThread) -> None:
     keys = {"serviceName": phrases.unique("v3"), "ip": "10.3.0.1", "port": 80}
 
     def post(**more: Any) -> int:
@@ -242,7 +242,7 @@ def test_v3_client_api_registers_renews_and_removes(node: NodeProcess) -> None:
     assert post(heartBeat="true") == 21003
 
 
-def test_v3_client_api_lists_all_clusters_by_default(node: NodeProcess) -> None:
+def test_v3_client_api_lists_all_clusters_by_default(node: NodeThread) -> None:
     name = phrases.unique("v3")
     for port, more in ((80, {}), (81, {"healthy": "false"}), (82, {"enabled": "false"}), (83, {"clusterName": "c1"})):
         form = {"serviceName": name, "ip": "10.3.0.1", "port": port} | more
@@ -258,7 +258,7 @@ def test_v3_client_api_lists_all_clusters_by_default(node: NodeProcess) -> None:
     assert ports(healthyOnly="true") == [80, 81, 83], "this API ignores the parameter"
 
 
-def test_list_request_with_udp_port_subscribes(node: NodeProcess) -> None:
+def test_list_request_with_udp_port_subscribes(node: NodeThread) -> None:
     name = phrases.unique("udp")
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
         listener.bind(("127.0.0.1", 0))
@@ -290,7 +290,7 @@ def receive_push(listener: socket.socket, count: int) -> dict[str, Any]:
             return service
 
 
-def test_namespace_with_invalid_characters_is_refused(node: NodeProcess) -> None:
+def test_namespace_with_invalid_characters_is_refused(node: NodeThread) -> None:
     for namespace, status in (("dev-1_a", 200), ("n\u00e9", 400), ("a b", 400), ("n" * 65, 400)):
         form = {"namespaceId": namespace, "serviceName": "s", "ip": "10.0.0.1", "port": "80"}
         assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).status == status, namespace

@@ -11,7 +11,7 @@ from wire import phrases
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V1, V2, V3 = "/nacos/v1/ns", "/nacos/v2/ns", "/nacos/v3/admin/ns"
 CLUSTER_PATHS = [f"{V1}/cluster", f"{V3}/cluster", "/nacos/v3/console/ns/service/cluster"]
@@ -44,7 +44,7 @@ class Service:
 
 
 @pytest.fixture
-def service(node: NodeProcess) -> Service:
+def service(node: NodeThread) -> Service:
     return Service(node.port)
 
 

@@ -9,13 +9,13 @@ from wire import phrases
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 V2 = "/nacos/v2/ns"
 IP = "10.6.0.1"
 
 
-def call(node: NodeProcess, method: str, path: str, **fields: Any) -> HttpAnswer:
+def call(node: NodeThread, method: str, path: str, **fields: Any) -> HttpAnswer:
     return call_http(node.port, method, f"{V2}/{path}", fields)
 
 
@@ -23,7 +23,7 @@ def succeeded(answer: HttpAnswer) -> bool:
     return answer.status == 200 and bool(answer.json == {"code": 0, "message": "success", "data": "ok"})
 
 
-def test_instance_is_registered_updated_and_removed(node: NodeProcess) -> None:
+def test_instance_is_registered_updated_and_removed(node: NodeThread) -> None:
     name = phrases.unique("v2")
     instance = {"serviceName": name, "ip": IP, "port": 80}
     assert succeeded(call(node, "POST", "instance", **instance, weight="2", metadata=json.dumps({"a": "1"})))
@@ -52,7 +52,7 @@ def test_instance_is_registered_updated_and_removed(node: NodeProcess) -> None:
     assert (absent.status, absent.json["code"]) == (404, 20004)
 
 
-def test_persistent_instance_metadata_is_updated(node: NodeProcess) -> None:
+def test_persistent_instance_metadata_is_updated(node: NodeThread) -> None:
     name = phrases.unique("v2")
     instance = {"serviceName": name, "ip": IP, "port": 80}
     assert succeeded(call(node, "POST", "instance", **instance, ephemeral="false"))
@@ -68,7 +68,7 @@ def test_persistent_instance_metadata_is_updated(node: NodeProcess) -> None:
     assert succeeded(call(node, "DELETE", "instance", **instance, ephemeral="false"))
 
 
-def test_service_is_created_updated_and_deleted(node: NodeProcess) -> None:
+def test_service_is_created_updated_and_deleted(node: NodeThread) -> None:
     name = phrases.unique("v2")
     assert succeeded(call(node, "POST", "service", serviceName=name, protectThreshold="0.5", groupName="V2"))
     detail = call(node, "GET", "service", serviceName=name, groupName="V2").json["data"]
@@ -84,7 +84,7 @@ def test_service_is_created_updated_and_deleted(node: NodeProcess) -> None:
     assert (absent.status, absent.json["code"]) == (404, 21008)
 
 
-def test_invalid_requests_have_error_codes(node: NodeProcess) -> None:
+def test_invalid_requests_have_error_codes(node: NodeThread) -> None:
     missing = call(node, "POST", "instance", serviceName="a", ip=IP)
     assert (missing.status, missing.json["code"]) == (400, 10000)
     weight = call(node, "POST", "instance", serviceName="a", ip=IP, port=80, weight="10001")
@@ -93,14 +93,14 @@ def test_invalid_requests_have_error_codes(node: NodeProcess) -> None:
     assert call(node, "TRACE", "instance").status == 405
 
 
-def test_service_list_refuses_invalid_namespace_and_group(node: NodeProcess) -> None:
+def test_service_list_refuses_invalid_namespace_and_group(node: NodeThread) -> None:
     for wrong in ({"namespaceId": "a b"}, {"groupName": "a b"}, {"namespaceId": "n" * 300}):
         refused = call(node, "GET", "service/list", **wrong)
         assert refused.status == 400
         assert "Param" in refused.text
 
 
-def test_console_api_changes_services_and_instances(node: NodeProcess) -> None:
+def test_console_api_changes_services_and_instances(node: NodeThread) -> None:
     base, name = "/nacos/v3/console/ns", phrases.unique("console")
 
     def ask(method: str, path: str, **fields: Any) -> HttpAnswer:

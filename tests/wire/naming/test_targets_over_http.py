@@ -11,23 +11,23 @@ from wire import phrases
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 ALL = "/nacos/prometheus"
 
 
-def register(node: NodeProcess, namespace: str, service: str, ip: str, **more: str) -> None:
+def register(node: NodeThread, namespace: str, service: str, ip: str, **more: str) -> None:
     form = {"namespaceId": namespace, "serviceName": service, "ip": ip, "port": "80"} | more
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
 
 
-def ask(node: NodeProcess, *names: str) -> HttpAnswer:
+def ask(node: NodeThread, *names: str) -> HttpAnswer:
     words = ("namespaceId", "service")
     path = "".join(f"/{word}/{quote(name, safe='')}" for word, name in zip(words, names, strict=False))
     return call_http(node.port, "GET", ALL + path)
 
 
-def targets(node: NodeProcess, *names: str) -> dict[str, dict[str, Any]]:
+def targets(node: NodeThread, *names: str) -> dict[str, dict[str, Any]]:
     """Return the labels of each target."""
     answer = ask(node, *names)
     assert answer.status == 200
@@ -36,7 +36,7 @@ def targets(node: NodeProcess, *names: str) -> dict[str, dict[str, Any]]:
     return {each["targets"][0]: each["labels"] for each in answer.json}
 
 
-def test_prometheus_targets_have_labels(node: NodeProcess) -> None:
+def test_prometheus_targets_have_labels(node: NodeThread) -> None:
     namespace = phrases.unique("scraped")
     metadata = '{"__metrics_path__":"/m","app.kubernetes.io/name":"shop","0day":"x","__meta_serviceName":"forged"}'
     register(node, namespace, "orders", "10.9.0.1", metadata=metadata, clusterName="c1", groupName="g")
@@ -64,7 +64,7 @@ def test_prometheus_targets_have_labels(node: NodeProcess) -> None:
     }
 
 
-def test_prometheus_targets_are_filtered(node: NodeProcess) -> None:
+def test_prometheus_targets_are_filtered(node: NodeThread) -> None:
     one, other = phrases.unique("scraped"), phrases.unique("scraped")
     for number in range(50):  # more than the server scans in one slice
         register(node, one, f"s{number}", f"10.9.1.{number}")
@@ -80,11 +80,11 @@ def test_prometheus_targets_are_filtered(node: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("path", ["/namespaceId", "/namespaceId/", "/namespaceId/a/service", "/namespaceId/a/service/"])
-def test_incomplete_path_is_not_found(node: NodeProcess, path: str) -> None:
+def test_incomplete_path_is_not_found(node: NodeThread, path: str) -> None:
     assert call_http(node.port, "GET", ALL + path).status == 404
 
 
-def test_targets_refuse_post(node: NodeProcess) -> None:
+def test_targets_refuse_post(node: NodeThread) -> None:
     for path in (ALL, f"{ALL}/namespaceId/a", f"{ALL}/namespaceId/a/service/b"):
         answer = call_http(node.port, "POST", path)
         assert (answer.status, answer.headers["allow"]) == (405, "GET, HEAD, OPTIONS")

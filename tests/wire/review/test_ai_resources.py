@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.features.review.state import RESOURCES_VERSION
 from nacos_core.replication.versions import VersionState
+from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import PROTECTION, REQUEST, Team, User, id_of
 from wire.client import GrpcConnection
-from wire.review.test_review import OPEN, in_node, port_of
+from wire.review.test_review import OPEN, in_node
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -59,8 +59,8 @@ class Subject:
 
 @pytest.fixture
 def team() -> Iterator[Team]:
-    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as running:
-        yield Team(port_of(running))
+    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as running:
+        yield Team(running.port)
 
 
 def make_public_prompt(team: Team, name: str) -> Subject:
@@ -100,6 +100,7 @@ PROMPT_CHANGES = {
 }
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("name", NAMES)
 def test_each_change_of_a_public_prompt_needs_a_review(team: Team, name: str) -> None:
     for number, (label, (method, path, fields)) in enumerate(PROMPT_CHANGES.items()):
@@ -279,8 +280,8 @@ def test_agent_repeats_its_card_and_registers_endpoints_without_a_review(team: T
 
 
 def test_first_protection_of_a_new_cluster_turns_on_the_check_in_the_log() -> None:
-    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
-        Team(port_of(server))
+    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
+        Team(server.port)
         assert in_node(server, lambda node: node.state_machine[VersionState].used) == RESOURCES_VERSION
 
 

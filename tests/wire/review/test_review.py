@@ -9,14 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.node.features import ROUTES as NODE_ROUTES
-from support import api
+from support import api, stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.patience import PATIENCE_S
+from support.patience import wait_until
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, Team, User, id_of, upload_of
 from wire.client import GrpcConnection
 
@@ -29,19 +28,15 @@ OLD, NEW = "threads: 1\n", "threads: 2\n"
 OPEN = {"review": "open", "changeMessage": "why"}
 
 
-def port_of(node: Any) -> int:
-    return int(node.address.rpartition(":")[2])
-
-
 @pytest.fixture
 def server() -> Iterator[Server]:
-    with nacos_core.testing.server(auth=True, password=ADMINISTRATOR_PASSWORD) as running:
+    with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as running:
         yield running
 
 
 @pytest.fixture
 def team(server: Server) -> Team:
-    return Team(port_of(server))
+    return Team(server.port)
 
 
 def in_node(server: Server, work: Callable[[Any], Any]) -> Any:
@@ -49,13 +44,6 @@ def in_node(server: Server, work: Callable[[Any], Any]) -> Any:
         return work(server._running.node)
 
     return server._background.wait_for(run())
-
-
-def wait_until(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
 
 
 def in_seconds(seconds: int) -> int:
@@ -336,8 +324,8 @@ def test_change_of_a_scheduled_request_needs_a_new_approval(server: Server, team
 def test_server_without_authentication_keeps_the_protection(server: Server, team: Team) -> None:
     id = team.ann.request(NEW)
     snapshot = in_node(server, lambda node: node.state_machine.freeze().encode())
-    with nacos_core.testing.server() as plain:
-        anyone = User(port_of(plain), "")
+    with stopped.server() as plain:
+        anyone = User(plain.port, "")
         assert "--auth on" in anyone.ask("PUT", PROTECTION, namespaceId="public").text
         in_node(plain, lambda node: node.state_machine.restore(snapshot))
         override = anyone.publish(NEW, review="override", changeMessage="x")
@@ -348,10 +336,10 @@ def test_server_without_authentication_keeps_the_protection(server: Server, team
 
 
 def test_scheduled_request_is_applied_once_across_leaders_and_restarts() -> None:
-    with nacos_core.testing.cluster(auth=True, password=ADMINISTRATOR_PASSWORD) as cluster:
+    with stopped.cluster(auth=True, password=ADMINISTRATOR_PASSWORD) as cluster:
         follower = (cluster.leader() + 1) % 3
         wait_until(lambda: cluster._running.nodes[follower].state_machine[Accounts].administrator)  # its hash is slow
-        team = Team(port_of(cluster[follower]))
+        team = Team(cluster[follower].port)
         assert team.ann.publish(NEW).status == 403
         id = team.ann.request(NEW, reviewAt=in_seconds(20))
         assert team.bob.approve(id).status == 200
@@ -362,7 +350,7 @@ def test_scheduled_request_is_applied_once_across_leaders_and_restarts() -> None
         cluster.restart(cluster.lose_leader())
         cluster.advance(seconds=3)
         for number in range(3):
-            bob = User(port_of(cluster[number]), team.bob.token)
+            bob = User(cluster[number].port, team.bob.token)
             assert (bob.state(id), bob.content(), bob.publish(NEW).status) == ("applied", OLD, 403)
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from support.node_thread import NodeThread
 from wire import phrases
 from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
-    from support.timed_node import TimedNode
+    from pathlib import Path
 
 DISCONNECT_TIMEOUT_S = 15.0
 """The server closes silent connections only after 20 s; a closed connection must be noticed earlier."""
@@ -19,8 +19,8 @@ def hosts(connection: GrpcConnection, name: str) -> list[int]:
     return phrases.ports(connection.call("ServiceQueryRequest", phrases.query(name)).body["serviceInfo"]["hosts"])
 
 
-def test_abilities_are_sent_only_to_clients_that_sent_theirs(timed_node: TimedNode) -> None:
-    with GrpcConnection(timed_node.grpc_port) as new, GrpcConnection(timed_node.grpc_port) as old:
+def test_abilities_are_sent_only_to_clients_that_sent_theirs(new_node: NodeThread) -> None:
+    with GrpcConnection(new_node.grpc_port) as new, GrpcConnection(new_node.grpc_port) as old:
         new.open_stream()
         new.send("ConnectionSetupRequest", {"clientVersion": "test", "abilityTable": {"fuzzyWatch": True}})
         table = new.wait_push("SetupAckRequest").body["abilityTable"]
@@ -35,11 +35,11 @@ def test_abilities_are_sent_only_to_clients_that_sent_theirs(timed_node: TimedNo
             "agentCardV1",
         }
         old.set_up()
-        timed_node.deliver_pushes(old)
+        new_node.deliver_pushes(old)
         assert old.pushes == []
 
 
-def test_server_check_may_follow_the_setup(node: NodeProcess) -> None:
+def test_server_check_may_follow_the_setup(node: NodeThread) -> None:
     """The Rust SDK uses this order, so the check must not create the connection id."""
     with GrpcConnection(node.grpc_port) as connection:
         connection.open_stream()
@@ -50,7 +50,7 @@ def test_server_check_may_follow_the_setup(node: NodeProcess) -> None:
         assert connection.call("ServiceQueryRequest", phrases.query("none")).body["success"] is True
 
 
-def test_disconnect_removes_instances_and_notifies_subscribers(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_disconnect_removes_instances_and_notifies_subscribers(node: NodeThread, connection: GrpcConnection) -> None:
     name = phrases.unique("dies")
     connection.call("SubscribeServiceRequest", phrases.subscribe(name))
     with GrpcConnection(node.grpc_port) as publisher:
@@ -80,7 +80,7 @@ def test_connection_has_one_publication_per_service(connection: GrpcConnection) 
     assert connection.call("InstanceRequest", phrases.deregister(name)).body["success"] is True
 
 
-def test_two_connections_may_register_the_same_address(node: NodeProcess, connection: GrpcConnection) -> None:
+def test_two_connections_may_register_the_same_address(node: NodeThread, connection: GrpcConnection) -> None:
     name = phrases.unique("same")
     with GrpcConnection(node.grpc_port) as other:
         other.set_up()
@@ -97,33 +97,31 @@ def test_query_omits_disabled_but_not_unhealthy_instances(connection: GrpcConnec
     assert hosts(connection, name) == [2, 3]
 
 
-def test_unsubscribed_connection_receives_no_more_pushes(
-    timed_node: TimedNode, timed_connection: GrpcConnection
-) -> None:
+def test_unsubscribed_connection_receives_no_more_pushes(new_node: NodeThread, new_connection: GrpcConnection) -> None:
     for each in ("quiet", "loud"):
-        timed_connection.call("SubscribeServiceRequest", phrases.subscribe(each))
-    timed_connection.call("SubscribeServiceRequest", phrases.subscribe("quiet", subscribe=False))
-    timed_node.deliver_pushes(timed_connection)
-    timed_connection.pushes.clear()
+        new_connection.call("SubscribeServiceRequest", phrases.subscribe(each))
+    new_connection.call("SubscribeServiceRequest", phrases.subscribe("quiet", subscribe=False))
+    new_node.deliver_pushes(new_connection)
+    new_connection.pushes.clear()
     for each in ("quiet", "loud"):
         form = {"serviceName": each, "ip": "10.3.0.1", "port": 80}
-        assert call_http(timed_node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
-    timed_node.deliver_pushes(timed_connection)
-    assert {push.body["serviceInfo"]["name"] for push in timed_connection.pushes} == {"loud"}
+        assert call_http(new_node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
+    new_node.deliver_pushes(new_connection)
+    assert {push.body["serviceInfo"]["name"] for push in new_connection.pushes} == {"loud"}
 
 
-def test_unchanged_service_is_not_pushed_again(timed_node: TimedNode, timed_connection: GrpcConnection) -> None:
-    timed_connection.call("InstanceRequest", phrases.register("same"))
-    timed_connection.call("SubscribeServiceRequest", phrases.subscribe("same"))
-    timed_node.deliver_pushes(timed_connection)
-    assert timed_connection.pushes, "every subscription is followed by a push"
-    timed_connection.pushes.clear()
-    timed_connection.call("InstanceRequest", phrases.register("same"))
-    timed_node.deliver_pushes(timed_connection)
-    assert timed_connection.pushes == []
+def test_unchanged_service_is_not_pushed_again(new_node: NodeThread, new_connection: GrpcConnection) -> None:
+    new_connection.call("InstanceRequest", phrases.register("same"))
+    new_connection.call("SubscribeServiceRequest", phrases.subscribe("same"))
+    new_node.deliver_pushes(new_connection)
+    assert new_connection.pushes, "every subscription is followed by a push"
+    new_connection.pushes.clear()
+    new_connection.call("InstanceRequest", phrases.register("same"))
+    new_node.deliver_pushes(new_connection)
+    assert new_connection.pushes == []
 
 
-def test_stream_that_ends_before_its_setup_is_closed(node: NodeProcess) -> None:
+def test_stream_that_ends_before_its_setup_is_closed(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as opened:
         opened.open_stream()
         opened.end_stream()
@@ -138,7 +136,7 @@ def test_concurrent_calls_get_their_own_responses(connection: GrpcConnection) ->
     assert answers == names
 
 
-def test_http_port_serves_grpc(node: NodeProcess) -> None:
+def test_http_port_serves_grpc(node: NodeThread) -> None:
     """One-port mode: HTTP/2 with prior knowledge (h2c) and HTTP/1.1 on the same port."""
     name = phrases.unique("one-port")
     with GrpcConnection(node.port) as connection:
@@ -154,6 +152,18 @@ def test_http_port_serves_grpc(node: NodeProcess) -> None:
         assert got.text == "a"
 
 
-def test_http2_preface_may_arrive_byte_by_byte(node: NodeProcess) -> None:
+def test_http2_preface_may_arrive_byte_by_byte(node: NodeThread) -> None:
     with GrpcConnection(node.port, pieces=True) as connection:
         assert connection.call("ServerCheckRequest", {}).body["success"] is True
+
+
+def test_quick_changes_of_a_service_share_one_push(tmp_path: Path) -> None:
+    with NodeThread(tmp_path, merges_changes=True) as node, GrpcConnection(node.grpc_port) as connection:
+        connection.set_up()
+        connection.call("SubscribeServiceRequest", phrases.subscribe("busy"))
+        node.deliver_pushes(connection)
+        connection.pushes.clear()
+        for port in (1, 2, 3):
+            connection.call("InstanceRequest", phrases.register("busy", port))
+        node.deliver_pushes(connection)
+        assert [phrases.ports(push.body["serviceInfo"]["hosts"]) for push in connection.pushes] == [[1], [3]]

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from wire import phrases
 from wire.client import GrpcConnection
 
@@ -14,7 +14,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-    from support.timed_node import TimedNode
 
 TOO_MANY_PATTERNS = 50310
 TOO_MANY_MATCHES = 50311
@@ -52,7 +51,7 @@ class Watcher:
         body = self.connection.wait_push(self.notice).body
         return body.get("serviceKey") or body["groupKey"], body.get("changedType") or body["changeType"]
 
-    def assert_no_change(self, node: TimedNode) -> None:
+    def assert_no_change(self, node: NodeThread) -> None:
         node.deliver_pushes(self.connection)
         assert [push for push in self.connection.pushes if push.kind in (self.sync, self.notice)] == []
 
@@ -62,8 +61,8 @@ def contexts(body: dict[str, Any]) -> list[tuple[str, str]]:
 
 
 @pytest.fixture
-def node(timed_node: TimedNode) -> TimedNode:
-    return timed_node
+def node(new_node: NodeThread) -> NodeThread:
+    return new_node
 
 
 @pytest.fixture
@@ -77,7 +76,7 @@ def configs(connection: GrpcConnection) -> Watcher:
 
 
 @pytest.fixture
-def provider(node: TimedNode) -> Any:
+def provider(node: NodeThread) -> Any:
     with GrpcConnection(node.grpc_port) as opened:
         opened.set_up()
         yield opened
@@ -95,7 +94,7 @@ def publish(connection: GrpcConnection, data_id: str, content: str = "a") -> Non
     assert connection.call("ConfigPublishRequest", phrases.config(data_id, content=content)).body["success"]
 
 
-def test_fuzzy_watch_is_among_the_abilities(node: TimedNode) -> None:
+def test_fuzzy_watch_is_among_the_abilities(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         connection.open_stream()
         connection.send("ConnectionSetupRequest", {"clientVersion": "test", "abilityTable": {}})
@@ -121,7 +120,7 @@ def test_fuzzy_watch_of_a_few_among_many_names_is_complete(services: Watcher, pr
 
 
 def test_service_watcher_gets_existing_names_and_changes(
-    services: Watcher, provider: GrpcConnection, node: TimedNode
+    services: Watcher, provider: GrpcConnection, node: NodeThread
 ) -> None:
     stem = phrases.unique("watched")
     for name in ("b", "a"):
@@ -137,7 +136,7 @@ def test_service_watcher_gets_existing_names_and_changes(
     assert services.next_change() == (service_key(f"{stem}-c"), "DELETE_SERVICE")
 
 
-def test_service_watch_reports_services_lost_by_disconnect(services: Watcher, node: TimedNode) -> None:
+def test_service_watch_reports_services_lost_by_disconnect(services: Watcher, node: NodeThread) -> None:
     name = phrases.unique("dies")
     services.watch(f"public>>*>>{name}")
     with GrpcConnection(node.grpc_port) as provider:
@@ -164,7 +163,7 @@ def test_service_matches_arrive_in_batches_of_ten(services: Watcher, provider: G
 
 
 def test_reconnected_service_watch_gets_the_difference(
-    services: Watcher, provider: GrpcConnection, node: TimedNode
+    services: Watcher, provider: GrpcConnection, node: NodeThread
 ) -> None:
     stem = phrases.unique("missed")
     provider.call("InstanceRequest", phrases.register(f"{stem}-new"))
@@ -178,7 +177,7 @@ def test_reconnected_service_watch_gets_the_difference(
     services.assert_no_change(node)
 
 
-def test_cancelled_watch_reports_nothing(services: Watcher, provider: GrpcConnection, node: TimedNode) -> None:
+def test_cancelled_watch_reports_nothing(services: Watcher, provider: GrpcConnection, node: NodeThread) -> None:
     name = phrases.unique("cancelled")
     services.watch(f"public>>*>>{name}")
     assert services.ask(f"public>>*>>{name}", kind="CANCEL_WATCH")["resultCode"] == 200
@@ -187,7 +186,7 @@ def test_cancelled_watch_reports_nothing(services: Watcher, provider: GrpcConnec
     services.assert_no_change(node)
 
 
-def test_refused_batch_is_sent_again(services: Watcher, provider: GrpcConnection) -> None:
+def test_refused_batch_is_sent_again(services: Watcher, provider: GrpcConnection, node: NodeThread) -> None:
     name = phrases.unique("refused")
     provider.call("InstanceRequest", phrases.register(name))
     services.connection.acknowledges = False
@@ -197,6 +196,7 @@ def test_refused_batch_is_sent_again(services: Watcher, provider: GrpcConnection
         "NamingFuzzyWatchSyncResponse", {"resultCode": 500, "errorCode": 500, "requestId": first["requestId"]}
     )
     services.connection.acknowledges = True
+    node.deliver_pushes(services.connection)
     again = services.connection.wait_push(services.sync).body
     assert (contexts(again), again["currentBatch"]) == (contexts(first), 1)
     assert again["requestId"] != first["requestId"]
@@ -208,7 +208,7 @@ def test_refused_batch_is_sent_again(services: Watcher, provider: GrpcConnection
 
 
 def test_config_watcher_gets_existing_names_and_changes(
-    configs: Watcher, provider: GrpcConnection, node: TimedNode
+    configs: Watcher, provider: GrpcConnection, node: NodeThread
 ) -> None:
     stem = phrases.unique("watched")
     for name in ("b", "a"):
@@ -284,7 +284,7 @@ def test_connection_watches_at_most_twenty_patterns(connection: GrpcConnection, 
 
 
 def test_watch_with_too_many_matches_fails_but_continues(tmp_path: Path) -> None:
-    with NodeProcess(tmp_path) as node, GrpcConnection(node.grpc_port) as connection:
+    with NodeThread(tmp_path) as node, GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         for number in range(500):
             connection.call("InstanceRequest", phrases.register(f"s-{number:03}"))

@@ -15,7 +15,7 @@ from wire.client import Closed, GrpcConnection, GrpcFailure
 from wire.payload import Payload
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 MESSAGE_BYTES_MAX = 10 * 1024 * 1024
 UNIMPLEMENTED = 12
@@ -138,7 +138,7 @@ def test_wrong_type_of_an_instance_field_is_answered(connection: GrpcConnection,
     assert is_usable(connection)
 
 
-def test_requests_before_the_setup_get_error_301(node: NodeProcess) -> None:
+def test_requests_before_the_setup_get_error_301(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         for kind in HANDLED:
             answer = connection.call(kind, REQUESTS.get(kind, {}))
@@ -241,7 +241,7 @@ GARBAGE = [
 
 
 @pytest.mark.parametrize("sent", GARBAGE, ids=lambda sent: repr(sent[:16]))
-def test_bytes_that_are_not_http2_end_the_connection(node: NodeProcess, sent: bytes) -> None:
+def test_bytes_that_are_not_http2_end_the_connection(node: NodeThread, sent: bytes) -> None:
     with socket.create_connection(("127.0.0.1", node.grpc_port), PATIENCE_S) as raw:
         raw.sendall(sent)
         while True:

@@ -9,14 +9,14 @@ import pytest
 
 from nacos_core.server.endpoint import GET, Audience
 from support import api
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from wire import phrases
 from wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-DisabledApi = tuple[Audience, NodeProcess]
+DisabledApi = tuple[Audience, NodeThread]
 """The audience whose API is off, and the node."""
 
 OLD = sorted(route for route in api.ROUTES if route[1].startswith(("/nacos/v1/", "/nacos/v2/")))
@@ -41,12 +41,12 @@ CONSOLE_VARIANTS = [
 @pytest.fixture(scope="module", params=Audience)
 def disabled_api(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[DisabledApi]:
     audience: Audience = request.param
-    with NodeProcess(tmp_path_factory.mktemp(audience.value), f"--api-compatibility-{audience.value}", "off") as node:
+    with NodeThread(tmp_path_factory.mktemp(audience.value), f"--api-compatibility-{audience.value}", "off") as node:
         yield audience, node
     assert "Traceback" not in node.errors
 
 
-def is_gone(node: NodeProcess, method: str, path: str, query: dict[str, str] | None = None) -> bool:
+def is_gone(node: NodeThread, method: str, path: str, query: dict[str, str] | None = None) -> bool:
     return call_http(node.port, method, path, query).status == 410
 
 
@@ -60,7 +60,7 @@ def test_switch_disables_exactly_its_old_routes(disabled_api: DisabledApi) -> No
     assert [route for route in OLD if is_gone(node, *route)] == [route for route in OLD if api.AUDIENCES[route] is off]
 
 
-def test_all_routes_are_available_by_default(node: NodeProcess) -> None:
+def test_all_routes_are_available_by_default(node: NodeThread) -> None:
     assert [route for route in api.ROUTES if is_gone(node, *route)] == []
 
 
@@ -136,6 +136,6 @@ def test_disabled_api_changes_nothing(disabled_api: DisabledApi) -> None:
 
 def test_disabled_api_returns_410_without_authentication(tmp_path_factory: pytest.TempPathFactory) -> None:
     arguments = ("--auth", "on", "--api-compatibility-client", "off")
-    with NodeProcess(tmp_path_factory.mktemp("guarded"), *arguments) as node:
+    with NodeThread(tmp_path_factory.mktemp("guarded"), *arguments) as node:
         assert is_gone(node, "GET", "/nacos/v1/ns/instance/list", {"serviceName": "s"})
         assert call_http(node.port, "GET", "/nacos/v3/client/ns/instance/list", {"serviceName": "s"}).status == 403

@@ -12,9 +12,9 @@ from wire.client import call_http
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
-    Fill = Callable[[NodeProcess, str, int], dict[str, str]]
+    Fill = Callable[[NodeThread, str, int], dict[str, str]]
     """Creates `count` items under a unique name and returns the query that lists them."""
 
 ADMIN, CONSOLE = "/nacos/v3/admin", "/nacos/v3/console"
@@ -24,35 +24,35 @@ SIZE = 100
 """Default page size of v3 (protocol/http.md section 6.2)."""
 
 
-def post(node: NodeProcess, path: str, **form: Any) -> None:
+def post(node: NodeThread, path: str, **form: Any) -> None:
     assert call_http(node.port, "POST", path, form=form).json["code"] == 0
 
 
-def services(node: NodeProcess, name: str, count: int) -> dict[str, str]:
+def services(node: NodeThread, name: str, count: int) -> dict[str, str]:
     for number in range(count):
         post(node, V3_INSTANCE, namespaceId=name, serviceName=f"s{number}", ip="10.4.0.1", port=80)
     return {"namespaceId": name}
 
 
-def instances(node: NodeProcess, name: str, count: int) -> dict[str, str]:
+def instances(node: NodeThread, name: str, count: int) -> dict[str, str]:
     for number in range(count):
         post(node, V3_INSTANCE, serviceName=name, ip="10.4.0.1", port=1000 + number)
     return {"serviceName": name, "clusterName": "DEFAULT"}
 
 
-def configs(node: NodeProcess, name: str, count: int) -> dict[str, str]:
+def configs(node: NodeThread, name: str, count: int) -> dict[str, str]:
     for number in range(count):
         post(node, CONFIG, namespaceId=name, dataId=f"d{number}", groupName="g", content="x")
     return {"namespaceId": name}
 
 
-def events(node: NodeProcess, name: str, count: int) -> dict[str, str]:
+def events(node: NodeThread, name: str, count: int) -> dict[str, str]:
     for number in range(count):
         post(node, CONFIG, dataId=name, groupName="g", content=str(number))
     return {"dataId": name, "groupName": "g", "group": "g"}
 
 
-def subscribers(node: NodeProcess, name: str, count: int) -> dict[str, str]:
+def subscribers(node: NodeThread, name: str, count: int) -> dict[str, str]:
     for number in range(count):
         query = {"serviceName": name, "udpPort": str(20_000 + number)}
         call_http(node.port, "GET", phrases.V1_LIST, query, headers={"User-Agent": "Nacos-Java-Client:v1.4.0"})
@@ -71,7 +71,7 @@ def subscribers(node: NodeProcess, name: str, count: int) -> dict[str, str]:
         (f"{CONSOLE}/cs/config/list", configs),
     ],
 )
-def test_default_page_size_is_100(node: NodeProcess, path: str, fill: Fill) -> None:
+def test_default_page_size_is_100(node: NodeThread, path: str, fill: Fill) -> None:
     asked = fill(node, phrases.unique("page"), SIZE + 1)
 
     def page(**query: int) -> dict[str, Any]:
@@ -91,19 +91,19 @@ def test_default_page_size_is_100(node: NodeProcess, path: str, fill: Fill) -> N
 
 
 @pytest.mark.parametrize("api", [ADMIN, CONSOLE, "/nacos/v2"])
-def test_default_page_size_of_history_is_100(node: NodeProcess, api: str) -> None:
+def test_default_page_size_of_history_is_100(node: NodeThread, api: str) -> None:
     asked = events(node, phrases.unique("page"), SIZE)  # the history keeps no more events
     shown = call_http(node.port, "GET", f"{api}/cs/history/list", asked).json["data"]
     assert (shown["totalCount"], shown["pagesAvailable"], len(shown["pageItems"])) == (SIZE, 1, SIZE)
 
 
-def test_v2_lists_twenty_services_by_default(node: NodeProcess) -> None:
+def test_v2_lists_twenty_services_by_default(node: NodeThread) -> None:
     asked = services(node, phrases.unique("page"), 21)
     shown = call_http(node.port, "GET", "/nacos/v2/ns/service/list", asked).json["data"]
     assert (shown["count"], len(shown["services"])) == (21, 20)
 
 
-def test_v1_lists_all_subscribers(node: NodeProcess) -> None:
+def test_v1_lists_all_subscribers(node: NodeThread) -> None:
     asked = subscribers(node, phrases.unique("page"), SIZE + 1)
     shown = call_http(node.port, "GET", "/nacos/v1/ns/service/subscribers", asked).json
     assert (shown["count"], len(shown["subscribers"])) == (SIZE + 1, SIZE + 1)

@@ -13,7 +13,7 @@ from wire.client import GrpcConnection, HttpAnswer, call_http
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 PROBES = [
     "/nacos/actuator/health",
@@ -31,11 +31,11 @@ def parts(fields: Mapping[str, str]) -> bytes:
     return "".join([*each, "--mark--\r\n"]).encode()
 
 
-def content(node: NodeProcess, data_id: str, **more: str) -> HttpAnswer:
+def content(node: NodeThread, data_id: str, **more: str) -> HttpAnswer:
     return call_http(node.port, "GET", phrases.V1_CONFIG, {"dataId": data_id, "group": phrases.GROUP} | more)
 
 
-def publish(node: NodeProcess, data_id: str, text: str = "x", **headers: str) -> HttpAnswer:
+def publish(node: NodeThread, data_id: str, text: str = "x", **headers: str) -> HttpAnswer:
     form = {"dataId": data_id, "group": phrases.GROUP, "content": text}
     return call_http(node.port, "POST", phrases.V1_CONFIG, form=form, headers=headers)
 
@@ -43,7 +43,7 @@ def publish(node: NodeProcess, data_id: str, text: str = "x", **headers: str) ->
 # --- forms
 
 
-def test_multipart_forms_are_read_by_core_and_python(node: NodeProcess) -> None:
+def test_multipart_forms_are_read_by_core_and_python(node: NodeThread) -> None:
     name, text = phrases.unique("parts"), '<a b="1&2">x + y %41</a>\r\n'
     body = parts({"dataId": name, "group": phrases.GROUP, "content": text, "type": "xml"})
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=body, headers=MULTIPART).text == "true"
@@ -53,14 +53,14 @@ def test_multipart_forms_are_read_by_core_and_python(node: NodeProcess) -> None:
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=body, headers=MULTIPART).text == "ok"
 
 
-def test_multipart_form_without_boundary_is_refused(node: NodeProcess) -> None:
+def test_multipart_form_without_boundary_is_refused(node: NodeThread) -> None:
     headers = {"Content-Type": "multipart/form-data"}
     answer = call_http(node.port, "POST", phrases.V1_CONFIG, form=parts({"dataId": "a"}), headers=headers)
     assert (answer.status, "boundary" in answer.text) == (400, True)
 
 
 @pytest.mark.parametrize("text", ["a: x?b=1&c=2", "db:\n  url: jdbc:x?a=b&c=d\nnext: 1", "a=1&  b: 2", "a&b\nc"])
-def test_unencoded_content_is_refused_instead_of_truncated(node: NodeProcess, text: str) -> None:
+def test_unencoded_content_is_refused_instead_of_truncated(node: NodeThread, text: str) -> None:
     name = phrases.unique("plain")
     body = f"dataId={name}&group={phrases.GROUP}&content={text}".encode()
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -69,7 +69,7 @@ def test_unencoded_content_is_refused_instead_of_truncated(node: NodeProcess, te
     assert content(node, name).status == 404
 
 
-def test_unencoded_content_may_precede_known_parameters(node: NodeProcess) -> None:
+def test_unencoded_content_may_precede_known_parameters(node: NodeThread) -> None:
     name = phrases.unique("plain")
     body = f"dataId={name}&group={phrases.GROUP}&content=a: b=c&type=yaml&username=x&namespaceId=".encode()
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -77,7 +77,7 @@ def test_unencoded_content_may_precede_known_parameters(node: NodeProcess) -> No
     assert content(node, name).text == "a: b=c"
 
 
-def test_parameter_names_of_all_versions_are_accepted(node: NodeProcess) -> None:
+def test_parameter_names_of_all_versions_are_accepted(node: NodeThread) -> None:
     name, namespace = phrases.unique("names"), "other-names"
     v3 = {"dataId": name, "groupName": phrases.GROUP, "namespaceId": namespace}
     v1 = {"dataId": name, "group": phrases.GROUP, "tenant": namespace}
@@ -94,14 +94,14 @@ def test_parameter_names_of_all_versions_are_accepted(node: NodeProcess) -> None
 @pytest.mark.parametrize(
     "flag", [{"beta": "false"}, {"beta": "TRUE"}, {"export": "false"}, {"exportV2": "false"}, {"show": "one"}], ids=str
 )
-def test_disabled_flags_do_not_hide_the_content(node: NodeProcess, flag: dict[str, str]) -> None:
+def test_disabled_flags_do_not_hide_the_content(node: NodeThread, flag: dict[str, str]) -> None:
     name = phrases.unique("flags")
     assert publish(node, name).text == "true"
     assert (content(node, name, **flag).status, content(node, name, **flag).text) == (200, "x")
     assert content(node, name + "-absent", **flag).status == 404
 
 
-def test_metadata_with_malformed_json_is_refused(node: NodeProcess) -> None:
+def test_metadata_with_malformed_json_is_refused(node: NodeThread) -> None:
     form = {"serviceName": phrases.unique("metadata"), "ip": "10.0.0.1", "port": "80"}
     assert call_http(node.port, "POST", phrases.V1_INSTANCE, form=form).text == "ok"
     answer = call_http(node.port, "PUT", phrases.V1_INSTANCE, form=form | {"metadata": "{bad"})
@@ -112,25 +112,25 @@ def test_metadata_with_malformed_json_is_refused(node: NodeProcess) -> None:
 
 
 @pytest.mark.parametrize("path", [*PROBES, "/nacos", "/nacos/v3/api-docs", "/nacos/v1/ns/unknown"])
-def test_head_returns_the_headers_of_get(node: NodeProcess, path: str) -> None:
+def test_head_returns_the_headers_of_get(node: NodeThread, path: str) -> None:
     got, headed = (call_http(node.port, method, path) for method in ("GET", "HEAD"))
     assert (headed.status, headed.content) == (got.status, b"")
     assert headed.headers["content-length"] == str(len(got.content))
 
 
 @pytest.mark.parametrize("path", [*PROBES, "/"])
-def test_options_lists_the_methods_without_cors(node: NodeProcess, path: str) -> None:
+def test_options_lists_the_methods_without_cors(node: NodeThread, path: str) -> None:
     answer = call_http(node.port, "OPTIONS", path)
     assert (answer.status, answer.content, answer.headers["allow"]) == (200, b"", "GET, HEAD, OPTIONS")
     assert not [name for name in answer.headers if name.startswith("access-control")]
 
 
 @pytest.mark.parametrize("path", ["{}/", "/{}", "{}//", "/nacos/%61ctuator/health"])
-def test_extra_slashes_and_encoded_paths_are_accepted(node: NodeProcess, path: str) -> None:
+def test_extra_slashes_and_encoded_paths_are_accepted(node: NodeThread, path: str) -> None:
     assert call_http(node.port, "GET", path.format(PROBES[0])).json == {"status": "UP"}
 
 
-def test_front_page_is_html_or_json(node: NodeProcess) -> None:
+def test_front_page_is_html_or_json(node: NodeThread) -> None:
     assert call_http(node.port, "GET", "/").headers["location"] == "./nacos/"
     page = call_http(node.port, "GET", "/nacos/")
     assert (page.status, page.headers["content-type"]) == (200, "text/html;charset=UTF-8")
@@ -154,7 +154,7 @@ def test_front_page_is_html_or_json(node: NodeProcess) -> None:
     ],
     ids=str,
 )
-def test_requests_from_other_sites_are_refused(node: NodeProcess, headers: dict[str, str]) -> None:
+def test_requests_from_other_sites_are_refused(node: NodeThread, headers: dict[str, str]) -> None:
     name = phrases.unique("foreign")
     refused: list[tuple[str, str, dict[str, Any]]] = [
         ("POST", phrases.V1_CONFIG, {"dataId": name, "group": phrases.GROUP, "content": "x"}),
@@ -168,7 +168,7 @@ def test_requests_from_other_sites_are_refused(node: NodeProcess, headers: dict[
     assert content(node, name).status == 404
 
 
-def test_requests_from_own_pages_are_accepted(node: NodeProcess) -> None:
+def test_requests_from_own_pages_are_accepted(node: NodeThread) -> None:
     for headers in ({"Origin": f"http://127.0.0.1:{node.port}"}, {"Sec-Fetch-Site": "same-origin"}):
         assert publish(node, phrases.unique("own"), **headers).text == "true"
 
@@ -176,7 +176,7 @@ def test_requests_from_own_pages_are_accepted(node: NodeProcess) -> None:
 # --- connections
 
 
-def test_client_can_read_the_refusal_of_a_large_body(node: NodeProcess) -> None:
+def test_client_can_read_the_refusal_of_a_large_body(node: NodeThread) -> None:
     """Closing a connection with unread data would reset it while the client still writes."""
     size = 40 * 1024 * 1024
     with socket.create_connection(("127.0.0.1", node.port), 60) as raw:
@@ -189,7 +189,7 @@ def test_client_can_read_the_refusal_of_a_large_body(node: NodeProcess) -> None:
     assert received.startswith(b"HTTP/1.1 413 ")
 
 
-def test_node_listens_on_both_loopback_addresses(node: NodeProcess) -> None:
+def test_node_listens_on_both_loopback_addresses(node: NodeThread) -> None:
     try:
         socket.create_server(("::1", 0), family=socket.AF_INET6).close()
     except OSError:
@@ -199,7 +199,7 @@ def test_node_listens_on_both_loopback_addresses(node: NodeProcess) -> None:
         assert connection.call("ServerCheckRequest", {}).body["success"] is True
 
 
-def test_server_list_has_the_line_ends_of_each_client(node: NodeProcess) -> None:
+def test_server_list_has_the_line_ends_of_each_client(node: NodeThread) -> None:
     address = f"127.0.0.1:{node.port}"
     assert call_http(node.port, "GET", "/nacos/serverlist").text == f"{address}\n"
     node_js = {"User-Agent": "Nacos-Java-Client:v1.0.0"}

@@ -16,7 +16,7 @@ import pytest
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
-    from support.node_process import NodeProcess
+    from support.node_thread import NodeThread
 
 REQUESTS_COUNT = 50
 QUICK_COUNT = 20  # Linux acknowledges the first dozen segments of a connection without delay
@@ -30,7 +30,7 @@ HEAD = (
 
 @pytest.mark.process
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux lets a server acknowledge without delay")
-def test_first_part_of_a_request_is_acknowledged_at_once(node: NodeProcess) -> None:
+def test_first_part_of_a_request_is_acknowledged_at_once(node: NodeThread) -> None:
     with socket.create_connection((node.host, node.port), timeout=PATIENCE_S) as client:
         client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 0)
         durations_s = []

@@ -12,7 +12,7 @@ from openapi_schema_validator import OAS31Validator
 
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.reviews import Team
 from wire.client import HttpAnswer, ask_http, call_http
@@ -83,7 +83,7 @@ REVIEWS = [route for route in ROUTES if route[1].endswith("/review/request")]
 
 
 @pytest.fixture(scope="module")
-def event_id(node: NodeProcess) -> str:
+def event_id(node: NodeThread) -> str:
     """Create one resource of each kind, and return the id of an event of the configuration."""
     connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
     for method, path, query in NEW:
@@ -96,7 +96,7 @@ def event_id(node: NodeProcess) -> str:
 
 
 @pytest.mark.parametrize(("method", "path"), [each for each in ROUTES if each not in REVIEWS])
-def test_response_has_the_described_schema(node: NodeProcess, event_id: str, method: str, path: str) -> None:
+def test_response_has_the_described_schema(node: NodeThread, event_id: str, method: str, path: str) -> None:
     values = VALUES | dict.fromkeys(("nid", "id", "from"), event_id)
     values |= AI | {"resourceType": "prompt"} if "/ai/" in path else {}
     values |= {"name": "host"} if path.endswith("/cs/value") else {}
@@ -116,7 +116,7 @@ def test_response_has_the_described_schema(node: NodeProcess, event_id: str, met
 
 def test_request_for_review_has_the_described_schema(tmp_path: Path) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path, "--auth", "on", environment=environment) as node:
+    with NodeThread(tmp_path, "--auth", "on", environment=environment) as node:
         ann = Team(node.port).ann
         request_id = ann.request("threads: 2\n")
         for method, path in REVIEWS:

@@ -20,6 +20,7 @@ from nacos_core.features.config.hiding import (
     hide_pair,
     writes_mask,
 )
+from support.sweeps import extent
 from support.work import within_steps
 
 EXAMPLES = [
@@ -302,7 +303,7 @@ _nested = st.recursive(
 )
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=extent(30, 150), deadline=None)
 @given(_nested, _values, st.sampled_from([None, '"', "'", "|", ">"]), st.sampled_from([None, False, True]))
 def test_any_value_of_a_secret_key_is_hidden(secret, other, style, is_flow):
     document = {"a": other, "list": [{"password": secret, "z": other}]}
@@ -312,7 +313,7 @@ def test_any_value_of_a_secret_key_is_hidden(secret, other, style, is_flow):
     assert "S3C" not in repr(json.loads(hide(json.dumps(document), "json", "a")))
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=extent(30, 150), deadline=None)
 @given(
     st.lists(
         st.lists(st.sampled_from(["token", *"ab \n\"':={}<>/@", MASK, CHANGED_MASK])).map("".join),
@@ -325,6 +326,7 @@ def test_different_contents_never_look_equal(contents):
     assert (old == new) == (contents[0] == contents[1])
 
 
+@pytest.mark.sweep(3)
 @pytest.mark.parametrize(
     "piece",
     [

@@ -14,14 +14,11 @@ from nacos_core.errors import NotReady
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory
 from nacos_core.features.config.history import HISTORY_TRIM_MS, Retention
 from nacos_core.features.config.tasks.history import run_retention
-from nacos_core.node import run_node
 from nacos_core.node.features import ROUTES, make_state_machine
-from nacos_core.node.runtime import Runtime
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome
-from nacos_core.settings import Settings, load
-from nacos_core.system.clock import system_wall_clock
-from support.patience import PATIENCE_S
+from nacos_core.settings import load
+from support.skipping_nodes import Machine, on_machine
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
@@ -202,25 +199,20 @@ def test_retention_days_and_count_are_configurable(world: World) -> None:
     assert [id for id, _, _ in world.events()] == [5, 4, 3]
 
 
-async def test_node_trims_history_according_to_its_settings(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nacos_core.features.config.tasks.history.HISTORY_CHECK_SECONDS", 0.02)
-    began_ms, days = system_wall_clock(), 0
-    runtime = Runtime(wall_clock=lambda: began_ms + days * DAY_MS, steady_seconds=lambda: days * DAY_MS / 1000)
-    settings = Settings(port=None, data=None, config_history_days=7, config_history_count=2)
-    async with run_node(settings, runtime=runtime) as node:
+@on_machine
+async def test_node_trims_history_according_to_its_settings(machine: Machine) -> None:
+    async with machine.run(None, config_history_days=7, config_history_count=2) as node:
         for number in range(5):
             await node.config.publish("a.yaml", str(number))
 
         def count_events() -> int:
             return len(node._hub.configs.history(*KEY, 0, 10)[1])
 
-        days = 6
-        await trio.sleep(0.2)
+        await machine.skip(6 * DAY_MS / 1000)
+        await node.config.publish("b.yaml", "follows any trimming in the log")
         assert count_events() == 5
-        days = 8
-        with trio.fail_after(PATIENCE_S):
-            while count_events() != 2:  # noqa: ASYNC110 - there is no event for it
-                await trio.sleep(0.02)
+        await machine.skip(2 * DAY_MS / 1000)
+        await machine.skip_until(lambda: count_events() == 2)
 
 
 class Proposals:

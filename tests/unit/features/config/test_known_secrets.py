@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from nacos_core.features.config import spellings
 from nacos_core.features.config.hiding import CHANGED_MASK, MASK, hidden_difference, hide, hide_pair, locate
+from support.sweeps import extent
 from support.work import within_steps
 
 SPELLINGS = [
@@ -22,7 +23,7 @@ SPELLINGS = [
 ]
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=extent(40, 200), deadline=None)
 @given(st.text("ab \n\t\"'#:\\&<%é😀", max_size=12), st.sampled_from(SPELLINGS))
 def test_known_text_is_hidden_in_every_spelling(middle, spelling):
     secret, (type, spell) = f"S3C{middle}S3C", spelling

@@ -26,6 +26,7 @@ from nacos_core.node.runtime import Runtime
 from nacos_core.options import Strictness
 from nacos_core.server.writes import Write
 from nacos_core.settings import Settings
+from support.skipping_nodes import Machine, on_machine
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -131,11 +132,13 @@ NO_SCHEMAS = [
 ]
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(("type", "schema", "content"), FITTING)
 async def test_matching_content_is_accepted(type: str, schema: str | dict[str, Any], content: str) -> None:
     assert await checked(type, schema, content) == (ValidationResult.FITS, "")
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(("type", "schema", "content", "why"), UNFIT)
 async def test_error_names_the_position_but_not_the_value(
     type: str, schema: str | dict[str, Any], content: str, why: str
@@ -147,6 +150,7 @@ async def test_error_names_the_position_but_not_the_value(
     assert len(reason) < 400
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(("type", "content", "why"), UNREADABLE)
 async def test_unreadable_content_does_not_match_its_type(type: str, content: str, why: str) -> None:
     verdict, reason = await checked(type, PORT, content)
@@ -154,6 +158,7 @@ async def test_unreadable_content_does_not_match_its_type(type: str, content: st
     assert why in reason
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(("schema", "why"), NO_SCHEMAS)
 async def test_invalid_schema_is_refused_with_the_reason(schema: str, why: str) -> None:
     verdict, reason = await checked("", schema, "")
@@ -176,6 +181,7 @@ async def test_schema_references_are_never_fetched() -> None:
             server.accept()
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("type", "schema", "content", "why"),
     [
@@ -210,7 +216,8 @@ async def test_expensive_check_ends_the_process_and_the_next_one_works(
         assert await process.check(subject("json", PORT, '{"port": 1}')) == (ValidationResult.FITS, "")
 
 
-async def test_killed_or_stopped_process_is_replaced(monkeypatch: pytest.MonkeyPatch) -> None:
+@on_machine
+async def test_killed_or_stopped_process_is_replaced(machine: Machine) -> None:
     fitting = subject("json", PORT, '{"port": 1}')
     async with a_process() as process:
         await process.check(fitting)
@@ -218,14 +225,12 @@ async def test_killed_or_stopped_process_is_replaced(monkeypatch: pytest.MonkeyP
         os.kill(pid_of(process), signal.SIGTERM)
         assert await process.check(fitting) == (ValidationResult.UNKNOWN, "the validation process ended with -15")
         assert await process.check(fitting) == (ValidationResult.FITS, "")
-        monkeypatch.setattr("nacos_core.features.config.tasks.schemas.SCHEMA_ANSWER_SECONDS", 0.1)
         stopped = pid_of(process)
         os.kill(stopped, signal.SIGSTOP)
-        assert await process.check(fitting) == (
-            ValidationResult.UNKNOWN,
-            "the validation process did not respond within 0.1 s",
-        )
-        monkeypatch.undo()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(machine.skip, 15, 1)
+            verdict = await process.check(fitting)
+        assert verdict == (ValidationResult.UNKNOWN, "the validation process did not respond within 15 s")
         with pytest.raises(ProcessLookupError):
             os.kill(stopped, 0)
         assert await process.check(fitting) == (ValidationResult.FITS, "")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import socket
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack
 from types import SimpleNamespace
 from typing import Any
 
@@ -13,12 +13,13 @@ import pytest
 import trio
 
 from nacos_core.errors import StartError
-from nacos_core.features.dns.tasks import DNS_TURN_SECONDS, DnsPort
+from nacos_core.features.dns.tasks import DNS_CONNECTION_SECONDS, DNS_TURN_SECONDS, DnsPort
 from nacos_core.features.naming.changes import Selector, UpdateService, write_change
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
 from nacos_core.system.supervision import Supervisor
 from support.patience import PATIENCE_S
+from support.skipping_nodes import Machine, on_machine
 
 NAME = "orders.DEFAULT_GROUP.public.nacos"
 
@@ -81,17 +82,17 @@ async def test_invalid_query_closes_only_its_connection() -> None:
         assert answer.id == query.id
 
 
-async def test_silent_connection_is_closed_after_the_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nacos_core.features.dns.tasks.DNS_CONNECTION_SECONDS", 0.1)
-    async with run_node(settings()) as node:
-        assert node.dns_port is not None
+@on_machine
+async def test_silent_connection_is_closed_after_the_timeout(machine: Machine) -> None:
+    async with machine.run(None, port=0, dns_port=0) as node:
         for sent in (b"", b"\x00", b"\x00\x20half of a query"):
             async with await trio.open_tcp_stream("127.0.0.1", node.dns_port) as stream:
-                # If this test sends late, the closed connection responds with a reset.
-                with trio.fail_after(PATIENCE_S), suppress(trio.BrokenResourceError):
-                    if sent:
-                        await stream.send_all(sent)
-                    assert await stream.receive_some() == b""
+                await stream.send_all(sent)
+                await machine.skip(DNS_CONNECTION_SECONDS - 1, 1)
+                assert not stream.socket.is_readable()
+                await machine.skip(1, 1)
+                assert stream.socket.is_readable()
+                assert await stream.receive_some() == b""
 
 
 async def test_connections_above_the_limit_are_closed(

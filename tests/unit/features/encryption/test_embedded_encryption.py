@@ -13,6 +13,7 @@ from nacos_core.errors import DiskFull, StartError
 from nacos_core.features.encryption import tasks
 from nacos_core.system.data_keys import format_secrets
 from support.patience import PATIENCE_S
+from support.skipping_nodes import Machine, on_machine
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -42,29 +43,27 @@ async def test_many_starts_leave_few_segments(tmp_path: Path, monkeypatch: pytes
             pass
 
 
+@on_machine
 async def test_full_disk_shows_the_files_that_are_left_and_a_trouble(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def fail(*_: object, **__: object) -> None:
         raise DiskFull("the disk is full")
 
     file, data = tmp_path / "key", tmp_path / "data"
     file.write_bytes(format_secrets([b"k" * 32]))
-    async with nacos_core.open_node(port=None, data=data) as node:
+    async with machine.run(data) as node:
         await node.config.publish("a", "secret")
-    monkeypatch.setattr(tasks, "REWRITE_RETRY_SECONDS", 0.02)
     with monkeypatch.context() as full:
         full.setattr(RaftDriver, "snapshot", fail)
-        async with nacos_core.open_node(port=None, data=data, data_key_file=file) as node:
+        async with machine.run(data, data_key_file=file) as node:
             encryption = node._context.own(tasks.Encryption)
-            with trio.fail_after(PATIENCE_S):
-                while not encryption.status.problem:  # noqa: ASYNC110 - the state has no event
-                    await trio.sleep(0.02)
+            await machine.skip_until(lambda: encryption.status.problem)
             assert encryption.status.plain_files > 0
             assert [each.kind for each in encryption.troubles()] == ["encryption_stalled"]
             full.undo()
-            await wait_encrypted(node)
-            assert encryption.troubles() == []
+            await machine.skip_until(lambda: not encryption.troubles(), step_s=10)
+            await machine.skip_until(lambda: encryption.status.state == "encrypted")
 
 
 async def test_node_without_a_key_reports_off() -> None:

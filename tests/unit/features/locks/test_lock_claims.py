@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from nacos_core.features.locks.model import KINDS, MUTEX, NON_REENTRANT, REENTRANT, Claimant, Link, LockResult
 from nacos_core.features.locks.state import LINKS_COUNT_MAX, TURN_MS, Locks, SavedLocks, TooManyLocks
+from support.sweeps import extent
 
 NAME = REENTRANT, "k"
 HELD_MS, WAIT_MS = 30_000, 300_000
@@ -150,7 +151,7 @@ steps = st.tuples(
 )
 
 
-@settings(max_examples=100)
+@settings(max_examples=extent(20, 100))
 @given(st.lists(steps, max_size=40))
 def test_member_that_loads_a_snapshot_before_each_step_agrees(played):
     first, second, now_ms = Locks(), Locks(), 0

@@ -137,6 +137,7 @@ async def test_clients_that_keep_dying_need_a_person(fleet: Fleet, content: str,
     assert held["reason"].endswith(f"keep ending after they have read the new version ({ip})")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("is_leader", "seconds"), [(False, 4), (True, 15)])
 @story
 async def test_pause_of_a_member_is_not_held_against_it(fleet: Fleet, is_leader: bool, seconds: int) -> None:
@@ -229,6 +230,7 @@ async def test_check_that_fails_once_repeats_the_step(fleet: Fleet, answer: Call
     assert [each.round for each in fleet.nodes["n1"].state_machine[Rollouts]] == [2]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("failing", "status", "state", "words"),
     [

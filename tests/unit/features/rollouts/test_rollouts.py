@@ -43,6 +43,7 @@ async def test_good_version_reaches_1_5_and_20_clients(fleet: Fleet) -> None:
     assert len(set(digests)) == 1
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("content", "polls", "words"),
     [
@@ -117,6 +118,7 @@ async def test_disabled_instance_at_another_address_takes_it_back(fleet: Fleet) 
     assert f"1 of 1 addresses lost healthy instances ({first.ip})" in (await fleet.until())["reason"]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("content", "state"), [("new", "finished"), ("exit", "taken-back")])
 @story
 async def test_dead_leader_whose_clients_have_moved_needs_no_person(fleet: Fleet, content: str, state: str) -> None:
@@ -163,6 +165,7 @@ async def test_deployment_of_both_groups_repeats_the_step(fleet: Fleet, has_new_
     assert (await fleet.until())["state"] == "finished"
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("steps", "state"), [("25,100", "finished"), ("100", "taken-back")])
 @story
 async def test_replaced_client_in_the_last_step_needs_an_earlier_step(fleet: Fleet, steps: str, state: str) -> None:
@@ -186,6 +189,7 @@ async def test_failure_during_a_deployment_is_still_found(fleet: Fleet) -> None:
     assert len(fleet.having_seen("exit")) == 1
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("content", "step", "state"), [("new", 3, "finished"), ("exit", 1, "taken-back"), ("late", 1, "taken-back")]
 )
@@ -279,6 +283,7 @@ async def test_paused_rollout_stays_and_still_guards(fleet: Fleet) -> None:
     assert (await fleet.status())["state"] == "taken-back"
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("method", "path", "form", "state", "versions"),
     [

@@ -8,11 +8,11 @@ from importlib import import_module
 import pytest
 from standardwebhooks import Webhook
 
-import nacos_core.testing
 from nacos_core.features.webhooks import changes
 from nacos_core.features.webhooks.tasks import delivery
 from nacos_core.server.standing import restarts
 from nacos_core.system.troubles import Trouble
+from support import stopped
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 from support.webhook_receiver import Receiver
@@ -44,7 +44,7 @@ def start(monkeypatch):
             return [replace(each, webhook_networks=networks) for each in plain(*arguments, **named)]
 
         monkeypatch.setattr(module, "cluster_settings", with_networks)
-        return nacos_core.testing.cluster(count)
+        return stopped.cluster(count)
 
     return start
 
@@ -73,6 +73,11 @@ def pass_time(cluster, is_so, step_s: float = 1.0) -> None:
     wait_until(look, PATIENCE_S, lambda: "it has not happened")
 
 
+def wait_for(cluster, receiver: Receiver, count: int) -> list:
+    pass_time(cluster, lambda: len(receiver.received) >= count, step_s=0.1)
+    return list(receiver.received)
+
+
 def test_changes_arrive_in_order_signed_and_without_secrets(start, receiver, caplog) -> None:
     caplog.set_level(logging.INFO)
     with start(1) as cluster:
@@ -82,7 +87,7 @@ def test_changes_arrive_in_order_signed_and_without_secrets(start, receiver, cap
         config.publish("db.yaml", "size: 1\npassword: first-secret\n")
         config.publish("db.yaml", "size: 2\npassword: second-secret\n")
         config.remove("db.yaml")
-        requests = receiver.wait(3)
+        requests = wait_for(cluster, receiver, 3)
         pass_time(cluster, lambda: listed(cluster)["deliveredCount"] >= 3)
         shown = listed(cluster)
     assert [each["operation"] for each in receiver.accepted("config.changed")] == ["created", "changed", "removed"]
@@ -114,12 +119,12 @@ def test_hanging_receiver_delays_no_write_and_no_other_target(start, receiver, m
         add(cluster, receiver.url)
         receiver.may_answer.clear()
         cluster[0].config.publish("first", "x")
-        receiver.wait(1)
+        wait_for(cluster, receiver, 1)
         for number in range(30):
             cluster[0].config.publish(f"c{number}", "x")
         add(cluster, other.url, "b")
         cluster[0].config.publish("last", "x")
-        other.wait(1)
+        wait_for(cluster, other, 1)
         receiver.may_answer.set()
         pass_time(cluster, lambda: listed(cluster)["waitingCount"] == 0)
         assert listed(cluster)["droppedCount"] == 21
@@ -189,7 +194,7 @@ def test_chat_gets_one_message_for_many_changes_of_its_namespace(start, receiver
         add(cluster, receiver.url, format="dingtalk", namespaces="public")
         receiver.may_answer.clear()
         cluster[0].config.publish("first", "x")
-        receiver.wait(1)
+        wait_for(cluster, receiver, 1)
         for number in range(20):
             cluster[0].config.publish(f"c{number}", "x", namespace="other" if number % 2 else "public")
         receiver.may_answer.set()
@@ -226,7 +231,7 @@ def test_changes_of_other_namespaces_do_not_fill_the_queue(start, receiver, monk
         add(cluster, receiver.url, namespaces="public")
         receiver.may_answer.clear()
         cluster[0].config.publish("first", "x")
-        receiver.wait(1)
+        wait_for(cluster, receiver, 1)
         cluster[0].config.publish("second", "x")
         for number in range(30):
             cluster[0].config.publish(f"c{number}", "x", namespace="other")
@@ -267,7 +272,7 @@ def test_change_that_cannot_be_compared_is_sent_without_its_difference(start, re
     with start(1) as cluster:
         add(cluster, receiver.url)
         cluster[0].config.publish("a", "x")
-        assert receiver.wait(1)[0].json["data"]["difference"] == ""
+        assert wait_for(cluster, receiver, 1)[0].json["data"]["difference"] == ""
 
 
 def test_difference_is_computed_once_for_all_targets(start, receiver, monkeypatch) -> None:
@@ -277,7 +282,7 @@ def test_difference_is_computed_once_for_all_targets(start, receiver, monkeypatc
         for name in "abcd":
             add(cluster, receiver.url, name)
         cluster[0].config.publish("a", "x")
-        assert [each.json["data"]["difference"] for each in receiver.wait(4)] == ["x"] * 4
+        assert [each.json["data"]["difference"] for each in wait_for(cluster, receiver, 4)] == ["x"] * 4
     assert compared == ["x"]
 
 
@@ -321,6 +326,7 @@ def test_chat_that_refuses_a_name_gets_a_count(start, receiver) -> None:
         pass_time(cluster, lambda: taken(receiver, "Events of the type service.down: 1."))
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("format", "refusal"),
     [

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from process.accounts.test_every_right import GUARDED, KEYS, VALUES
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, SCRYPT_WITHIN_S, Accounts
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
+from wire.accounts.test_every_right import GUARDED, KEYS, VALUES
 from wire.client import GrpcConnection, ask_http, call_http
 
 if TYPE_CHECKING:
@@ -22,9 +22,9 @@ CONFIG = {"dataId": "a", "group": phrases.GROUP}
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path_factory.mktemp("console"), "--auth", "console", environment=environment) as running:
+    with NodeThread(tmp_path_factory.mktemp("console"), "--auth", "console", environment=environment) as running:
         yield running
     assert "Traceback" not in running.errors
 
@@ -34,7 +34,7 @@ def is_for_applications(route: tuple[str, str]) -> bool:
     return route[1].startswith("/nacos/v3/client/") or (audience is not None and audience.value == "client")
 
 
-def test_only_routes_of_applications_need_no_login(node: NodeProcess) -> None:
+def test_only_routes_of_applications_need_no_login(node: NodeThread) -> None:
     connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
     for method, path in GUARDED:
         names = api.parameters(method, path).items()
@@ -44,7 +44,7 @@ def test_only_routes_of_applications_need_no_login(node: NodeProcess) -> None:
     connection.close()
 
 
-def test_console_operation_under_a_path_of_applications_needs_a_login(node: NodeProcess) -> None:
+def test_console_operation_under_a_path_of_applications_needs_a_login(node: NodeThread) -> None:
     form = CONFIG | {"content": "hidden"}
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form).text == "true"
     assert call_http(node.port, "GET", phrases.V1_CONFIG, CONFIG).text == "hidden"
@@ -60,7 +60,7 @@ def test_console_operation_under_a_path_of_applications_needs_a_login(node: Node
         assert call_http(node.port, "GET", phrases.V1_CONFIG, CONFIG | operation, headers=token).status == 200
 
 
-def test_applications_use_grpc_with_and_without_credentials(node: NodeProcess) -> None:
+def test_applications_use_grpc_with_and_without_credentials(node: NodeThread) -> None:
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         for headers in ({}, {"accessToken": "outdated"}):
@@ -75,7 +75,7 @@ def test_applications_use_grpc_with_and_without_credentials(node: NodeProcess) -
         connection.wait_push("ConfigChangeNotifyRequest")
 
 
-def test_people_have_only_the_permissions_of_their_roles(node: NodeProcess) -> None:
+def test_people_have_only_the_permissions_of_their_roles(node: NodeThread) -> None:
     accounts = Accounts(node.port)
     headers = {"accessToken": accounts.add("ann", dev="r")}
     path = "/nacos/v3/console/cs/config/list"
@@ -92,7 +92,7 @@ def test_people_have_only_the_permissions_of_their_roles(node: NodeProcess) -> N
     assert (state["auth_enabled"], state["login_page_enabled"]) == ("false", "true")
 
 
-def test_page_of_a_public_name_cannot_change_data_of_applications(node: NodeProcess) -> None:
+def test_page_of_a_public_name_cannot_change_data_of_applications(node: NodeThread) -> None:
     """A public name can be made to point to the node, and applications need no token."""
     headers = {"Host": "evil.example", "Origin": "http://evil.example"}
     answer = call_http(node.port, "POST", phrases.V1_CONFIG, form=CONFIG | {"content": "stolen"}, headers=headers)

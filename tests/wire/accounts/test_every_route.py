@@ -13,9 +13,10 @@ import pytest
 
 from nacos_core.node.features import ROUTES as NODE_ROUTES
 from support import api
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.slow import slow_after
+from support.sweeps import extent, part
 from wire.client import GrpcConnection, ask_http, ask_many, call_http
 
 if TYPE_CHECKING:
@@ -79,9 +80,9 @@ OTHER_TYPES = [
 
 
 @pytest.fixture(scope="module")
-def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     folder = tmp_path_factory.mktemp("every")
-    with NodeProcess(folder, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD}) as node:
+    with NodeThread(folder, "--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD}) as node:
         yield node
     assert "Traceback" not in node.errors
 
@@ -128,28 +129,28 @@ def test_only_expected_routes_are_public() -> None:
     assert len(GUARDED) > 200
 
 
-def test_every_route_refuses_requests_without_identity(guarded: NodeProcess) -> None:
+def test_every_route_refuses_requests_without_identity(guarded: NodeThread) -> None:
     requests = [
         (each, spelling)
-        for method, path in GUARDED
+        for method, path in part(40, GUARDED)
         for spelling in spellings(path)
         for each in (method, "HEAD", "OPTIONS")
         if not is_open(each, spelling)
     ]
     statuses = ask_many(guarded.port, requests)
-    assert len(statuses) == len(requests) > 20_000
+    assert len(statuses) == len(requests) > extent(2000, 20_000)
     refused = (400, 403)
     assert [(*each, status) for each, status in zip(requests, statuses, strict=True) if status not in refused] == []
 
 
 @pytest.fixture(scope="module")
-def token(guarded: NodeProcess) -> str:
+def token(guarded: NodeThread) -> str:
     form = {"username": "nacos", "password": PASSWORD}
     given: str = call_http(guarded.port, "POST", min(LOGINS)[1], form=form).json["accessToken"]
     return given
 
 
-def test_every_route_accepts_the_administrator(guarded: NodeProcess, token: str) -> None:
+def test_every_route_accepts_the_administrator(guarded: NodeThread, token: str) -> None:
     connection = http.client.HTTPConnection("127.0.0.1", guarded.port, timeout=PATIENCE_S)
     for method, path in GUARDED:
         answer = ask_http(connection, method, path, headers={"accessToken": token})
@@ -157,12 +158,12 @@ def test_every_route_accepts_the_administrator(guarded: NodeProcess, token: str)
     connection.close()
 
 
-def test_no_response_can_be_interpreted_as_html(guarded: NodeProcess, token: str) -> None:
+def test_no_response_can_be_interpreted_as_html(guarded: NodeThread, token: str) -> None:
     page = "<script>alert(1)</script>"
     everything = dict.fromkeys(api.ALL_PARAMETERS, page)
     named = everything | {"pageNo": "1", "pageSize": "1", "dataId": "a", "group": "b", "groupName": "b", "type": "html"}
     connection = http.client.HTTPConnection("127.0.0.1", guarded.port, timeout=PATIENCE_S)
-    for method, path in GUARDED:
+    for method, path in part(60, GUARDED):
         for query in (everything, named):
             answer = ask_http(connection, method, path, query, headers={"accessToken": token})
             assert answer.headers["x-content-type-options"] == "nosniff", (method, path)
@@ -184,7 +185,7 @@ def test_no_response_can_be_interpreted_as_html(guarded: NodeProcess, token: str
     ),
     ids=str,
 )
-def test_every_grpc_request_refuses_missing_identity(guarded: NodeProcess, headers: dict[str, str]) -> None:
+def test_every_grpc_request_refuses_missing_identity(guarded: NodeThread, headers: dict[str, str]) -> None:
     with GrpcConnection(guarded.grpc_port) as connection:
         connection.set_up()
         for kind in [*NODE_ROUTES.response_types, *OTHER_TYPES]:

@@ -19,8 +19,9 @@ import pytest
 from nacos_core.node.features import ROUTES
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
+from support.sweeps import extent, part
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, ask_http
 
@@ -122,7 +123,7 @@ class World:
     def __init__(self, stack: ExitStack, folder: Path, *arguments: str) -> None:
         folder.mkdir()
         environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-        self.node = stack.enter_context(NodeProcess(folder, "--auth", "on", *arguments, environment=environment))
+        self.node = stack.enter_context(NodeThread(folder, "--auth", "on", *arguments, environment=environment))
         self._http = stack.enter_context(
             closing(http.client.HTTPConnection("127.0.0.1", self.node.port, timeout=PATIENCE_S))
         )
@@ -202,7 +203,7 @@ def test_answers_are_equal_with_and_without_unreadable_configs(stack: ExitStack,
         for kind, body in (each for key in HIDDEN for each in grpc_requests(key)):
             assert with_hidden.call(user, kind, body) == without.call(user, kind, body), (user, kind, body)
     differences, answered = {}, set()
-    for request in sorted((each for place in PLACES for each in requests_for(place)), key=order):
+    for request in sorted((each for place in extent(PLACES[:1], PLACES) for each in requests_for(place)), key=order):
         for user in users:
             seen, expected = with_hidden.observe(user, request), without.observe(user, request)
             if seen != expected:
@@ -224,7 +225,7 @@ def test_answers_to_a_write_only_user_do_not_depend_on_contents(stack: ExitStack
             yield world
 
     right, wrong = restored()
-    for request in sorted(requests_for(HIDDEN[0]), key=order):
+    for request in part(40, sorted(requests_for(HIDDEN[0]), key=order)):
         seen, expected = right.observe("writer", request), wrong.observe("writer", request)
         if seen != expected:
             differences[request.method, request.path] = (request, seen, expected)

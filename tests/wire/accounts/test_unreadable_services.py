@@ -15,8 +15,9 @@ import pytest
 
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
+from support.sweeps import extent
 from wire import phrases
 from wire.client import GrpcConnection, ask_http, call_http
 
@@ -36,15 +37,15 @@ VOLATILE = re.compile(r'"(timestamp|lastRefTime|requestId|cpu|load|mem)":\s*("[^
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path_factory.mktemp("unreadable"), "--auth", "on", environment=environment) as running:
+    with NodeThread(tmp_path_factory.mktemp("unreadable"), "--auth", "on", environment=environment) as running:
         yield running
     assert "Traceback" not in running.errors
 
 
 @pytest.fixture(scope="module")
-def accounts(node: NodeProcess) -> Accounts:
+def accounts(node: NodeThread) -> Accounts:
     return Accounts(node.port)
 
 
@@ -61,7 +62,7 @@ def register(accounts: Accounts, key: tuple[str, str, str]) -> None:
     change(accounts, "POST", "/ns/instance", named(key) | ADDRESS | {"ephemeral": "false"})
 
 
-def ask_everything(node: NodeProcess, token: str) -> dict[Any, str]:
+def ask_everything(node: NodeThread, token: str) -> dict[Any, str]:
     """Return the answers of all routes and gRPC queries, for readable names, hidden names and patterns."""
     answers: dict[Any, str] = {}
     headers = {"accessToken": token}
@@ -70,7 +71,7 @@ def ask_everything(node: NodeProcess, token: str) -> dict[Any, str]:
         GrpcConnection(node.grpc_port) as grpc,
     ):
         grpc.set_up()
-        for key in (*READABLE, *HIDDEN, *PATTERNS):
+        for key in extent((READABLE[0], HIDDEN[2]), (*READABLE, *HIDDEN, *PATTERNS)):
             namespace, group, name = key
             query = named(key) | ADDRESS | {"pageNo": "1", "pageSize": "1", "onlyStatus": "false", "search": "blur"}
             query |= {"groupNameParam": group, "serviceNameParam": name, "expr": name, "mcpName": "orders"}
@@ -85,7 +86,7 @@ def ask_everything(node: NodeProcess, token: str) -> dict[Any, str]:
     return {request: VOLATILE.sub("", text) for request, text in answers.items()}
 
 
-def test_answers_are_the_same_with_unreadable_data(node: NodeProcess, accounts: Accounts) -> None:
+def test_answers_are_the_same_with_unreadable_data(node: NodeThread, accounts: Accounts) -> None:
     tokens = {"weak": accounts.add("weak"), "anonymous": "", "nacos": accounts.token}
     for resource in PERMISSIONS:
         accounts.permit("weak", resource, "r")
@@ -116,14 +117,14 @@ def test_answers_are_the_same_with_unreadable_data(node: NodeProcess, accounts: 
     }, "the requests find the hidden data for a user who may read it"
 
 
-def test_counts_of_the_open_route_need_a_valid_login(node: NodeProcess) -> None:
+def test_counts_of_the_open_route_need_a_valid_login(node: NodeThread) -> None:
     for password, has_counts in ((ADMINISTRATOR_PASSWORD, True), ("wrong", False)):
         query = {"onlyStatus": "false", "username": "nacos", "password": password}
         shown = call_http(node.port, "GET", "/nacos/v1/ns/operator/metrics", query, within_s=PATIENCE_S).json
         assert (shown["status"], "serviceCount" in shown) == ("UP", has_counts)
 
 
-def test_batch_does_not_list_instances_to_a_mere_writer(node: NodeProcess, accounts: Accounts) -> None:
+def test_batch_does_not_list_instances_to_a_mere_writer(node: NodeThread, accounts: Accounts) -> None:
     key = ("written", "g", "orders")
     register(accounts, key)
     headers = {"accessToken": accounts.add("writer", written="w")}
@@ -148,7 +149,7 @@ def test_audit_entry_does_not_depend_on_the_password_of_a_check(accounts: Accoun
 
 def test_quota_refusal_of_an_mcp_server_has_no_count_for_a_mere_writer(tmp_path: Path) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path, "--auth", "on", "--config-quota", "on", environment=environment) as node:
+    with NodeThread(tmp_path, "--auth", "on", "--config-quota", "on", environment=environment) as node:
         accounts = Accounts(node.port)
         change(accounts, "POST", "/cs/capacity", {"namespaceId": "dev", "quota": "1"})
         change(accounts, "POST", "/cs/config", {"namespaceId": "dev", "groupName": "g", "dataId": "a", "content": "1"})

@@ -12,11 +12,11 @@ import pytest
 
 from nacos_core.features.accounts.commands import PermitRole
 from nacos_core.node.features import ROUTES as NODE_ROUTES
-from process.accounts.test_every_right import GUARDED, VALUES
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
+from wire.accounts.test_every_right import GUARDED, VALUES
 from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
 
 if TYPE_CHECKING:
@@ -32,15 +32,15 @@ NAMES |= {"grayName": "beta", "old": "before:2", "new": "current", "search": "bl
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path_factory.mktemp("viewers"), "--auth", "on", environment=environment) as running:
+    with NodeThread(tmp_path_factory.mktemp("viewers"), "--auth", "on", environment=environment) as running:
         yield running
     assert "Traceback" not in running.errors
 
 
 @pytest.fixture(scope="module")
-def accounts(node: NodeProcess) -> Accounts:
+def accounts(node: NodeThread) -> Accounts:
     """Give one configuration a history, an apply, a gray release and a request for review, and another a rollout."""
     accounts = Accounts(node.port)
     headers = {"accessToken": accounts.token}
@@ -68,7 +68,7 @@ def viewer(accounts: Accounts) -> dict[str, str]:
     return {"accessToken": accounts.add("viewer", all="v")}
 
 
-def get(node: NodeProcess, headers: dict[str, str], path: str, **query: str) -> HttpAnswer:
+def get(node: NodeThread, headers: dict[str, str], path: str, **query: str) -> HttpAnswer:
     return call_http(node.port, "GET", f"{CONSOLE}/{path}", KEY | query, headers=headers)
 
 
@@ -78,7 +78,7 @@ def assert_discreet(text: str, place: object) -> None:
     assert not re.search(rf"hunter|\b[0-9a-f]{{32}}\b|{sizes}", text), (place, text[:1000])
 
 
-def test_no_route_gives_a_viewer_a_secret_or_confirms_a_guess(node: NodeProcess, viewer: dict[str, str]) -> None:
+def test_no_route_gives_a_viewer_a_secret_or_confirms_a_guess(node: NodeThread, viewer: dict[str, str]) -> None:
     connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
     shown = set()
 
@@ -121,7 +121,7 @@ def test_no_route_gives_a_viewer_a_secret_or_confirms_a_guess(node: NodeProcess,
     assert any("/review" in each for each in shown)
 
 
-def test_no_grpc_request_gives_a_viewer_a_configuration(node: NodeProcess, viewer: dict[str, str]) -> None:
+def test_no_grpc_request_gives_a_viewer_a_configuration(node: NodeThread, viewer: dict[str, str]) -> None:
     key = {"dataId": "a", "group": "g", "tenant": "dev", "md5": MD5S[CURRENT], "casMd5": MD5S[CURRENT], "content": "x"}
     body = key | {"listen": True, "configListenContexts": [key], "groupKeyPattern": "dev>>g>>*", "watchType": "WATCH"}
     with GrpcConnection(node.grpc_port) as connection:
@@ -135,7 +135,7 @@ def test_no_grpc_request_gives_a_viewer_a_configuration(node: NodeProcess, viewe
 
 
 def test_viewer_sees_lists_and_which_secret_changed(
-    node: NodeProcess, accounts: Accounts, viewer: dict[str, str]
+    node: NodeThread, accounts: Accounts, viewer: dict[str, str]
 ) -> None:
     assert get(node, viewer, "config/search", withViewed="true").json["data"]["totalCount"] == 2
     assert get(node, viewer, "config/search", withViewed="true", content="visible").json["data"]["totalCount"] == 0
@@ -153,7 +153,7 @@ def test_viewer_sees_lists_and_which_secret_changed(
         )
 
 
-def test_only_revealing_a_secret_is_audited(node: NodeProcess, accounts: Accounts) -> None:
+def test_only_revealing_a_secret_is_audited(node: NodeThread, accounts: Accounts) -> None:
     reader = {"accessToken": accounts.add("reader", dev="r")}
     assert get(node, reader, "config/version").json["data"]["content"] == CONTENTS[CURRENT]
     assert "hunter" not in get(node, reader, "config/version", secrets="hide").text

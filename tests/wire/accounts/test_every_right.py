@@ -11,7 +11,7 @@ import pytest
 from nacos_core.node.features import ROUTES as NODE_ROUTES
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
@@ -101,19 +101,19 @@ GUARDED = [route for route in api.ROUTES if route not in api.OPEN]
 
 
 @pytest.fixture(scope="module")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
-    with NodeProcess(tmp_path_factory.mktemp("rights"), "--auth", "on", environment=environment) as running:
+    with NodeThread(tmp_path_factory.mktemp("rights"), "--auth", "on", environment=environment) as running:
         yield running
     assert "Traceback" not in running.errors
 
 
 @pytest.fixture(scope="module")
-def accounts(node: NodeProcess) -> Accounts:
+def accounts(node: NodeThread) -> Accounts:
     return Accounts(node.port)
 
 
-def request_all(node: NodeProcess, token: str) -> dict[tuple[str, str], HttpAnswer]:
+def request_all(node: NodeThread, token: str) -> dict[tuple[str, str], HttpAnswer]:
     """Send a valid request to each route and return the responses."""
     connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
     answers = {}
@@ -126,7 +126,7 @@ def request_all(node: NodeProcess, token: str) -> dict[tuple[str, str], HttpAnsw
     return answers
 
 
-def test_user_without_permissions_is_refused_by_all_routes(node: NodeProcess, accounts: Accounts) -> None:
+def test_user_without_permissions_is_refused_by_all_routes(node: NodeThread, accounts: Accounts) -> None:
     for content in ("hidden content", "hidden content, changed"):
         hidden = {"namespaceId": "dev", "groupName": "hidden-group", "dataId": "hidden-name", "content": content}
         beta = {"betaIps": "10.0.0.1"} if "changed" in content else {}
@@ -143,7 +143,7 @@ def test_user_without_permissions_is_refused_by_all_routes(node: NodeProcess, ac
 
 
 @pytest.mark.parametrize("action", ["r", "w"])
-def test_read_and_write_permissions_are_separate(node: NodeProcess, accounts: Accounts, action: str) -> None:
+def test_read_and_write_permissions_are_separate(node: NodeThread, accounts: Accounts, action: str) -> None:
     answers = request_all(node, accounts.add(f"all-{action}", all=action))
     for (method, path), answer in answers.items():
         is_read = method == "GET" or path in (phrases.V1_LISTEN, REPORT) or (method, path) in SEARCHES
@@ -154,7 +154,7 @@ def test_read_and_write_permissions_are_separate(node: NodeProcess, accounts: Ac
             assert (answer.status != 403) == is_for_users, (method, path, answer)
 
 
-def test_reader_role_reads_everything_and_changes_nothing(node: NodeProcess, accounts: Accounts) -> None:
+def test_reader_role_reads_everything_and_changes_nothing(node: NodeThread, accounts: Accounts) -> None:
     accounts.do("POST", "user", username="support", password="password of support")
     accounts.do("POST", "role", role="ROLE_READ_ALL", username="support")
     token = log_in(node.port, "support", "password of support")
@@ -172,7 +172,7 @@ def test_reader_role_reads_everything_and_changes_nothing(node: NodeProcess, acc
             assert answer.body["errorCode"] == 403
 
 
-def test_further_administrators_can_use_all_routes(node: NodeProcess, accounts: Accounts) -> None:
+def test_further_administrators_can_use_all_routes(node: NodeThread, accounts: Accounts) -> None:
     accounts.do("POST", "user", username="second", password="password of second")
     accounts.do("POST", "role", role="ROLE_ADMIN", username="second")
     form = {"username": "second", "password": "password of second"}
@@ -193,7 +193,7 @@ def test_further_administrators_can_use_all_routes(node: NodeProcess, accounts: 
     assert call_http(node.port, "GET", "/nacos/v3/auth/user/list", headers=headers).status == 403
 
 
-def test_administrator_routes_refuse_users_with_all_permissions(node: NodeProcess, accounts: Accounts) -> None:
+def test_administrator_routes_refuse_users_with_all_permissions(node: NodeThread, accounts: Accounts) -> None:
     answers = request_all(node, accounts.add("everything", all="rw"))
     for route in [
         ("POST", "/nacos/v3/auth/user"),
@@ -212,7 +212,7 @@ def test_administrator_routes_refuse_users_with_all_permissions(node: NodeProces
         assert "is for the administrator" in answers[route].json["message"]
 
 
-def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeProcess, accounts: Accounts) -> None:
+def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeThread, accounts: Accounts) -> None:
     token = {"accessToken": accounts.add("silent")}
     key = {"dataId": "a", "group": "g", "tenant": "dev", "namespace": "dev", "groupName": "g", "serviceName": "a"}
     kinds = {"InstanceRequest": "registerInstance", "PersistentInstanceRequest": "registerInstance"}

@@ -5,11 +5,8 @@ from __future__ import annotations
 import ast
 import importlib
 import re
-import sys
 from functools import cache
 from pathlib import Path
-
-import pytest
 
 import nacos_core
 from nacos_core.node.features import FEATURES
@@ -137,30 +134,6 @@ def test_rules_use_no_trio_no_io_and_no_clock() -> None:
                 assert {alias.name for alias in node.names} <= {"WallClock", "timestamp"}, path
         if parts_of(path)[0] == "features":
             assert not [each for each in modules_of(path) if parts_of(each)[0] == "server"], path
-
-
-@pytest.mark.parametrize(
-    ("old", "name"),
-    [
-        ("node", "Node"),
-        ("embedded", "ConfigService"),
-        ("embedded_cluster", "EmbeddedCluster"),
-        ("runtime", "Runtime"),
-        ("naming.model", "Instance"),
-        ("locks.state", "Lock"),
-        ("config.validation", "Strictness"),
-        ("client.configuration", "Config"),
-        ("cli", "main"),
-    ],
-)
-def test_old_path_of_a_public_class_gives_the_same_class(old: str, name: str) -> None:
-    found = getattr(importlib.import_module(f"nacos_core.{old}"), name)
-    assert found is getattr(importlib.import_module(found.__module__), name)
-    assert found.__module__ != f"nacos_core.{old}"
-
-
-def test_import_adds_no_finder_to_the_program() -> None:
-    assert [each for each in sys.meta_path if type(each).__module__.startswith("nacos_core")] == []
 
 
 def test_only_network_module_of_peers_uses_sockets() -> None:

@@ -1,0 +1,44 @@
+"""Sweeps over routes, seeds, platforms or repetitions. `make test` runs a part; `.ci/run` and pytest alone run all.
+
+A sweep inside a test uses `part` or `extent`. The marker `sweep(count)` keeps `count` cases of a test in the part, and
+none without a number. This module is also the plugin for that marker.
+"""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from typing import TYPE_CHECKING, TypeVar
+
+import pytest
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+Value = TypeVar("Value")
+
+IS_WHOLE = {"whole": True, "part": False}[os.environ.get("NACOS_TEST_SWEEPS", "whole")]
+
+
+def part(count: int, values: Iterable[Value]) -> list[Value]:
+    """Return all values, or for `make test` only `count` of them: the first, and others at even distances."""
+    listed = list(values)
+    if IS_WHOLE or len(listed) <= count:
+        return listed
+    return [listed[number * len(listed) // count] for number in range(count)]
+
+
+def extent(of_part: Value, of_whole: Value) -> Value:
+    """Return the size of a sweep in this run."""
+    return of_whole if IS_WHOLE else of_part
+
+
+@pytest.hookimpl(trylast=True)  # after `-m` has selected tests
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    sweeps: defaultdict[tuple[str, int], list[pytest.Item]] = defaultdict(list)
+    for item in items:
+        if marker := item.get_closest_marker("sweep"):
+            sweeps[item.nodeid.partition("[")[0], marker.args[0] if marker.args else 0].append(item)
+    left_out = {item for (_, count), cases in sweeps.items() for item in set(cases) - set(part(count, cases))}
+    config.hook.pytest_deselected(items=list(left_out))
+    items[:] = [item for item in items if item not in left_out]
