@@ -132,6 +132,7 @@ def test_place_without_an_exact_reference_has_its_reason(name, content, reason):
         ("a.properties", 'password=«"abc"»'),
         ("a.env", "export PASSWORD=«abc» # change this\nTOKEN='«a b»'\nDB=\"Host=h;Password=«def»;Port=1\""),
         ("a.ini", "[db]\npassword = «a b»\nhost = h"),
+        ("a.ini", "[db]\rpassword = «abc»  \rhost = h"),
         ("key.pem", f"«{PEM}»\n"),
     ],
 )
@@ -151,6 +152,7 @@ def test_secret_is_the_password_alone_or_the_whole_setting(name, marked):
         ("a.yml", "a: x.Krb5LoginModule required storeKey=true debug=false"),
         ("a.yml", "env:\n- PASSWORD=${PASSWORD:-}\n- TOKEN=${TOKEN:?it is missing}"),
         ("a.yml", "services: {a: {secrets: [db-login]}}\nsecrets: {db-login: {file: login.txt}}"),
+        ("a.xml", '<add type="System.Data, Culture=neutral, PublicKeyToken=b77a5c561934e089"/>'),
         ("a.toml", 'tag_keys = ["user"]\nnormalize_keys = ["trim"]'),
         ("a.properties", "basic.auth.credentials.source=USER_INFO"),
     ],

@@ -71,6 +71,7 @@ _run = re.compile(r"[A-Za-z\d]{16,}+")
 _has_hex = re.compile(r"[\da-f]{32}|[\dA-F]{32}").search
 _public_block = re.compile(
     r"-----BEGIN ((?:[A-Z]{1,9} )?(?:CERTIFICATE|PUBLIC KEY))-----(?:[A-Za-z\d+/=\s]++|\\[\\nr\r\n])*+-----END \1-----"
+    r"|PublicKeyToken=[\da-fA-F]{16}\b"
 )
 _issued = re.compile(
     r"(?<![\w-])(?:(?:sk|xox[a-z]|glpat)-|(?:gh[pousr]|github_pat|[sr]k_live)_|AKIA|LTAI|AIza|eyJ)[\w.-]{12,}+"
@@ -154,7 +155,7 @@ def _classify(word_before: str, segment: str) -> tuple[str, Role | None]:
     if not words:
         return word_before, None
     last, text = words[-1], " ".join((word_before, *words))
-    if _is_harmless_word(last) or _counts_tokens(text):
+    if _is_harmless_word(last) or _counts_tokens(text) or text.endswith("public key token"):
         return last, Role.ORDINARY
     if _ends_as_secret(text):
         return last, Role.SECRET

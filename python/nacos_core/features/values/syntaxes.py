@@ -94,7 +94,7 @@ SETTINGS: Final = (
     Syntax(
         "a line that the server cannot quote",
         _SETTING,
-        r".*",
+        r"(?:\s*+\S)*+",
         r"[#;\"'`\\$]|\A\s|\s\Z",
         "avoid # ; $ \\, quotes and spaces at its ends, or give the content its type, such as env or yaml",
         Trait.LINE,
@@ -306,14 +306,14 @@ class Site(NamedTuple):
 
 def read_site(before: str, after: str, kind: str, traits: Trait) -> Site:
     """Return the site for the result of ``Template.surroundings``."""
+    before, after = (each.replace("\r", "\n").replace("\0", " ") for each in (before, after))
     if kind == "comment":
         traits |= Trait.LINE | Trait.COMMENT
     elif "\n" in f"{before}x{after}".strip():
         traits |= Trait.LINE
     elif kind == "item":
         traits |= Trait.ITEM
-    before, after = before.rpartition("\n")[2].lstrip("\ufeff"), after.partition("\n")[0]
-    return Site(before.replace("\0", " "), after.replace("\0", " "), traits)
+    return Site(before.rpartition("\n")[2].lstrip("\ufeff"), after.partition("\n")[0], traits)
 
 
 def find_suspects(text: str, *, is_encoded: bool = False) -> list[Syntax]:
