@@ -105,6 +105,7 @@ async def _publish(key: Key, config: ArchivedConfig, node: "Node") -> None:
         tags=config.tags,
         schema=config.schema,
         values=bool(rules.read_values(config.values)),
+        force=True,  # start data has no option for that
     )
 
 

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 
 from nacos_core.errors import InvalidParameter
-from support.reviews import KEY, REQUEST, id_of
+from support.reviews import CONFIG, KEY, REQUEST, id_of, upload_of
 from support.values import APPLY, apply, done, publish_template, refusal, served, set_value
 from wire.review.test_review import OPEN
 
@@ -57,6 +57,10 @@ def test_each_change_of_a_template_needs_force(admin):
     assert_needs_force(lambda **more: publish_template(admin, many, dataId="b.yml", **more), "prod/G/b.yml:102")
     item = KEY | {"dataId": "c.yml", "revision": "", "content": TEMPLATE, "attributes": {"values": "true"}}
     assert_needs_force(lambda **more: apply(admin, {"publish": [item]}, **more), "prod/G/c.yml:2")
+    archive = admin.ask("GET", f"{CONFIG}/export", namespaceId="prod", dataId="c.yml").content
+    done(admin.ask("DELETE", CONFIG, **KEY | {"dataId": "c.yml"}))
+    body = upload_of({}).partition(b"\r\n\r\n")[0] + b"\r\n\r\n" + archive + b"\r\n--mark--\r\n"
+    assert_needs_force(partial(admin.ask, "POST", f"{CONFIG}/import", body, namespaceId="prod"), "prod/G/c.yml:2")
 
 
 def test_request_is_checked_when_it_is_opened_and_approved_and_until_it_is_due(admin, team):

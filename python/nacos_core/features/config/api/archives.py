@@ -23,6 +23,7 @@ from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.copies import BulkResult, Name, Policy
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.config.tasks.places import TextUnfit
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call, Deferred
@@ -272,6 +273,8 @@ async def _unpack(call: Call, asked: Import, packed: bytes, policy: Policy) -> B
         raise NotCopied(responses.PARSING_FAILED, f"{name}: {first.message}{rest}")
     try:
         copied = await write_copies(call, "import", asked, commands, policy)
+    except TextUnfit:
+        raise  # its code makes the console offer to force it
     except ConfigRefused as error:
         raise NotCopied(responses.PARSING_FAILED, str(error)) from None
     copied.fail_data += refused
