@@ -75,8 +75,8 @@ def test_request_is_checked_when_it_is_opened_and_approved_and_until_it_is_due(a
 def test_only_a_new_template_gets_the_type_env_by_its_name(admin):
     done(set_value(admin, "pw", "first", secret="true"))
     for name, fields in (("new.env", {}), (".env.local", {}), ("old.env", {"type": "text"})):
-        for _ in range(2):
-            done(publish_template(admin, "PW=${{ pw }}\n", dataId=name, **fields))
+        done(publish_template(admin, "PW=${{ pw }}\n", dataId=name, **fields))
+        done(publish_template(admin, "PW=${{ pw }}\n", dataId=name))
     done(admin.publish("PW=1\n", dataId="plain.env"))
     assert admin.do("GET", "/nacos/v3/admin/cs/config", **KEY | {"dataId": "plain.env"})["type"] == "text"
     assert "prod/G/old.env:1" in refusal(set_value(admin, "pw", "ab #c9"))
