@@ -25,7 +25,7 @@ TEMPLATES = {
     ".env": "PASSWORD=${{ password }}\n",
 }
 PASSWORD = """a b#c"d'e\\f<g>&h$i}j;密"""
-"""An upgrade must change no byte of what the templates make of it."""
+"""An upgrade must change no byte of the finished contents."""
 ONLY_IN_FOLDERS = "saved instances"
 
 

@@ -30,13 +30,13 @@ def log_in(port: int, user: str, password: str) -> str:
 
 
 def wait_for_administrator(nodes: Iterable[NodeProcess]) -> None:
-    """Wait until all members of a new cluster accept logins. They answer 429 until the leader has set the password."""
+    """Wait until all members of a new cluster accept logins. Earlier releases are ready before that."""
     form = {"username": "nacos", "password": ADMINISTRATOR_PASSWORD}
     deadline = time.monotonic() + PATIENCE_S
     for node in nodes:
         attempt = partial(call_http, node.port, "POST", f"{AUTH}/user/login", form=form, within_s=SCRYPT_WITHIN_S)
         while (answer := attempt()).status != 200:
-            assert answer.status == 429, answer
+            assert answer.status in (429, 503), answer
             assert time.monotonic() < deadline, "the leader did not set the password in time"
             time.sleep(0.05)
 

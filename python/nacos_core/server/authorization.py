@@ -132,10 +132,10 @@ def may_read_all(context: "Context", request: "Request") -> bool:
 
 
 def explain_no_login(context: "Context") -> str:
-    """Return why nobody can log in yet; empty if logins are checked."""
+    """Return why all logins are still refused; empty if they are checked."""
     if context.authenticator is None or context.authenticator.has_administrator:
         return ""
-    return "Nobody can log in until a leader with authentication has set the administrator's password."
+    return "Logins are refused until a leader with authentication has set the administrator's password."
 
 
 def refuse_busy(context: "Context", request: "HttpRequest", retry_seconds: int) -> None:

@@ -50,7 +50,7 @@ class Guard(Protocol):
 
     @property
     def has_administrator(self) -> bool:
-        """Whether the administrator has a password. Until then, nobody can log in."""
+        """Whether the administrator has a password. Until then, all logins are refused."""
 
     def admit(
         self,
