@@ -191,8 +191,12 @@ verify: test-build .venv/.test-tools
 # Optimizing these tests takes longer than running them. The binding has no Rust tests, and `verify` checks the examples.
 rust-tests: export PROPTEST_RNG_ALGORITHM := xs# the default generator is slow without optimization
 rust-tests:
-	cargo test --profile quick --config profile.quick.package.nacos-core.opt-level=0 --locked --quiet \
-		--package nacos-core --package nacos-load --tests -- $(ARGS)
+	$(RUST_TESTS_$(or $(NACOS_TEST_SWEEPS),whole)) $(ARGS)
+
+CARGO_TEST := cargo test --profile quick --config profile.quick.package.nacos-core.opt-level=0 --locked --quiet
+RUST_TESTS_whole := $(CARGO_TEST) --package nacos-core --package nacos-load --tests --
+# Fewer random cases and crashes. The tests of memory use and of the load generator would need further builds.
+RUST_TESTS_part := PROPTEST_CASES=24 $(CARGO_TEST) --package nacos-core --lib -- --skip log_crash_at_any_operation
 
 ## races: run the Rust tests with real threads under ThreadSanitizer; needs `rustup component add rust-src`
 races:

@@ -11,6 +11,7 @@ import pytest
 
 import nacos_core.testing
 from nacos_core.server.streaming import ANSWER_AHEAD_BYTES
+from support import stopped
 from support.patience import PATIENCE_S, wait_until
 from wire import phrases
 from wire.client import GrpcConnection
@@ -37,14 +38,15 @@ def test_option_of_pytest_stops_the_clocks_of_the_fixtures(nacos_server, nacos_c
         assert node.locks.acquire("job")
 
 
-def test_delayed_request_is_answered_exactly_at_its_time(nacos_server) -> None:
-    nacos_server.faults.delay("config.get", seconds=0.3)
-    with closing(HTTPConnection(nacos_server.address, timeout=PATIENCE_S)) as connection:
+def test_delayed_request_is_answered_exactly_at_its_time() -> None:
+    """As floats, 0.7 + 0.1 is less than 0.8."""
+    with stopped.server() as server, closing(HTTPConnection(server.address, timeout=PATIENCE_S)) as connection:
+        server.faults.delay("config.get", seconds=0.8)
         connection.request("GET", f"{phrases.V1_CONFIG}?dataId=a&group=g")
-        nacos_server.wait_for("config.get", timeout_seconds=PATIENCE_S)
-        nacos_server.advance(seconds=0.2)
-        nacos_server.config.publish("a", "published meanwhile", group="g", namespace="public")
-        nacos_server.advance(seconds=0.1)
+        server.wait_for("config.get", timeout_seconds=PATIENCE_S)
+        server.advance(seconds=0.7)
+        server.config.publish("a", "published meanwhile", group="g")
+        server.advance(seconds=0.1)
         assert connection.getresponse().read() == b"published meanwhile"
 
 
