@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from harness import NOTIFY_TIMEOUT_S, Client, ClientKind, unique
 from java_build import FOLDER, TOOLCHAIN, build
-from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, wait_for_administrator
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import ClusterProcess
 from support.node_process import NodeProcess
 from wire.client import call_http
@@ -114,7 +114,6 @@ def open_site(folder: Path, nodes_count: int) -> Iterator[Site]:
             for node in nodes:
                 node.environment |= environment | {"NACOS_CORE_CLUSTER_SECRET": "the secret of these members" * 2}
             cluster.start()
-            wait_for_administrator(nodes)
         accounts = Accounts(nodes[0].port)
         for user in ("app", "other"):
             accounts.add(user, public="rw")

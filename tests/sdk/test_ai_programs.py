@@ -24,7 +24,7 @@ from harness import HERE, Client, ClientError, ClientKind, build_if_changed, cli
 from mcp_scenarios import ADD, specification
 from scenarios import wait_until
 from support import ai_samples
-from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, wait_for_administrator
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import ClusterProcess
 from support.patience import PATIENCE_S
 from support.ports import free_ports
@@ -78,7 +78,6 @@ def site(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         for node in cluster.nodes:
             node.environment |= {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
         cluster.start()
-        wait_for_administrator(cluster.nodes)
         yield Site(cluster)
     assert not [node.errors for node in cluster.nodes if "Traceback" in node.errors]
 

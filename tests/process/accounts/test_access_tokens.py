@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from process.tools.test_client_commands import Tool
-from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts, wait_for_administrator
+from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
@@ -158,7 +158,6 @@ def test_removed_token_is_refused_by_all_members_at_once(cluster_of: Callable[..
     for node in cluster.nodes:
         node.environment |= ENVIRONMENT
     cluster.start()
-    wait_for_administrator(cluster.nodes)
     first, *_, last = cluster.nodes
     accounts = Accounts(first.port)
     bearer = {"Authorization": f"Bearer {create(accounts, 'shared', 'deploys')}"}

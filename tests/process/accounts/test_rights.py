@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core import limits
-from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts, log_in, wait_for_administrator
+from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, SCRYPT_WITHIN_S, Accounts, log_in
 from support.fork_server import FULL_COST
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
@@ -532,7 +532,6 @@ def test_permissions_apply_to_all_members_of_a_cluster(cluster_of: Callable[...,
     for node in cluster.nodes:
         node.environment |= ENVIRONMENT
     cluster.start()
-    wait_for_administrator(cluster.nodes)
     first, second, third = cluster.nodes
     accounts = Accounts(first.port)
     token = accounts.add("ann", dev="rw")

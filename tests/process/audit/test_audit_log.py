@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, Accounts, log_in, wait_for_administrator
+from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, Accounts, log_in
 from support.node_process import NodeProcess
 from wire import phrases
 from wire.client import GrpcConnection, call_http
@@ -147,7 +147,6 @@ def test_any_member_shows_the_changes_of_all(cluster_of: Callable[..., ClusterPr
     for node in cluster.nodes:
         node.environment |= ENVIRONMENT
     cluster.start()
-    wait_for_administrator(cluster.nodes)
     first, *_, last = cluster.nodes
     accounts, others = Accounts(first.port), Accounts(last.port)
     accounts.do("POST", "user", username="via-first", password="x")
