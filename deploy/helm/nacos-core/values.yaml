@@ -27,6 +27,9 @@ encryption:
 # True: the pods run no node, so that commands can restore or recover their volumes (docs/kubernetes.md).
 maintenance: false
 
+# The revision of the release that may be installed although a pod is down. The refusal names the number.
+forceRevision: 0
+
 # Options of `nacos-core --help`, for example: {log-level: debug, config-quota: "on"}. The chart refuses port,
 # peer-port and tls-client-ca. With dns-port, the Service and the NetworkPolicy get that port.
 settings: {}

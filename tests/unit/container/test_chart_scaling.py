@@ -1,4 +1,4 @@
-"""The Helm chart refuses a smaller size that ends the majority. It looks at a small API server on loopback."""
+"""The Helm chart refuses sizes and upgrades that end the majority. It looks at a small API server on loopback."""
 
 from __future__ import annotations
 
@@ -51,11 +51,24 @@ def objects(ready: str) -> dict[str, object]:
 
 @pytest.mark.external
 @pytest.mark.parametrize(
-    ("ready", "count", "refusal"),
-    [("nyy", 1, "nacos-core-0"), ("ynnyy", 3, "nacos-core-1, nacos-core-2"), ("ynynn", 3, ""), ("nnn", 3, "")],
+    ("ready", "values", "refusal"),
+    [
+        ("nyy", "replicaCount=1", "no ready majority: repair nacos-core-0 first"),
+        ("ynnyy", "replicaCount=3", "no ready majority: repair nacos-core-1, nacos-core-2 first"),
+        ("yynnn", "replicaCount=3", ""),
+        ("nyy", "replicaCount=0", ""),
+        ("nyy", "image.tag=new", "another one is down: repair nacos-core-0 first"),
+        ("nyn", "image.tag=new", "another one is down: repair nacos-core-0 first"),
+        ("yny", "image.tag=new,forceRevision=7", "add --set forceRevision=1"),
+        ("yny", "image.tag=new,forceRevision=1", ""),
+        ("nyy", "maintenance=true", ""),
+        ("yyy", "image.tag=new", ""),
+        ("yyn", "image.tag=repaired", ""),
+        ("nnn", "image.tag=repaired", ""),
+    ],
 )
-def test_chart_scales_down_only_to_a_ready_majority(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, ready: str, count: int, refusal: str
+def test_chart_stops_no_pod_that_the_majority_needs(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, ready: str, values: str, refusal: str
 ) -> None:
     need("helm")
     monkeypatch.setenv("KUBECACHEDIR", str(tmp_path))
@@ -80,9 +93,9 @@ def test_chart_scales_down_only_to_a_ready_majority(
             "current-context": "a",
         }
         (path := tmp_path / "kubeconfig").write_text(json.dumps(settings))
-        options = f"--namespace prod --set replicaCount={count}".split()
+        options = f"--namespace prod --set {values}".split()
         options += ["--dry-run=server", "--is-upgrade", "--disable-openapi-validation"]
         command = ["helm", "template", "nacos-core", str(CHART), "--kubeconfig", str(path), *options]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         server.shutdown()
-    assert (done.returncode != 0, f"repair {refusal} first" in done.stderr) == (bool(refusal),) * 2, done.stderr
+    assert (done.returncode != 0, refusal in done.stderr) == (bool(refusal), True), done.stderr

@@ -115,23 +115,35 @@ https
 {{- end -}}
 {{- end -}}
 
-{{- /* Refuse a smaller size at which the remaining pods have no ready majority. Without a cluster, lookup finds nothing. */ -}}
-{{- define "nacos-core.checkScale" -}}
+{{- /* Whether the pod with this name is ready: "true" or "". Without a cluster, lookup finds nothing. */ -}}
+{{- define "nacos-core.isReady" -}}
+{{- range dig "status" "conditions" list (lookup "v1" "Pod" .namespace .pod) -}}
+{{- if and (eq .type "Ready") (eq .status "True") }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{- /*
+Refuse a smaller size at which the remaining pods have no ready majority, and an upgrade that would stop a pod while
+another one is down. Kubernetes replaces pods from the highest number downwards, and ignores those with lower numbers.
+*/ -}}
+{{- define "nacos-core.checkPods" -}}
 {{- $name := include "nacos-core.name" . -}}
 {{- $count := int .Values.replicaCount -}}
 {{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int -}}
-{{- if and (gt $count 0) (lt $count $running) -}}
 {{- $unready := list -}}
-{{- range until $count -}}
+{{- $endangered := list -}}
+{{- range until (min $count $running | int) -}}
 {{- $pod := printf "%s-%d" $name . -}}
-{{- $isReady := false -}}
-{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $pod) -}}
-{{- $isReady = or $isReady (and (eq .type "Ready") (eq .status "True")) -}}
+{{- if include "nacos-core.isReady" (dict "namespace" $.Release.Namespace "pod" $pod) -}}
+{{- $endangered = $unready -}}
+{{- else -}}
+{{- $unready = append $unready $pod -}}
 {{- end -}}
-{{- if not $isReady }}{{ $unready = append $unready $pod }}{{ end -}}
 {{- end -}}
-{{- if ge (mul 2 (len $unready)) $count -}}
+{{- if and (gt $count 0) (lt $count $running) (ge (mul 2 (len $unready)) $count) -}}
 {{- fail (printf "replicaCount=%d would stop all writes, because the remaining pods have no ready majority: repair %s first" $count (join ", " $unready)) -}}
 {{- end -}}
+{{- if and $endangered (not .Values.maintenance) (ne (int .Values.forceRevision) .Release.Revision) -}}
+{{- fail (printf "an upgrade can stop a ready pod while another one is down: repair %s first. If this upgrade is the repair, or changes no pod, add --set forceRevision=%d" (join ", " $endangered) .Release.Revision) -}}
 {{- end -}}
 {{- end -}}

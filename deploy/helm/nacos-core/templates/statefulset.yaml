@@ -1,5 +1,5 @@
 {{- $name := include "nacos-core.name" . }}
-{{- include "nacos-core.checkScale" . }}
+{{- include "nacos-core.checkPods" . }}
 {{- include "nacos-core.checkValues" . }}
 {{- $keys := (.Values.encryption).secret }}
 {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tls.secret "") }}
