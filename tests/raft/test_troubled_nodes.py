@@ -201,3 +201,64 @@ def test_member_that_reaches_only_a_follower_does_not_disturb() -> None:
         assert [log(nodes, name).term for name in NAMES] == [term] * 3
 
     play(story)
+
+
+def troubles(nodes: Nodes, name: str) -> list[str]:
+    return [each.kind for each in nodes[name]._standing.troubles()]
+
+
+@pytest.mark.parametrize("later_count", [1, 8], ids=["shorter log of the others", "longer log of the others"])
+def test_member_with_writes_that_the_others_lost_refuses_clients_and_keeps_them(later_count: int) -> None:
+    async def story(nodes: Nodes) -> None:
+        holder, forgetful, absent = await roles(nodes)
+        nodes.kill(absent)
+        restore = nodes.machines[forgetful].copy_folder()
+        for number in range(4):
+            await nodes[holder].config.publish("app", f"lost {number}")
+        await trio.sleep(1)
+        kept = log(nodes, holder).last_index, log(nodes, holder).last_term
+        nodes.kill(holder)
+        nodes.kill(forgetful)
+        restore()
+        await nodes.start(forgetful, absent)
+        await until(lambda: nodes[absent].raft.leader_id)
+        for _ in range(later_count):
+            await nodes[absent].config.publish("app", "other")
+
+        nodes.machines[holder].start()
+        for _ in range(1500):
+            await trio.sleep(0.01)
+            assert not nodes[holder].is_ready
+        assert troubles(nodes, holder) == ["other_history", "no_spare"]
+        assert troubles(nodes, absent) == ["other_history", "no_spare"], "the majority is not behind"
+        await nodes[absent].config.publish("app", "still works")
+
+        for name in NAMES:
+            nodes.kill(name)
+        nodes.machines[holder].start()
+        await trio.sleep(30)
+        assert (nodes[holder].is_ready, troubles(nodes, holder)[0]) == (False, "other_history")
+        assert (log(nodes, holder).last_index, log(nodes, holder).last_term) == kept
+        assert content(nodes, holder) == b"lost 3"
+
+    play(story)
+
+
+@pytest.mark.parametrize("position", [0, 1], ids=["leader", "follower"])
+def test_hanging_disk_is_a_trouble_and_its_leader_hands_over(position: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(nodes: Nodes) -> None:
+        names = await roles(nodes)
+        hanging, other = names[position], names[2]
+        with monkeypatch.context() as patch:
+            patch.setattr(nodes.machines[hanging].disk, "sync_seconds", lambda: 15.0)
+            await nodes[other].config.publish("app", "new")
+            await trio.sleep(3)
+            assert "disk_hangs" not in troubles(nodes, hanging), "a slow sync is only logged"
+            await trio.sleep(6)
+        assert [{"disk_hangs", "no_spare"} <= set(troubles(nodes, name)) for name in NAMES] == [True] * 3
+        assert nodes[other].raft.leader_id not in ("", hanging)
+        await nodes[other].config.publish("app", "newer")
+        await until(lambda: not any(troubles(nodes, name) for name in NAMES))
+        assert content(nodes, hanging) == b"newer"
+
+    play(story)

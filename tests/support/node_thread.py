@@ -158,6 +158,11 @@ class NodeThread:
         steps = min(max(int(seconds), 1), _STEPS_COUNT_MAX)
         for _ in range(steps):
             await self.clock.pass_time(seconds / steps, 1)
-            while self.node.raft.last_applied < self.node.raft.last_log_index:
-                await pause(0.001)
-                await wait_until_idle()
+            await finish_writes(self.node)
+
+
+async def finish_writes(node: Node) -> None:
+    """Wait for the disk of a single node, which takes real time."""
+    while node.raft.last_applied < node.raft.last_log_index:
+        await pause(0.001)
+        await wait_until_idle()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from contextlib import asynccontextmanager
 from functools import partial, wraps
 from inspect import signature
 from typing import TYPE_CHECKING, Any
@@ -20,6 +21,7 @@ from nacos_core.node.runtime import Runtime
 from nacos_core.replication.commands import encode
 from nacos_core.settings import Settings
 from nacos_core.testing.clock import MovableClock, pause
+from support.node_thread import finish_writes
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -36,13 +38,20 @@ class Machine:
     def __init__(self) -> None:
         self.clock = MovableClock(is_stopped=True)
         self.offset_ms = 0
+        self._node: Node | None = None
 
-    def run(self, data: Path | None, **settings: Any):
+    @asynccontextmanager
+    async def run(self, data: Path | None, **settings: Any):
         runtime = Runtime(wall_clock=lambda: self.clock.wall_ms() + self.offset_ms)
-        return run_node(Settings(**{"port": None, "data": data} | settings), runtime=runtime)
+        async with run_node(Settings(**{"port": None, "data": data} | settings), runtime=runtime) as self._node:
+            yield self._node
+        self._node = None
 
     async def skip(self, seconds: float, steps: int = 20) -> None:
-        await self.clock.pass_time(seconds, steps)
+        for _ in range(steps):
+            await self.clock.pass_time(seconds / steps, 1)
+            if self._node is not None:
+                await finish_writes(self._node)
 
     async def skip_until(self, is_so: Callable[[], object], step_s: float = 0.5) -> None:
         end = time.monotonic() + PATIENCE_S

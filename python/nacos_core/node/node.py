@@ -17,29 +17,25 @@ from nacos_core import _core, limits
 from nacos_core._core import LogFull
 from nacos_core.consensus.distro.driver import DistroDriver, make_driver, make_lone_driver
 from nacos_core.consensus.membership.settings import (
-    check_common_password,
     check_single_node_log,
     cluster_settings,
     raft_timing,
 )
 from nacos_core.consensus.membership.view import ClusterView
-from nacos_core.consensus.raft.configuration import Configuration as Members
-from nacos_core.consensus.raft.configuration import Member
 from nacos_core.consensus.raft.driver import RaftDriver
-from nacos_core.consensus.raft.machine import bootstrap
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import StartError, StoreDamaged
 from nacos_core.node import operations
 from nacos_core.node.declarations import Hooks, create_one, open_features
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import make_routes, make_state_machine
+from nacos_core.node.founding import check_incarnation, check_single_node_id, found_cluster
 from nacos_core.node.holdings import count_holdings
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.node.stopping import drain, hand_over_leadership
 from nacos_core.replication.fatal_entries import load_fatal_entries
 from nacos_core.replication.log_time import LogClock, LogTime
 from nacos_core.replication.state_machine import StateMachine
-from nacos_core.replication.versions import VERSION
 from nacos_core.server.background import Background
 from nacos_core.server.clients.queries import ClusterQuery
 from nacos_core.server.compatibility import Compatibility
@@ -62,7 +58,7 @@ from nacos_core.settings import Settings, check
 from nacos_core.system.clock import SteppingClock
 from nacos_core.system.data_keys import open_keyring
 from nacos_core.system.hosts import resolve
-from nacos_core.system.identity import check_log_is_there, load_identity, remember_cluster, remember_joining
+from nacos_core.system.identity import check_log_is_there, load_identity, remember
 from nacos_core.system.keys import load_digest_key
 from nacos_core.system.memory import LoadWatch
 from nacos_core.system.stalls import Stalls
@@ -196,11 +192,14 @@ class Node:
         self.log_clock = LogClock(
             self._state_machine[LogTime], wall_clock, runtime.find_uptime(), lambda: self._raft.replica.last_stamp_ms
         )
-        wall_ms = 0 if self._cluster_settings is None else wall_clock()
-        self.identity = load_identity(self._storage, random_bytes, is_log_empty=self._is_log_empty(), wall_ms=wall_ms)
+        is_log_empty = not self._log.last_index
+        self.identity = load_identity(self._storage, random_bytes, is_log_empty=is_log_empty, wall_ms=wall_clock())
         self._cluster, self._peer_listener = self._make_cluster(resources)
         self._distro = self._make_distro()
-        self._bootstrap()
+        check_log_is_there(self._storage, self.identity, is_log_empty=is_log_empty)
+        if is_log_empty:
+            address = "" if self._listeners is None else self.address
+            found_cluster(self._log, self.identity.node_id, address, settings, self._cluster_settings, random_bytes)
         self._stalls = Stalls(runtime.cpu_seconds, warns=self._cluster is not None)
         self._raft = RaftDriver(
             replica=self._make_replica(),
@@ -209,6 +208,7 @@ class Node:
             send=self._cluster.send_now if self._cluster is not None else lambda messages: None,
             process_events=self._process_events,
             synced=self._remember_cluster,
+            contradicted=self._withdraw,
             send_responses=self._flush if self._cluster is None else None,
             run_in_thread=runtime.run_in_thread,
             supervisor=self._supervisor,
@@ -219,6 +219,7 @@ class Node:
         )
         if self._cluster is None:
             check_single_node_log(self._raft.replica.machine.state.configuration, self.data)
+            check_single_node_id(self._storage, self.identity, self._raft.replica.machine.state.configuration)
         self._pushes = Pushes(
             hub=self._hub,
             state_machine=self._state_machine,
@@ -400,6 +401,7 @@ class Node:
         # A member needs the changed keys: it hides them from listeners until the other members have them.
         with self._state_machine.without_listeners() if self._cluster is None else nullcontext():
             await self._raft.catch_up()
+        check_incarnation(self._storage, self.identity, self._raft.replica)
         if not self._distro.is_serving:
             await self._distro.wait_serving()
             if self._cluster is not None and self._distro.sees_majority:
@@ -521,24 +523,6 @@ class Node:
         if self._reactor is not None:
             self._reactor.flush(self._wall_clock())
 
-    def _bootstrap(self) -> None:
-        """Write the first configuration into an empty log, unless the cluster is formed with other nodes."""
-        is_empty = self._is_log_empty()
-        check_log_is_there(self._storage, self.identity, is_log_empty=is_empty)
-        settings = self._cluster_settings
-        if is_empty and settings is not None and settings.listed:
-            check_common_password(self.settings)
-        if not is_empty or (settings is not None and (settings.listed or settings.join)):
-            return
-        if settings is not None:
-            member = Member(self.identity.node_id, settings.own.name, settings.own.peer_port)
-        else:
-            member = Member(self.identity.node_id, "" if self._listeners is None else self.address, 0)
-        bootstrap(self._log, Members.make(self._random_bytes(8).hex(), [member], VERSION))
-
-    def _is_log_empty(self) -> bool:
-        return self._log.last_index == 0 and self._log.term == 0
-
     def _remember_cluster(self) -> None:
         """Persist the cluster id once the log is durable, and before any message that depends on it is sent.
 
@@ -550,12 +534,17 @@ class Node:
             return
         if state.configuration_index <= self._log.synced_index:
             try:
-                self.identity = remember_cluster(self._storage, self.identity, configuration.cluster_id)
+                self._remember(cluster_id=configuration.cluster_id)
             except OSError as error:  # retried after the next sync
                 _logger.warning("cannot store the cluster id yet: %s", error)
 
-    def _remember_joining(self) -> None:
-        self.identity = remember_joining(self._storage, self.identity)
+    def _withdraw(self) -> None:
+        """Refuse clients at once, and also after a restart without a leader."""
+        self._standing.refresh()
+        self._remember(has_other_history=True)
+
+    def _remember(self, **changes: object) -> None:
+        self.identity = remember(self._storage, self.identity, **changes)
 
     def _make_cluster(self, resources: ExitStack) -> "tuple[ClusterDriver | None, Listener | None]":
         settings = self._cluster_settings
@@ -568,7 +557,7 @@ class Node:
             self.settings,
             settings,
             network=self._runtime.network,
-            joined=self._remember_joining,
+            joined=partial(self._remember, has_joined=True),
             random_bytes=self._random_bytes,
             supervisor=self._supervisor,
             resources=resources,
@@ -688,6 +677,7 @@ class Node:
                     rng=random.Random(self._random_bytes(8)).random,
                     timing=raft_timing(self.settings),
                     listener=self._cluster,
+                    has_other_history=self.identity.has_other_history,
                     snapshot_log_bytes=self.settings.snapshot_log_bytes,
                     trailing_entries_count=self.settings.trailing_entries_count,
                     watch_loading=lambda: LoadWatch().check,

@@ -30,6 +30,8 @@ class Identity(msgspec.Struct, frozen=True):
     and does not ask to join again. Without the flag it may ask again, because its addition may have been lost with a
     leader.
     """
+    has_other_history: bool = False
+    """Its log has committed entries that a leader has contradicted. It takes no part in that cluster any more."""
 
 
 def load_identity(
@@ -37,8 +39,8 @@ def load_identity(
 ) -> Identity:
     """Load the identity for the next start, or create a new one. It is durable when this returns.
 
-    A member of a cluster passes ``wall_ms``, so that its incarnation follows the clock. Otherwise an older copy of its
-    folder would repeat an incarnation, and the others would take its writes and instances for those of the past.
+    The incarnation follows ``wall_ms``. Otherwise an older copy of the file would repeat an incarnation, and the writes
+    and instances of the node would pass for those of the past.
 
     Raises:
         StartError: the file is invalid, or the log belongs to another node.
@@ -62,17 +64,9 @@ def load_identity(
     return identity
 
 
-def remember_cluster(storage: "Storage", identity: Identity, cluster_id: str) -> Identity:
-    """Store the id of the cluster to which the node belongs from now on. It is durable when this returns."""
-    return _keep(storage, msgspec.structs.replace(identity, cluster_id=cluster_id))
-
-
-def remember_joining(storage: "Storage", identity: Identity) -> Identity:
-    """Store that the node is or was a member. It is durable when this returns."""
-    return _keep(storage, msgspec.structs.replace(identity, has_joined=True))
-
-
-def _keep(storage: "Storage", identity: Identity) -> Identity:
+def remember(storage: "Storage", identity: Identity, **changes: object) -> Identity:
+    """Store and return the identity with other values of some fields. It is durable when this returns."""
+    identity = msgspec.structs.replace(identity, **changes)
     storage.replace(IDENTITY_FILE, msgspec.json.encode(identity))
     return identity
 

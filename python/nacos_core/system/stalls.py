@@ -3,6 +3,7 @@
 import logging
 from collections import deque
 from collections.abc import Callable
+from math import inf
 from typing import Final
 
 import msgspec
@@ -15,11 +16,15 @@ DELAYS_COUNT: Final = 100
 """Number of remembered delays."""
 STALL_CPU_SECONDS: Final = 0.02
 """Minimum interval between reads of the processor time. They show whether the process ran when a timer was late."""
+SYNC_CHECK_SECONDS: Final = 1.0
+HANGING_CHECKS_COUNT: Final = 6
+"""A sync hangs if this many checks in a row find it open. Counting checks leaves out pauses of the process."""
 
 
 _logger = logging.getLogger(__name__)
 
 NO_LEADER: Final = "no leader was known"
+_SLOW_SYNC: Final = "a sync of the log was slow"
 
 
 class _Delay(msgspec.Struct):
@@ -52,6 +57,14 @@ class Stalls:
         self._cpu_read_at = float("-inf")
         self._written = (0, 0.0)
         """The oldest log ticket that is not synced yet, and the time when it was written."""
+        self.checks_sync_at = inf
+        """When ``check_sync`` is due."""
+        self._open_checks_count = 0
+
+    @property
+    def is_sync_hanging(self) -> bool:
+        """Whether a sync of the log has been open for at least 5 s."""
+        return self._open_checks_count >= HANGING_CHECKS_COUNT
 
     def record_sleep(self, now: float) -> None:
         """Record that the timer task goes to sleep."""
@@ -78,16 +91,30 @@ class Stalls:
         """Record a write to the log up to ``ticket``. Only the oldest unsynced write counts."""
         if not self._written[0]:
             self._written = (ticket, now)
+            self.checks_sync_at = min(self.checks_sync_at, now + SYNC_CHECK_SECONDS)
+
+    def check_sync(self, now: float, *, is_disk_full: bool) -> None:
+        """Note whether the oldest write is still not synced. A full disk is another fault."""
+        ticket, since = self._written
+        self.checks_sync_at = now + SYNC_CHECK_SECONDS if ticket else inf
+        self._open_checks_count = self._open_checks_count + 1 if ticket and not is_disk_full else 0
+        if self._open_checks_count > 1:
+            self.record_delay(_SLOW_SYNC, since, now)
+        if self._open_checks_count == HANGING_CHECKS_COUNT:
+            _logger.error("the disk hangs: a sync of the log has been open for %.0f s", now - since)
 
     def record_sync(self, ticket: int, newest_ticket: int, now: float) -> None:
         """Record that the log is durable up to ``ticket``; ``newest_ticket`` is its last write."""
         waited_for, since = self._written
         if not waited_for or ticket < waited_for:
             return
+        if self.is_sync_hanging:
+            _logger.warning("the disk works again after %.0f s", now - since)
+        self._open_checks_count = 0
         self._written = (newest_ticket, now) if newest_ticket > ticket else (0, 0.0)
         if now - since < limits.DELAY_SECONDS:
             return
-        self.record_delay("a sync of the log was slow", since, now)
+        self.record_delay(_SLOW_SYNC, since, now)
         if now - since >= STALL_SECONDS and self._warns:
             self.count += 1
             _logger.warning(

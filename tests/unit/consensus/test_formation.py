@@ -17,7 +17,7 @@ from nacos_core.consensus.peers.wire import Callbacks
 from nacos_core.consensus.raft.configuration import AddMember, Change, Configuration, Member, MoveMember
 from nacos_core.consensus.raft.state import State
 from nacos_core.errors import CallRefused, PeerUnreachable
-from nacos_core.system.identity import load_identity, remember_cluster, remember_joining
+from nacos_core.system.identity import load_identity, remember
 from nacos_core.system.storage import Folder
 from nacos_core.system.supervision import Supervisor
 
@@ -286,6 +286,6 @@ def test_membership_is_stored(tmp_path: Path) -> None:
     storage = Folder(tmp_path)
     identity = load_identity(storage, random_bytes, is_log_empty=True)
     assert not identity.has_joined
-    remember_cluster(storage, remember_joining(storage, identity), "the cluster")
+    remember(storage, identity, has_joined=True, cluster_id="the cluster")
     known = load_identity(storage, random_bytes, is_log_empty=True)
     assert (known.has_joined, known.cluster_id, known.incarnation) == (True, "the cluster", 2)

@@ -333,6 +333,12 @@ def test_learner_does_not_confirm_reads() -> None:
     assert ReadIndexResult(5, 2) not in server.effects
 
 
+def test_follower_confirms_no_read_with_committed_entries_of_another_history() -> None:
+    server = a_follower("a", of="b", members=ABC, terms=(1, 1, 1))
+    server.state.commit_index = 3
+    assert server.step(Received("b", ReadIndexResponse((5,), 2))) == [ReadIndexResult(5, None)]
+
+
 def test_follower_requests_the_read_index_from_the_leader() -> None:
     server = a_follower("a", of="b", members=ABC)
     server.step(ReadRequested([5, 6]))

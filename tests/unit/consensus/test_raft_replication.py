@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nacos_core._core import Log, LogError
+from nacos_core._core import Log
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE
 from nacos_core.consensus.raft.effects import Committed, InstallKeptSnapshot, KeepSnapshotPiece, Send, SendSnapshot
 from nacos_core.consensus.raft.events import PeerLost, Proposed, Received, SnapshotInstalled
@@ -109,8 +109,8 @@ def test_heartbeat_advances_the_commit_index() -> None:
 def test_committed_entries_are_never_replaced() -> None:
     server = a_follower("a", of="b", members=ABC, terms=[1, 2, 2])
     server.receives("b", Heartbeat(2, 3, 0))
-    with pytest.raises(LogError, match="committed"):
-        server.receives("b", entries(3, (1, 1), (3, b"x"), (3, b"x"), (3, b"x")))
+    assert server.receives("b", entries(3, (1, 1), (3, b"x"), (3, b"x"), (3, b"x"))) == []
+    assert server.state.has_other_history
     assert terms(server) == [1, 2, 2]
 
 

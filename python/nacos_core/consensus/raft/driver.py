@@ -20,6 +20,7 @@ from nacos_core.consensus.raft.jobs import Job
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
 from nacos_core.consensus.raft.pending_writes import WRITE_WAIT_SECONDS, PendingWrite
 from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.troubles import DISK_HANGS, OLD_FOLDER, OTHER_HISTORY
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import (
     ApplyFailed,
@@ -63,12 +64,6 @@ LEADER_WAIT_SECONDS: Final = 3.0
 POLL_SECONDS: Final = 0.01
 """Interval at which rare operations check whether they can continue."""
 _WITH_VISIBILITY: Final = (Heartbeat, HeartbeatResponse)
-OLD_FOLDER: Final = Trouble(
-    "old_folder",
-    "this member was started from an older copy of its data folder and is catching up: if this lasts, transfer the "
-    "leadership, or move that folder aside and start it again",
-    stops_serving=True,
-)
 
 
 _Results: TypeAlias = "Iterator[tuple[PendingWrite, StoredOutcome | NacosCoreError]]"
@@ -82,6 +77,7 @@ class RaftDriver:
         send: passes messages, each with its receiver, to the transport; they may be lost.
         process_events: calls ``process_events`` of this driver, and then notifies clients of the changes.
         synced: called after each sync, before the messages that waited for it are sent.
+        contradicted: called when this member finds that it has committed entries which the leader lacks.
         send_responses: writes the waiting responses to their clients. With it, writes are completed as soon as they are
             applied, and the remaining work overlaps with the responses. None in a cluster, where they must be visible.
         run_in_thread: runs slow functions.
@@ -101,6 +97,7 @@ class RaftDriver:
         send: "Callable[[list[tuple[str, ReplicaMessage]]], None]",
         process_events: Callable[[], None],
         synced: Callable[[], None],
+        contradicted: Callable[[], None],
         send_responses: Callable[[], None] | None,
         run_in_thread: "ThreadRunner",
         supervisor: "Supervisor",
@@ -116,6 +113,8 @@ class RaftDriver:
         self._send = send
         self._process_events = process_events
         self._synced = synced
+        self._contradicted = contradicted
+        self._has_other_history = replica.machine.state.has_other_history
         self._send_responses = send_responses
         self._stalls = stalls
         self._has_listeners = has_listeners
@@ -260,7 +259,12 @@ class RaftDriver:
 
     def troubles(self) -> list[Trouble]:
         """Return the troubles that only Raft knows."""
-        return [OLD_FOLDER] if self.replica.has_lost_entries else []
+        found = {
+            OTHER_HISTORY: self._has_other_history,
+            OLD_FOLDER: self.replica.has_lost_entries,
+            DISK_HANGS: self._stalls is not None and self._stalls.is_sync_hanging,
+        }
+        return [trouble for trouble, is_present in found.items() if is_present]
 
     def flush(self) -> None:
         """Complete writes that are visible, append or forward new ones, and request the index for new reads."""
@@ -297,7 +301,9 @@ class RaftDriver:
             with suppress(ValueError):  # the whole snapshot is checked later
                 LoadWatch().require(snapshots.read_head(Stream.of(message.data))[1])
         self.replica.receive(sender_id, message, self._now())
-        if isinstance(message, _WITH_VISIBILITY) and message.term == self._log.term:
+        if self.replica.machine.state.has_other_history:
+            self._report_other_history(sender_id)
+        elif isinstance(message, _WITH_VISIBILITY) and message.term == self._log.term:
             self._update_leader()
             self._visibility.received(sender_id, message)
             if message.round and self._has_lost_entries != self.replica.has_lost_entries:
@@ -482,6 +488,8 @@ class RaftDriver:
                 self._stalls.record_wakeup(self._sleeps_until, now)
             self.replica.tick(now)
             self._visibility.expire(now)
+            if self._stalls is not None and now >= self._stalls.checks_sync_at:
+                self._check_sync(self._stalls, now)
             if now >= self._stores_commit_at:
                 self._stores_commit_at = inf
                 self._log.mark_commit()
@@ -550,6 +558,18 @@ class RaftDriver:
         self._note_applied(self._now())
         self._process_events()
 
+    def _check_sync(self, stalls: "Stalls", now: float) -> None:
+        """Hand over if the disk hangs while a majority stores entries without this leader."""
+        stalls.check_sync(now, is_disk_full=bool(self.replica.disk_full))
+        if stalls.is_sync_hanging and self.replica.commit_index > self._log.synced_index:
+            self.replica.transfer("", now)
+
+    def _report_other_history(self, leader_id: str) -> None:
+        if not self._has_other_history:
+            self._has_other_history = True
+            _logger.error("%s: committed=%d leader=%s", OTHER_HISTORY.text, self.replica.commit_index, leader_id)
+            self._contradicted()
+
     def _report_old_folder(self) -> None:
         self._has_lost_entries = self.replica.has_lost_entries
         if self._has_lost_entries:
@@ -603,7 +623,8 @@ class RaftDriver:
             self._timer_changed.set()
 
     def _find_deadline(self) -> float:
-        return min(self.replica.deadline, self._visibility.deadline, self._stores_commit_at)
+        checks_sync_at = inf if self._stalls is None else self._stalls.checks_sync_at
+        return min(self.replica.deadline, self._visibility.deadline, self._stores_commit_at, checks_sync_at)
 
     def _update_leader(self) -> None:
         machine = self.replica.machine

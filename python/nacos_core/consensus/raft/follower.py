@@ -34,6 +34,23 @@ class Follower:
         self._offer = (0, 0)
         """Term and index of the newest ``Heartbeat.offered_index``."""
 
+    def is_contradicted(self, message: AppendEntries | InstallSnapshot) -> bool:
+        """Return whether the leader certainly lacks a committed entry of this server (Leader Completeness)."""
+        state, log = self._server.state, self._server.log
+        if state.is_installing:
+            return False
+        if isinstance(message, InstallSnapshot):
+            index, term = message.snapshot_index, message.snapshot_term
+        else:
+            index, term = message.prev_log_index, message.prev_log_term
+            # Logs that agree in one entry agree in all earlier ones, so the last common index decides.
+            if index < state.commit_index and (committed := unpack(message.entries)[: state.commit_index - index]):
+                index, term = index + len(committed), committed[-1][0]
+        if index <= state.commit_index and (own_term := log.term_at(index)) is not None:
+            return term != own_term
+        committed_term = log.term_at(state.commit_index) or 0  # terms never fall within a log
+        return term > committed_term if index <= state.commit_index else term < committed_term
+
     def entries_sent(self, leader_id: str, message: AppendEntries) -> None:
         """Append new entries, truncate conflicting ones, and respond once the log is durable (section 5.3)."""
         server = self._server

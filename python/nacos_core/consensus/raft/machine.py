@@ -57,7 +57,7 @@ BOOTSTRAP_TERM = 1
 class Machine:
     """The Raft state machine.
 
-    ``step`` is the only method that changes it. It writes to its log directly and returns all other actions as effects.
+    ``step`` and ``withdraw`` change it. It writes to its log directly and returns all other actions as effects.
 
     Args:
         log: the persisted term, vote and entries. Only this machine may append to it.
@@ -134,6 +134,10 @@ class Machine:
             server.reset_election_timer(now)  # this server has just become a member, or can campaign again
         effects, server.effects = server.effects, []
         return effects
+
+    def withdraw(self) -> None:
+        """Take no part in the cluster any more; see ``State.has_other_history``."""
+        self.state.has_other_history, self.state.last_leader = True, (0, "")
 
     def _handle_event(self, event: Event, now: float) -> None:
         server = self._server
@@ -235,6 +239,8 @@ class Machine:
 
     def _handle_message(self, sender_id: str, message: Message, now: float) -> None:
         server = self._server
+        if server.state.has_other_history:
+            return
         match message:
             case Heartbeat() | AppendEntries() | InstallSnapshot():
                 if message.term < server.log.term:
@@ -268,6 +274,11 @@ class Machine:
                 server.send(sender_id, ReadIndexResponse(read_ids, None))
             case ReadIndexResponse(read_ids, index):
                 server.note_leader_commit(index or 0)
+                # The index is one of the leader's term. If this log has committed that far without such an entry, it
+                # holds another history, or the response is late.
+                commit_index = server.state.commit_index
+                if index is not None and index <= commit_index and server.log.term_at(commit_index) != server.log.term:
+                    index = None
                 server.effects += [ReadIndexResult(read_id, index) for read_id in read_ids]
 
     def _handle_leader_message(
@@ -277,6 +288,10 @@ class Machine:
         state = server.state
         if state.role is Role.LEADER and message.term == server.current_term:
             raise ValueError(f"{sender_id} sends as the leader of term {message.term}, which this server leads")
+        if not isinstance(message, Heartbeat) and self._follower.is_contradicted(message):
+            self.withdraw()
+            server.become_follower(message.term, "", now)
+            return
         if message.term > server.log.term or state.role is not Role.FOLLOWER or state.leader_id != sender_id:
             server.become_follower(message.term, sender_id, now)
         if state.last_leader == (message.term, sender_id):

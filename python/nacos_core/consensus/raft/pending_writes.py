@@ -69,6 +69,11 @@ class PendingWrites:
         self._extended_until = -inf
         self._extension_seconds = 0.0
 
+    @property
+    def has_had_any(self) -> bool:
+        """Whether a write was queued since the start."""
+        return self._next_sequence > 1
+
     def add(self, command: bytes, complete: Complete, now: float) -> None:
         """Queue a write until it is sent."""
         write = PendingWrite(msgspec.Raw(command), complete, now + WRITE_WAIT_SECONDS)

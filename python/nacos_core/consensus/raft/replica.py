@@ -98,6 +98,7 @@ class Replica:
         rng: RandomFloat,
         timing: Timing | None = None,
         listener: Listener | None = None,
+        has_other_history: bool = False,
         snapshot_log_bytes: int | None = None,
         trailing_entries_count: int | None = None,
         watch_loading: Callable[[], Callable[[int, int], None]] = lambda: lambda done, length: None,
@@ -131,6 +132,8 @@ class Replica:
         """Set by every effect other than a message or a commit, and by a refused write. The driver resets it."""
         self._restore()
         self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
+        if has_other_history:
+            self.machine.withdraw()
         self._committed_before = log.committed_index
         self._writes = PendingWrites(deliver)
         self._reads = PendingReads(incarnation)
@@ -188,6 +191,12 @@ class Replica:
     def is_repairing(self) -> bool:
         """Whether the applied state is wrong and waits for a snapshot of the leader; see ``repair``."""
         return bool(self.machine.state.wanted_snapshot_index)
+
+    def find_used_incarnation(self) -> int:
+        """Return the incarnation of an earlier start that is not below the present one; 0 if there is none."""
+        known = self.sessions.find_incarnation(self.node_id)
+        is_this_start = known == self._incarnation and self._writes.has_had_any
+        return 0 if known < self._incarnation or is_this_start else known
 
     def catching_up_reason(self) -> str:
         """Return what a starting node waits for; "" once it has caught up."""

@@ -90,7 +90,7 @@ class Server:
         """Return whether this server may campaign: only voters with intact log and state that can store a vote."""
         state = self.state
         is_able = not state.is_removed and not state.is_installing and self.log.full is None
-        is_intact = not state.wanted_snapshot_index and not self.has_lost_entries
+        is_intact = not (state.wanted_snapshot_index or self.has_lost_entries or state.has_other_history)
         return is_able and is_intact and state.node_id in self.voters
 
     def hears_leader(self, now: float) -> bool:

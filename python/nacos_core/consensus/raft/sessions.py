@@ -92,6 +92,11 @@ class Sessions:
         session = self._by_origin.get(origin_id)
         return session.results if session is not None and session.incarnation == incarnation else {}
 
+    def find_incarnation(self, origin_id: str) -> int:
+        """Return the highest incarnation in which an origin has written; 0 if it has not."""
+        session = self._by_origin.get(origin_id)
+        return 0 if session is None else session.incarnation
+
     def members_are(self, member_ids: tuple[str, ...]) -> None:
         """Set the current members. Only their requests are applied.
 

@@ -57,6 +57,9 @@ class State(msgspec.Struct):
     lost_up_to: tuple[int, int] | None = None
     """Term and index up to which this server had acknowledged entries before it was started from an older copy of its
     log. Stored with the vote."""
+    has_other_history: bool = False
+    """A leader lacks entries that this server has committed: a majority has lost data. This server ignores all
+    messages, so that it confirms nothing and its log stays as it is."""
     wanted_snapshot_index: int = 0
     """If not 0, the applied state is wrong and waits for a snapshot that ends here or later."""
     is_installing: bool = False

@@ -10,6 +10,7 @@ import msgspec
 import trio
 
 from nacos_core.consensus.distro.members import Liveness
+from nacos_core.consensus.raft.troubles import OTHER_HISTORY
 from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
 from nacos_core.server.push.leaving import ask_to_reconnect
@@ -128,8 +129,8 @@ class MemberHealth:
         self._reports: dict[str, tuple[float, StandingReport]] = {}
         self._reached: dict[str, tuple[bool, float]] = {}
         """By member: whether it is reached, and since when that is so."""
-        self._marks: deque[tuple[float, int]] = deque()
-        """Times at which other members had applied indexes that this node has not applied yet."""
+        self._marks: deque[tuple[float, int, str]] = deque()
+        """Times at which other members had applied indexes that this node has not applied yet, and their ids."""
         if cluster is not None:
             cluster.answer(AskStanding, lambda peer, question: self._report())
 
@@ -392,9 +393,13 @@ class MemberHealth:
         self._reports[node_id] = (now, report)
         if report.awaited_seconds > 0:
             self._distro.await_clients(now + report.awaited_seconds)
+        if any(each.kind == OTHER_HISTORY.kind for each in report.troubles):  # its indexes belong to another log
+            self._first_indexes.pop(node_id, None)
+            self._marks = deque(each for each in self._marks if each[2] != node_id)
+            return
         if self._unsettled:
             self._first_indexes.setdefault(node_id, report.applied_index)
         if report.applied_index > (self._marks[-1][1] if self._marks else self._replica.last_applied):
             if len(self._marks) >= _MARKS_COUNT_MAX:
                 del self._marks[1]
-            self._marks.append((now, report.applied_index))
+            self._marks.append((now, report.applied_index, node_id))

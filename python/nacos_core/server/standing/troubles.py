@@ -8,6 +8,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.consensus.peers.declarations import Question
+from nacos_core.consensus.raft.troubles import DISK_HANGS, OTHER_HISTORY
 from nacos_core.system.troubles import Trouble
 
 _REMOVED: Final = Trouble(
@@ -32,6 +33,8 @@ _NO_SPARE: Final = Trouble(
     "no_spare", "one more failure can stop all changes of configurations: keep three or more voters running and linked"
 )
 _OUT_OF_DATE: Final = (_NO_LEADER, _LEADER_UNREACHABLE, _NO_MAJORITY, _BEHIND)
+_STORING_NOTHING: Final = frozenset(each.kind for each in (_DISK_FULL, DISK_HANGS, OTHER_HISTORY))
+"""A member with such a trouble does not count for the majority of a write."""
 
 
 class StandingReport(msgspec.Struct, frozen=True, array_like=True):
@@ -108,7 +111,7 @@ def find_troubles(facts: Facts) -> list[Trouble]:
     if facts.is_removed:
         return [_REMOVED]  # its view of the cluster has ended
     found = own_troubles(facts)
-    if not facts.has_leader:
+    if not facts.has_leader and OTHER_HISTORY not in found:
         is_led = any(each.report is not None and each.report.has_leader for each in facts.others)
         found.append(_LEADER_UNREACHABLE if is_led else _NO_LEADER)
     if not facts.sees_majority:
@@ -168,11 +171,11 @@ def _troubles_of_members(facts: Facts) -> Iterator[Trouble]:
     for one, other in broken:
         text = f"members {one.address} and {other.address} do not reach each other: repair the network between them"
         yield Trouble("link_broken", text, (one.address, other.address))
-    relayed = list(_relay(facts))
-    yield from relayed
-    full = {each.origin for each in relayed if each.kind == _DISK_FULL.kind}
-    full |= {this.address} if facts.is_disk_full else set()
-    voters = [each.node_id for each in running if each.is_voter and each.address not in full]
+    yield from _relay(facts)
+    reported = {each.address: each.report.troubles for each in facts.others if each.report is not None}
+    reported[this.address] = tuple(own_troubles(facts))
+    unfit = {address for address, troubles in reported.items() if any(it.kind in _STORING_NOTHING for it in troubles)}
+    voters = [each.node_id for each in running if each.is_voter and each.address not in unfit]
     majority = sum(each.is_voter for each in members) // 2 + 1
     links = {frozenset((one.node_id, other.node_id)) for one, other in broken}
     is_fragile = any(not _can_elect([each for each in voters if each != lost], links, majority) for lost in voters)

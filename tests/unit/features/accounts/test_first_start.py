@@ -83,7 +83,7 @@ async def test_node_starts_after_a_power_failure_before_the_first_sync(autojump_
     disk.may_sync.set()
     runtime = Runtime(storage=disk, random_bytes=random.Random(2).randbytes)
     async with run_node(Settings(port=None), runtime=runtime) as node:
-        assert node.identity.incarnation == 2
+        assert node.identity.incarnation > 1
         assert disk.identity.cluster_id != ""
 
 
