@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import signal
+from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from support.cluster_process import ClusterProcess, is_running
 from support.network_namespaces import NamespaceCluster, require_namespaces
 from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -43,6 +45,15 @@ def start_node(tmp_path: Path) -> Iterator[StartNode]:
         node.stop()
     for node in started:
         assert "Traceback" not in node.errors
+
+
+@pytest.fixture
+def start_thread(tmp_path: Path) -> Iterator[Callable[..., NodeThread]]:
+    """Return a function like that of `start_node`, for tests in which the process of the node does not matter."""
+    with ExitStack() as stack:
+        yield lambda *arguments, name="node", **options: stack.enter_context(
+            NodeThread(tmp_path / name, *arguments, **options)
+        )
 
 
 @pytest.fixture

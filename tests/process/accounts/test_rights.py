@@ -505,8 +505,8 @@ def test_invalid_account_requests_are_explained(node: NodeThread, accounts: Acco
         assert (answer.status, text in answer.json["data"]) == (400, True), answer
 
 
-def test_first_administrator_is_created_once(start_node: StartNode) -> None:
-    node = start_node()
+def test_first_administrator_is_created_once(start_thread) -> None:
+    node = start_thread()
     path = f"{AUTH}/user/admin"
     made = call_http(node.port, "POST", path, within_s=SCRYPT_WITHIN_S).json["data"]
     assert (made["username"], len(made["password"]) >= 16) == ("nacos", True)
@@ -514,7 +514,7 @@ def test_first_administrator_is_created_once(start_node: StartNode) -> None:
     assert (again["code"], again["data"]) == (409, None)
     again = call_http(node.port, "POST", "/nacos/v1/auth/users/admin", within_s=SCRYPT_WITHIN_S).json
     assert again["code"] == 409
-    node.end()
+    node.stop()
     node.arguments += ["--auth", "on"]
     node.start()
     accounts = Accounts(node.port, made["password"])

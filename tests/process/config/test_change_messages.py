@@ -13,7 +13,7 @@ from nacos_core.tools import restore
 from process.upgrades.test_rolling_upgrade import RELEASED, WITHIN_S, restart, wait_for_version
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.cluster_process import wait_until
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 from wire.client import call_http
 
 if TYPE_CHECKING:
@@ -39,14 +39,14 @@ def messages(port: int, **more: str) -> list[Any]:
 def test_message_is_audited_and_part_of_a_backup(tmp_path: Path) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     message, backup = "🚀\n" * 256, tmp_path / "backup"
-    with NodeProcess(tmp_path / "first", "--auth", "on", environment=environment) as node:
+    with NodeThread(tmp_path / "first", "--auth", "on", environment=environment) as node:
         login = {"accessToken": log_in(node.port, "nacos", ADMINISTRATOR_PASSWORD)}
         publish(node.port, "1", message, **login)
         publish(node.port, "2", "try it", tag="t", **login)
         entries = Accounts(node.port).do("GET", "audit/list", object="config/a")["entries"]
         assert [each["detail"] for each in entries] == ["release tag_t: try it", message]
         backup.write_bytes(call_http(node.port, "GET", f"{ADMIN}/core/backup", login).content)
-    restored = NodeProcess(tmp_path / "second")
+    restored = NodeThread(tmp_path / "second")
     assert restore.main([str(backup), "--data", str(restored.data)]) == 0
     with restored:
         assert messages(restored.port) == [message, "try it"]

@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     import nacos_core.testing
-    from support.node_process import StartNode
 
 APPLY = "/nacos/v3/admin/cs/apply"
 SCHEMA = '{"required": ["port"]}'
@@ -432,9 +431,9 @@ def test_invalid_set_is_refused(server: nacos_core.testing.Server, body: dict[st
 
 
 def test_pipeline_plans_and_applies_with_its_rights(
-    start_node: StartNode, tmp_path: Path, folder: Folder, capsys: pytest.CaptureFixture[str]
+    start_thread, tmp_path: Path, folder: Folder, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD})
+    node = start_thread("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD})
     accounts, folder.url = Accounts(node.port), f"http://{node.address}"
     tokens = {user: accounts.add(user, public=action) for user, action in (("plan", "r"), ("apply", "rw"))}
     example = copy("github-actions", tmp_path)

@@ -18,13 +18,13 @@ def contents(user):
     return served(user), served(user, tag="blue")
 
 
-def test_restored_node_serves_and_changes_its_templates(tmp_path, start_node):
-    old = start_node(name="old")
+def test_restored_node_serves_and_changes_its_templates(tmp_path, start_thread):
+    old = start_thread(name="old")
     rotation = write_and_rotate(User(old.port, ""))
     back_up(old, tmp_path / "x.backup")
     assert "prod/password" in run_ok("restore", tmp_path / "x.backup", "--inspect", "--match", "prod/pass*")
     run_ok("restore", tmp_path / "x.backup", "--data", tmp_path / "new" / "data")
-    user = User(start_node(name="new").port, "")
+    user = User(start_thread(name="new").port, "")
     assert contents(user) == ("formal: second", "gray: second")
     done(user.ask("POST", f"{APPLY}/undo", id=rotation))
     assert contents(user) == ("formal: first", "gray: first")

@@ -123,8 +123,8 @@ def test_config_set_reads_arguments_files_and_stdin(tool: Tool) -> None:
     assert "c of group DEFAULT_GROUP is not there" in gone.stderr
 
 
-def test_config_set_stores_and_enforces_a_schema(start_node: StartNode, tmp_path: Path) -> None:
-    tool = Tool(start_node("--config-validation", "error"), tmp_path)
+def test_config_set_stores_and_enforces_a_schema(start_thread, tmp_path: Path) -> None:
+    tool = Tool(start_thread("--config-validation", "error"), tmp_path)
     (tmp_path / "schema.json").write_text('{"properties": {"port": {"type": "integer"}}}')
     of_type = ("--type", "yaml", "--schema", "schema.json")
     tool.run_ok("config", "set", "a", "port: 80", *of_type)
@@ -184,8 +184,8 @@ def test_config_list_history_diff_and_rollback(tool: Tool) -> None:
         assert refused.stderr == f"nacos-core config {command[0]}: there is no event {command[2]} of {command[1]}\n"
 
 
-def test_quota_errors_contain_the_limit(start_node: StartNode, tmp_path: Path) -> None:
-    tool = Tool(start_node("--config-quota", "on", "--config-quota-namespace", "2"), tmp_path)
+def test_quota_errors_contain_the_limit(start_thread, tmp_path: Path) -> None:
+    tool = Tool(start_thread("--config-quota", "on", "--config-quota-namespace", "2"), tmp_path)
     with zipfile.ZipFile(tool.folder / "three.zip", "w") as archive:
         for number in range(3):
             archive.writestr(f"G/app-{number}", "1")
@@ -444,8 +444,8 @@ def test_ctrl_c_ends_reading_stdin_and_a_simulation(tool: Tool) -> None:
     assert interrupt(simulating)[0] == 130
 
 
-def test_commands_need_valid_credentials(start_node: StartNode, tmp_path: Path) -> None:
-    node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": "a secret of tests"}, name="guarded")
+def test_commands_need_valid_credentials(start_thread, tmp_path: Path) -> None:
+    node = start_thread("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": "a secret of tests"}, name="guarded")
     tool = Tool(node, tmp_path)
     right = {"NACOS_CORE_USERNAME": "nacos", "NACOS_CORE_PASSWORD": "a secret of tests"}
     assert tool.run("config", "set", "a", "1", **right).returncode == 0

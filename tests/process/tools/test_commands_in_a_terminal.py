@@ -15,8 +15,6 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.node_process import StartNode
-
 
 def run_in_terminal(tool: Tool, *arguments: str, typed: bytes = b"", prompt: bytes = b"Ctrl-D") -> str:
     """Run a command in a terminal and return its output. Send `typed` after the `prompt`."""
@@ -45,8 +43,8 @@ def run_in_terminal(tool: Tool, *arguments: str, typed: bytes = b"", prompt: byt
     return shown.decode().replace("\r\n", "\n")
 
 
-def test_terminals_get_sentences_and_scripts_get_values(start_node: StartNode, tmp_path: Path) -> None:
-    tool = Tool(start_node(), tmp_path)
+def test_terminals_get_sentences_and_scripts_get_values(start_thread, tmp_path: Path) -> None:
+    tool = Tool(start_thread(), tmp_path)
     md5 = hashlib.md5(b"hello").hexdigest()
     assert tool.run_ok("config", "set", "a", "hello") == f"{md5}\n"
     assert run_in_terminal(tool, "config", "set", "a", "hello") == f"published a of group DEFAULT_GROUP, md5 {md5}\n"
@@ -65,8 +63,8 @@ def test_terminal_asks_for_a_missing_password(tmp_path: Path) -> None:
     assert "typed in secret" not in shown
 
 
-def test_corrections_and_mistakes_are_explained(start_node: StartNode, tmp_path: Path) -> None:
-    tool = Tool(start_node(), tmp_path)
+def test_corrections_and_mistakes_are_explained(start_thread, tmp_path: Path) -> None:
+    tool = Tool(start_thread(), tmp_path)
     (tmp_path / "app.yml").write_bytes(b"\xef\xbb\xbfa: 1\r\n")
     published = tool.run("config", "set", "app.yml", "--file", "app.yml", "--type", "yml")
     assert (published.returncode, published.stdout.strip()) == (0, hashlib.md5(b"a: 1\r\n").hexdigest())
@@ -90,8 +88,8 @@ def test_corrections_and_mistakes_are_explained(start_node: StartNode, tmp_path:
         assert (refused.returncode, why in refused.stderr) == (1, True), refused.stderr
 
 
-def test_import_lists_only_the_first_ten_skipped_configs(start_node: StartNode, tmp_path: Path) -> None:
-    tool = Tool(start_node(), tmp_path)
+def test_import_lists_only_the_first_ten_skipped_configs(start_thread, tmp_path: Path) -> None:
+    tool = Tool(start_thread(), tmp_path)
     for number in range(12):
         tool.run_ok("config", "set", f"app-{number:02}", "1")
     tool.run_ok("config", "export", "all.zip")

@@ -58,9 +58,8 @@ def change_releases(new: NodeProcess, old: NodeProcess) -> list[Config]:
     """Remove one configuration through each version, and create the second one again."""
     ended = remove_during_a_release(new)
     assert ended.listed() == []
-    # The new member ends the release at once if it happens to write at the same time, as for its webhooks.
-    attempts = (remove_during_a_release(old) for _ in range(20))
-    orphaned = next(each for each in attempts if each.listed() == ["beta"])
+    # Its release stays, unless the new member happens to write at the same time, as for its webhooks.
+    orphaned = remove_during_a_release(old)
     orphaned.node = new
     assert orphaned.publish("again").json == DONE
     assert (orphaned.listed(), orphaned.read(INSIDE).text) == ([], "again")

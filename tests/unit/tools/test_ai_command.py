@@ -15,7 +15,7 @@ from nacos_core.features.ai import archives
 from nacos_core.tools import ai
 from support import stopped
 from support.ai_samples import PACKAGE
-from support.node_process import NodeProcess
+from support.node_thread import NodeThread
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -121,7 +121,7 @@ def test_mistakes_get_their_cause(run: Run, tmp_path: Path) -> None:
     for line, cause in [("skill pdf", "is a link"), ("skill none", "no SKILL.md"), ("mcp bad.json", "bad.json")]:
         assert cause in run(f"publish {line}", 2)
     assert "no namespace absent" in run("list --namespace absent", 1)
-    with NodeProcess(tmp_path / "off", "--ai", "off") as node:
+    with NodeThread(tmp_path / "off", "--ai", "off") as node:
         assert "no AI registry" in run("list", 1, f"http://{node.address}")
 
 
