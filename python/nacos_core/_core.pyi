@@ -908,7 +908,7 @@ class Naming:
         healthy_only: bool,
         now_ms: int,
         *,
-        grouped_name: bool = False,
+        version_1: bool = False,
     ) -> bytes:
         """Return the ServiceInfo JSON; an unknown service has no hosts."""
     def list_services(self, namespace: str, group: str, page_no: int, page_size: int) -> tuple[int, list[str]]: ...

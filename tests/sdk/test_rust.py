@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import os
 import shutil
+import sys
+import time
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 import pytest
 
-from harness import HERE, Allowance, ClientKind, locked, run
-from scenarios import Scenarios
+import test_python
+from harness import HERE, Allowance, Client, ClientKind, instance, locked, run, unique
+from scenarios import Scenarios, wait_listed, wait_listening
 from support.patience import PATIENCE_S
 
 FOLDER = HERE / "rust"
@@ -52,3 +55,31 @@ class TestRust(Scenarios):
     )
     with_tls = replace(kind, name="rust-tls", build=partial(build, "tls", "--features=tls"))
     """The SDK speaks either TLS or plain text, depending on how it was compiled."""
+
+
+@pytest.mark.sdk
+@pytest.mark.slow
+@pytest.mark.skipif(sys.version_info >= (3, 13), reason="the binding has wheels only up to CPython 3.12")
+class TestRust04:
+    """Versions up to 0.5.1 refuse a response that lacks a field of Nacos 2. The Python binding needs no compiler."""
+
+    kind = ClientKind("rust-0.4", (), partial(test_python.build, "rust", "rust_binding_client.py"))
+
+    def test_instances_are_listed_and_pushed(self, alice: Client, bob: Client) -> None:
+        service, both = unique("orders"), [instance(1, metadata={"zone": "a"}), instance(2)]
+        assert bob.instances(service) == []
+        subscription, since = bob.subscribe(service), time.monotonic()
+        alice.register(service, both[0])
+        subscription.wait_for([1], since)
+        alice.batch_register(service, both)
+        subscription.wait_for([1, 2], since)
+        wait_listed(bob, service, both)
+
+    def test_configuration_is_read_and_pushed(self, server: str, alice: Client, bob: Client) -> None:
+        data_id = unique("app")
+        alice.publish(data_id, "first")
+        assert bob.get(data_id) == "first"
+        listener, since = bob.listen(data_id), time.monotonic()
+        wait_listening(server, data_id)
+        alice.publish(data_id, "second")
+        listener.wait_for("second", since, PATIENCE_S)

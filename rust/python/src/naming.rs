@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use nacos_core::registry::{Publisher, Registry, View};
+use nacos_core::registry::{Form, Publisher, Registry, View};
 use nacos_core::serve;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -78,7 +78,7 @@ impl Naming {
         serve::Hub::check_persistent(&name, instance).map_err(|error| errors::apply(&error))
     }
 
-    #[pyo3(signature = (namespace, group, service, clusters, healthy_only, now_ms, *, grouped_name = false))]
+    #[pyo3(signature = (namespace, group, service, clusters, healthy_only, now_ms, *, version_1 = false))]
     #[expect(clippy::too_many_arguments, reason = "the parameters of a query in the protocol")]
     fn service_info<'py>(
         &self,
@@ -89,11 +89,11 @@ impl Naming {
         clusters: &str,
         healthy_only: bool,
         now_ms: u64,
-        grouped_name: bool,
+        version_1: bool,
     ) -> PyResult<Bound<'py, PyBytes>> {
         let name = self::service((namespace, group, service))?;
         let mut out = Vec::new();
-        let view = View { clusters, healthy_only, grouped_name };
+        let view = View { clusters, healthy_only, form: if version_1 { Form::Version1 } else { Form::Grpc } };
         self.lock().registry_mut().write_service_info(name.key(), &view, now_ms, &mut out);
         Ok(PyBytes::new(py, &out))
     }

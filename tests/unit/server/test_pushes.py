@@ -76,8 +76,8 @@ class Hub:
     def retry_pushes(self, now_ms: int, **rules: Any) -> None:
         return None
 
-    def service_info(self, *key_and_view: Any, grouped_name: bool) -> bytes:
-        assert grouped_name, "1.x clients expect grouped names"
+    def service_info(self, *key_and_view: Any, version_1: bool) -> bytes:
+        assert version_1, "1.x clients expect their own form"
         return b"{}"
 
 

@@ -25,8 +25,24 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 ANSWERS = Path(__file__).parent / "answers"
-HTTP: list[dict[str, Any]] = json.loads((ANSWERS / "http.json").read_text())
-GRPC: dict[str, list[dict[str, Any]]] = json.loads((ANSWERS / "grpc.json").read_text())
+
+
+def read_answers(name: str) -> Any:
+    """Return recorded responses, with the fields that `test_older_clients.py` demands for clients of Nacos 1 and 2."""
+
+    def adapt(found: dict[str, Any]) -> dict[str, Any]:
+        if "allIps" in found:
+            found["allIPs"] = found.pop("allIps")
+            if "@@" in found["name"]:
+                found["dom"] = found["name"].partition("@@")[2]
+                found["hosts"] = [host | {"valid": host["healthy"]} for host in found["hosts"]]
+        return found
+
+    return json.loads((ANSWERS / name).read_text(), object_hook=adapt)
+
+
+HTTP: list[dict[str, Any]] = read_answers("http.json")
+GRPC: dict[str, list[dict[str, Any]]] = read_answers("grpc.json")
 
 DEFERRED_HTTP: dict[str, str] = {}
 DEFERRED_GRPC: dict[str, str] = {}

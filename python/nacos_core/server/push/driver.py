@@ -353,7 +353,7 @@ class Pushes:
         if (outdated := self._udp_pacing.hold((key, subscriber))) is not None:
             self._udp.record_ack(subscriber.address, outdated)  # the newer list replaces its retry
             return
-        service = self._hub.naming.service_info(*key, subscriber.clusters, False, self._wall_clock(), grouped_name=True)
+        service = self._hub.naming.service_info(*key, subscriber.clusters, False, self._wall_clock(), version_1=True)
         stamp, datagram = self._udp_port.push(subscriber.address, service)
         if datagram:
             self._udp.record_sent(subscriber.address, stamp, datagram, now)

@@ -61,7 +61,7 @@ pub use missed_beats::{LateAddress, MissedBeats};
 pub use model::{CLUSTER_DEFAULT, ClusterName, Instance, Publisher};
 pub use overlay::Pairs;
 pub use queries::Counts;
-pub use render::View;
+pub use render::{Form, View};
 pub use sampling::SampledInstance;
 pub use service_metadata::{ClusterRecord, HealthChecker, Selector};
 pub use snapshot_metadata::DecodedMetadata;

@@ -184,7 +184,7 @@ impl Registry {
         let id = self.services.find(key).expect("the list of an unknown service needs no rendering");
         let (entries, is_protected) = self.visible_instances(id, view);
         let start = out.len();
-        write_hosts(out, key, &entries);
+        write_hosts(out, key, view, &entries);
         self.services.keep_view(id, view, &out[start..], is_protected);
         (self.services.get(id).next_last_ref_time(now_ms), is_protected)
     }

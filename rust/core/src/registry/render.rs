@@ -7,15 +7,33 @@ use super::model::Instance;
 use super::protect::ResponseInstance;
 use crate::limits::VIEWS_COUNT_MAX;
 
-/// Selects the instances of a response and the form of the service name.
+/// The protocol that a list is written for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Form {
+    /// With the plain name of the service. Some clients refuse further fields.
+    #[default]
+    Grpc,
+    /// With the name as `group@@name`.
+    Http,
+    /// Version 1 of HTTP, and UDP: also with `dom` and the `valid` of each instance, which clients of Nacos 1 read.
+    Version1,
+}
+
+/// Selects the instances of a response and its form.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct View<'a> {
     /// Comma-separated clusters; blank means all. The response repeats this text.
     pub clusters: &'a str,
     /// Skip unhealthy instances.
     pub healthy_only: bool,
-    /// Write the service name as `group@@name`, as in HTTP v1. gRPC uses the plain name.
-    pub grouped_name: bool,
+    /// The protocol of the response.
+    pub form: Form,
+}
+
+impl View<'_> {
+    fn has_valid(&self) -> bool {
+        self.form == Form::Version1
+    }
 }
 
 /// The rendered `hosts` array of one view.
@@ -23,6 +41,7 @@ pub struct View<'a> {
 struct Rendered {
     clusters: Box<str>,
     healthy_only: bool,
+    has_valid: bool,
     hosts: Box<[u8]>,
     is_protected: bool,
 }
@@ -34,9 +53,10 @@ pub(super) struct Views(Vec<Rendered>);
 impl Views {
     /// Return the rendered hosts and whether the list is protected.
     pub(super) fn find(&self, view: &View<'_>) -> Option<(&[u8], bool)> {
+        let flags = (view.healthy_only, view.has_valid());
         let mut views = self.0.iter();
         let found =
-            views.find(|kept| kept.healthy_only == view.healthy_only && same_text(&kept.clusters, view.clusters));
+            views.find(|kept| (kept.healthy_only, kept.has_valid) == flags && same_text(&kept.clusters, view.clusters));
         found.map(|kept| (&*kept.hosts, kept.is_protected))
     }
 
@@ -45,7 +65,13 @@ impl Views {
         let freed = if self.0.len() < VIEWS_COUNT_MAX { 0 } else { self.0.remove(0).hosts.len() };
         self.0.reserve_exact(1);
         let (clusters, healthy_only) = (view.clusters.into(), view.healthy_only);
-        self.0.push(Rendered { clusters, healthy_only, hosts: hosts.into(), is_protected });
+        self.0.push(Rendered {
+            clusters,
+            healthy_only,
+            has_valid: view.has_valid(),
+            hosts: hosts.into(),
+            is_protected,
+        });
         freed
     }
 
@@ -58,9 +84,13 @@ impl Views {
 /// Append the ServiceInfo up to the value of `hosts`.
 pub(super) fn write_head(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, view: &View<'_>, cache_ms: u64) {
     out.extend_from_slice(b"{\"name\":");
-    if view.grouped_name {
-        write_grouped(out, group, name);
+    if view.form == Form::Grpc {
+        write_string(out, name);
     } else {
+        write_grouped(out, group, name);
+    }
+    if view.form == Form::Version1 {
+        out.extend_from_slice(b",\"dom\":");
         write_string(out, name);
     }
     out.extend_from_slice(b",\"groupName\":");
@@ -76,13 +106,19 @@ pub(super) fn write_head(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, view
 pub(super) fn write_tail(out: &mut Vec<u8>, last_ref_time_ms: u64, is_protected: bool) {
     out.extend_from_slice(b",\"lastRefTime\":");
     write_integer(out, last_ref_time_ms);
-    out.extend_from_slice(b",\"checksum\":\"\",\"allIps\":false,\"reachProtectionThreshold\":");
+    // Nacos 3 writes `allIps`. Its clients take both spellings, but some of Nacos 2 need this one and refuse the other.
+    out.extend_from_slice(b",\"checksum\":\"\",\"allIPs\":false,\"reachProtectionThreshold\":");
     write_bool(out, is_protected);
     out.extend_from_slice(b",\"valid\":true}");
 }
 
 /// Append the `hosts` array.
-pub(super) fn write_hosts(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, entries: &[ResponseInstance<'_>]) {
+pub(super) fn write_hosts(
+    out: &mut Vec<u8>,
+    (_, group, name): KeyParts<'_>,
+    view: &View<'_>,
+    entries: &[ResponseInstance<'_>],
+) {
     let mut service = Vec::with_capacity(group.len() + name.len() + 4);
     write_grouped(&mut service, group, name);
     out.push(b'[');
@@ -90,7 +126,7 @@ pub(super) fn write_hosts(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, ent
         if at > 0 {
             out.push(b',');
         }
-        write_instance(out, &service, entry.instance());
+        write_instance(out, &service, entry.instance(), view.has_valid());
     }
     out.push(b']');
 }
@@ -99,7 +135,7 @@ pub(super) fn write_hosts(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, ent
 pub(super) fn write_one(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, instance: &Instance) {
     let mut service = Vec::new();
     write_grouped(&mut service, group, name);
-    write_instance(out, &service, instance);
+    write_instance(out, &service, instance, false);
 }
 
 /// Append `group@@name` as a JSON string.
@@ -112,7 +148,7 @@ fn write_grouped(out: &mut Vec<u8>, group: &str, name: &str) {
 }
 
 /// Append one instance. `service` is the grouped name as a JSON string.
-fn write_instance(out: &mut Vec<u8>, service: &[u8], instance: &Instance) {
+fn write_instance(out: &mut Vec<u8>, service: &[u8], instance: &Instance, has_valid: bool) {
     out.push(b'{');
     if let Some(instance_id) = &instance.instance_id {
         out.extend_from_slice(b"\"instanceId\":");
@@ -127,6 +163,10 @@ fn write_instance(out: &mut Vec<u8>, service: &[u8], instance: &Instance) {
     write_float(out, instance.weight);
     out.extend_from_slice(b",\"healthy\":");
     write_bool(out, instance.healthy);
+    if has_valid {
+        out.extend_from_slice(b",\"valid\":");
+        write_bool(out, instance.healthy);
+    }
     out.extend_from_slice(b",\"enabled\":");
     write_bool(out, instance.enabled);
     out.extend_from_slice(b",\"ephemeral\":");

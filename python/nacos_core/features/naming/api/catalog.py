@@ -120,7 +120,7 @@ class Catalog(Parameters):
 async def list_services_v1(call: Call, asked: Catalog) -> object:
     """Return a page of services with their numbers of instances, or with their instances."""
     found = await _search(call, asked)
-    return await _with_instances(call, asked.namespace, found) if asked.with_instances else found
+    return await _with_instances(call, asked.namespace, found, is_v1=True) if asked.with_instances else found
 
 
 class ListedServices(Parameters):
@@ -266,7 +266,7 @@ async def _search(call: Call, asked: Catalog | ListedServices) -> _Found:
     return _read_found(search.to_json())
 
 
-async def _with_instances(call: Call, namespace: str, found: _Found) -> list[msgspec.Raw]:
+async def _with_instances(call: Call, namespace: str, found: _Found, *, is_v1: bool = False) -> list[msgspec.Raw]:
     shown: list[msgspec.Raw] = []
 
     def show(summary: ServiceSummary) -> None:
@@ -274,6 +274,8 @@ async def _with_instances(call: Call, namespace: str, found: _Found) -> list[msg
         service = find_service(call, key)
         if service is not None:
             hosts = read_hosts(call.context.hub.naming.all_instances(*key))
+            if is_v1:  # Nacos 1 and 2 tell the health only under this name
+                hosts = [host | {"valid": host["healthy"]} for host in hosts]
             shown.append(msgspec.Raw(to_json(describe(key, read_for(call, key, service), hosts))))
 
     await call.context.background.for_each(found.service_list, show)

@@ -430,7 +430,7 @@ fn check_response(
     healthy_only: bool,
 ) -> Result<(), TestCaseError> {
     let mut out = Vec::new();
-    let view = View { clusters, healthy_only, grouped_name: false };
+    let view = View { clusters, healthy_only, ..View::default() };
     registry.write_service_info(KEYS[key], &view, model.now_ms, &mut out);
     let info: serde_json::Value = serde_json::from_slice(&out).unwrap();
     let (hosts, reached) = model.hosts(key, clusters, healthy_only);

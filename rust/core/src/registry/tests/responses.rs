@@ -17,7 +17,7 @@ fn grpc_response_equals_the_recording() {
         r#"{"instanceId":"10.2.0.1#80#DEFAULT#demo-grpc","ip":"10.2.0.1","port":80,"weight":1.0,"healthy":true,"#,
         r#""enabled":true,"ephemeral":true,"clusterName":"DEFAULT","serviceName":"DEFAULT_GROUP@@demo-grpc","#,
         r#""metadata":{"a":"1"},"instanceHeartBeatInterval":5000,"instanceHeartBeatTimeOut":15000,"#,
-        r#""ipDeleteTimeout":30000}],"lastRefTime":1795435036797,"checksum":"","allIps":false,"#,
+        r#""ipDeleteTimeout":30000}],"lastRefTime":1795435036797,"checksum":"","allIPs":false,"#,
         r#""reachProtectionThreshold":false,"valid":true}"#
     );
     assert_eq!(String::from_utf8(out).unwrap(), expected);
@@ -31,7 +31,7 @@ fn http_response_has_grouped_name_and_newest_first() {
         given.metadata = metadata.iter().copied().collect();
         registry.publish(&http_publisher(ip), KEY, vec![given], NOW_MS).unwrap();
     }
-    let view = View { grouped_name: true, ..View::default() };
+    let view = View { form: crate::registry::Form::Http, ..View::default() };
     let info = service_info(&mut registry, &view, NOW_MS);
     assert_eq!(info["name"], "DEFAULT_GROUP@@orders");
     assert_eq!(info["hosts"][0]["ip"], "10.1.1.2");
@@ -102,7 +102,7 @@ fn clusters_health_and_enabled_filter_the_list() {
         batch.push(Instance { cluster: cluster.into(), healthy, enabled, ..instance(ip, 80) });
     }
     registry.publish(&Publisher::Connection(1), KEY, batch, NOW_MS).unwrap();
-    let mut list = |clusters, healthy_only| shown(&mut registry, &View { clusters, healthy_only, grouped_name: false });
+    let mut list = |clusters, healthy_only| shown(&mut registry, &View { clusters, healthy_only, ..View::default() });
     assert_eq!(list("", false), ["10.0.0.5", "10.0.0.3", "10.0.0.2", "10.0.0.1"]);
     assert_eq!(list("", true), ["10.0.0.5", "10.0.0.2", "10.0.0.1"]);
     assert_eq!(list("c1", false), ["10.0.0.3", "10.0.0.1"]);

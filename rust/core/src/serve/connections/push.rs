@@ -187,7 +187,7 @@ impl Hub {
         let plain = match kind {
             Kind::Naming => {
                 body.extend_from_slice(b",\"serviceInfo\":");
-                let view = View { clusters: variant, healthy_only: false, grouped_name: false };
+                let view = View { clusters: variant, ..View::default() };
                 let (stores, now_ms) = (&mut self.state.stores, self.state.now_ms);
                 if !stores.registry.write_cached_service_info(key, &view, now_ms, &mut body) {
                     stores.write().registry.write_service_info(key, &view, now_ms, &mut body);

@@ -12,7 +12,7 @@ use super::responses::json_string;
 use super::snowflake::assign_id;
 use super::text::Text;
 use crate::limits;
-use crate::registry::{Publisher, View};
+use crate::registry::{Form, Publisher, View};
 use crate::serve::event::{Api, Event, PersistentInstance};
 use crate::serve::rights::{ANY, Action, Kind, Resource};
 use crate::serve::{Budget, Refusal, State};
@@ -202,7 +202,7 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     }
     open_ok(&mut state.body, request.request_id.as_deref(), Some("success"));
     state.body.extend_from_slice(b",\"serviceInfo\":");
-    let view = View { clusters, healthy_only: false, grouped_name: false };
+    let view = View { clusters, healthy_only: false, form: Form::Grpc };
     state.write_service_info(service.key(), &view);
     close_ok(&mut state.body);
     Outcome::Response(RESPONSE)
@@ -221,7 +221,7 @@ pub(crate) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
     };
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     state.body.extend_from_slice(b",\"serviceInfo\":");
-    let view = View { clusters, healthy_only: request.healthy_only, grouped_name: false };
+    let view = View { clusters, healthy_only: request.healthy_only, form: Form::Grpc };
     state.write_service_info(service.key(), &view);
     close_ok(&mut state.body);
     Outcome::Response(RESPONSE)

@@ -12,7 +12,7 @@ use super::scalar;
 use super::snowflake::assign_id;
 use super::text::Text;
 use crate::limits;
-use crate::registry::{Beat, Publisher, View};
+use crate::registry::{Beat, Form, Publisher, View};
 use crate::serve::event::{Api, Event, InstanceRemoved, PersistentInstance, UdpSubscribed};
 use crate::serve::rights::{ANY, Action, Kind, Resource};
 use crate::serve::{Refusal, State};
@@ -22,7 +22,7 @@ pub fn list_v1(state: &mut State, call: &Call<'_>) -> Outcome {
         let service = service(call, Action::Read)?;
         let clusters = call.get("clusters").or_else(|| call.get("clusterName")).unwrap_or("");
         check_clusters(clusters)?;
-        let view = View { clusters, healthy_only: call.flag("healthyOnly", false)?, grouped_name: true };
+        let view = View { clusters, healthy_only: call.flag("healthyOnly", false)?, form: Form::Version1 };
         state.write_service_info(service.key(), &view);
         note_udp_subscriber(state, call, &service, clusters);
         Ok(responses::OK_JSON)
@@ -36,7 +36,7 @@ pub fn list_v2(state: &mut State, call: &Call<'_>) -> Outcome {
         let service = service(call, Action::Read)?;
         let clusters = call.get("clusterName").or_else(|| call.get("clusters")).unwrap_or("");
         check_clusters(clusters)?;
-        let view = View { clusters, healthy_only: call.flag("healthyOnly", false)?, grouped_name: true };
+        let view = View { clusters, healthy_only: call.flag("healthyOnly", false)?, form: Form::Http };
         state.body.extend_from_slice(b"{\"code\":0,\"message\":\"success\",\"data\":");
         state.write_service_info(service.key(), &view);
         state.body.push(b'}');
@@ -50,7 +50,7 @@ pub fn list_v3(state: &mut State, call: &Call<'_>) -> Outcome {
         let service = service(call, Action::Read)?;
         let clusters = call.get("clusterName").or_else(|| call.get("clusters")).unwrap_or("");
         check_clusters(clusters)?;
-        let view = View { clusters, healthy_only: false, grouped_name: true };
+        let view = View { clusters, healthy_only: false, form: Form::Http };
         state.body.extend_from_slice(b"{\"code\":0,\"message\":\"success\",\"data\":");
         if !state.stores.registry.write_cached_instances(service.key(), &view, state.now_ms, &mut state.body) {
             state.stores.write().registry.write_instances(service.key(), &view, state.now_ms, &mut state.body);
