@@ -12,7 +12,7 @@ from nacos_core.migration.files import open_dump
 from nacos_core.migration.model import Remark, Row
 from nacos_core.migration.sql.script import CONFIG_TABLE, Script
 from nacos_core.migration.sql.statements import Splitter, Unreadable
-from nacos_core.migration.sql.tables import ACCOUNT_TABLES, Table, open_storage
+from nacos_core.migration.sql.tables import Table, open_storage
 
 _CHUNK_CHARACTERS: Final = 1 << 20
 _ADVICE: Final = "Change the file, or load it into a database and name that, as in mysql://nacos@host/nacos"
@@ -101,4 +101,4 @@ def _is_cut(splitter: Splitter, script: Script, tables: Mapping[str, Table]) -> 
     if _has_header(splitter.head):
         return not _has_trailer(splitter.last_comment)
     has_created_some = sum(bool(each.columns) for each in tables.values()) > 1 or "Navicat" in splitter.head[:200]
-    return has_checks_off and has_created_some and not tables.keys() >= set(ACCOUNT_TABLES)
+    return has_checks_off and has_created_some and not tables.keys() >= {"roles", "users"}  # before 1.2: no permissions

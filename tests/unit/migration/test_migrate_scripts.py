@@ -247,3 +247,13 @@ def test_dump_cut_between_tables_is_refused(first: str, last: str, tmp_path: Pat
     users = ACCOUNT.format("ann")
     assert refusals(first + START) == refusals(first + START + users) == ["tables"]
     assert refusals(first + START + last) == refusals(f"{first}{START}{users}UNLOCK TABLES;") == []
+
+
+@pytest.mark.parametrize("order", [("users", "roles"), ("roles", "users")])
+def test_script_of_a_nacos_without_permissions_is_whole(order: tuple[str, str], tmp_path: Path) -> None:
+    tables = {
+        "users": ACCOUNT.format("ann"),
+        "roles": "CREATE TABLE roles (username text, role text); INSERT INTO roles VALUES ('ann', 'ROLE_ADMIN');",
+    }
+    text = f"SET FOREIGN_KEY_CHECKS = 0; {START}{''.join(tables[name] for name in order)}"
+    assert [each for each in read(tmp_path, text) if isinstance(each, Remark)] == []
