@@ -5,9 +5,10 @@
 | `NACOS_TEST_SERVER` | `host:port` of a throw-away Nacos |
 | `NACOS_TEST_PASSWORD` | the password of the user `nacos`, if authentication is on |
 | `NACOS_TEST_RESTART` | a command that restarts it with the same data, and ends when it is ready |
+| `NACOS_TEST_SQL` | a command that runs its standard input in the MySQL database of that Nacos |
 | `NACOS_TEST_RECORD=1` | each test that passes replaces its recording |
 
-A test with the fixture `nacos` is replayed once for each folder of `recordings`.
+A test with the fixture `nacos` is replayed once for each folder of `recordings` that has its recording.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ _MARKERS = (
     "with_restart: needs a command that restarts Nacos",
     "without_grpc: the gRPC port of Nacos is closed, as behind an HTTP proxy",
     "live: cannot be replayed, so a node takes the place of Nacos in `make test`",
-    "nacos_2: for Nacos 2.x; all other tests are for Nacos 3",
+    "releases: the releases of Nacos that a test is for, such as 2 or 2.0; without it, Nacos 3",
     "real_only: runs only against a running Nacos, and is not recorded",
 )
 _HAS_PASSED = pytest.StashKey[bool]()
@@ -60,9 +61,11 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     if "nacos" not in metafunc.fixturenames or SERVER or _is_direct(metafunc.definition):
         return
-    has_marker = metafunc.definition.get_closest_marker
-    pattern = f"{2 if has_marker('nacos_2') else 3}.*-auth-{'on' if has_marker('with_login') else '*'}"
-    metafunc.parametrize("nacos", sorted(each.name for each in RECORDINGS.glob(pattern)), indirect=True)
+    test = metafunc.definition
+    name = f"{test.path.stem.removeprefix('test_')}/{test.name.removeprefix('test_')}"
+    folders = {each.parts[-3] for each in RECORDINGS.glob(f"*/{name}[-.]*")}
+    assert folders, f"{test.name} has no recording"
+    metafunc.parametrize("nacos", sorted(folders), indirect=True)
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -72,10 +75,12 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 def _can_run(test: pytest.Item) -> bool:
     if not SERVER:
-        return not test.get_closest_marker("real_only")
+        folder = test.callspec.params.get("nacos") if hasattr(test, "callspec") else None
+        return _locate_recording(test, folder).exists() if folder else not test.get_closest_marker("real_only")
     if test.get_closest_marker("with_restart") and not RESTART:
         return False
-    is_for_release = bool(test.get_closest_marker("nacos_2")) == _find_server()[1].startswith("2.")
+    releases = marker.args if (marker := test.get_closest_marker("releases")) else ("3",)
+    is_for_release = any(re.match(rf"{re.escape(each)}\b", _find_server()[1]) for each in releases)
     return is_for_release and bool(REAL_PASSWORD or not test.get_closest_marker("with_login"))
 
 
@@ -90,7 +95,7 @@ def nacos(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_p
     for name in [name for name in os.environ if name.startswith("NACOS_") and not name.startswith("NACOS_TEST_")]:
         monkeypatch.delenv(name)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    real, folder = _find_server() if SERVER else ("", getattr(request, "param", "node-auth-on"))
+    real, folder = _find_server() if SERVER else ("", getattr(request, "param", "3-auth-on"))
     password = REAL_PASSWORD if real else PASSWORD if folder.endswith("-on") else None
     with ExitStack() as stack:
         recording = node = None
@@ -100,13 +105,16 @@ def nacos(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_p
         else:
             recording = stack.enter_context(RecordedNacos(_locate_recording(request.node, folder), real))
             url, run_id = recording.url, recording.run_id
+            if not real:
+                recording.skip_sockets(monkeypatch)
             # After a denial the client logs in again if its token is old, which would depend on the machine's speed.
             monkeypatch.setattr("nacos_core.client.login.CLIENT_TOKEN_FRESH_SECONDS", float("inf"))
-            if not request.node.get_closest_marker("without_grpc"):
+            if not (request.node.get_closest_marker("without_grpc") or folder.startswith("1.")):
                 add_grpc(recording, monkeypatch)
+        reach = partial(Nacos, password=password, run_id=run_id, release=folder.partition("-")[0], is_real=bool(real))
         if real:
-            stack.callback(stack.enter_context(closing(Nacos(real, password, run_id, is_real=True))).clean_up)
-        target = Nacos(url, password, run_id, is_real=bool(real), recording=recording, restart=partial(_restart, node))
+            stack.callback(stack.enter_context(closing(reach(real))).clean_up)
+        target = reach(url, recording=recording, restart=partial(_restart, node))
         yield stack.enter_context(closing(target))
         if real and recording is not None and IS_RECORDING and request.node.stash.get(_HAS_PASSED, False):
             recording.save()
@@ -145,11 +153,12 @@ def _find_server() -> tuple[str, str]:
     with httpx.Client(base_url=f"{url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False) as http:
         try:
             state = parse_state(http.get("v3/admin/core/state")) or parse_state(http.get("v1/console/server/state"))
+            is_denied = http.get("v1/ns/service/list", params={"pageNo": 1, "pageSize": 1}).status_code == 403
         except httpx.HTTPError:
             state = None
     if state is None:
         raise pytest.UsageError(f"no Nacos answers at {SERVER}")
-    has_login = str(state.get("auth_enabled")).lower() == "true"
+    has_login = str(state.get("auth_enabled", is_denied)).lower() == "true"  # older states lack it
     if has_login != bool(REAL_PASSWORD):
         raise pytest.UsageError("set NACOS_TEST_PASSWORD if authentication is on, and only then")
     release = ".".join(str(state["version"]).split(".")[:2])

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 ATTRIBUTES = {"type": "yaml", "appName": "shop", "desc": "订单: all", "configTags": "x"}
 TEXT = " 名称=a+b&c%20\r\n\tpath=C:\\ 🙂\n\n"
 
+pytestmark = pytest.mark.releases("1", "2", "3")
+
 
 class Move:
     """Nacos, a node, and the command between them in one namespace."""
@@ -42,6 +44,7 @@ class Move:
         side.publish("app.yaml", "a: 1", **ATTRIBUTES)  # type: ignore[arg-type]
         side.publish("app.yaml", "a: 2", is_beta=True)
         side.publish("plain", TEXT)
+        self.nacos.prepare_quota(self.id)
         side.call("POST", "cs/capacity", quota="77")
         side.create_service()
         side.instance("POST", 1, weight="3", metadata='{"v":"1"}')
@@ -197,6 +200,7 @@ def test_new_password_in_nacos_is_named(move: Move) -> None:
         assert not named(move.run("in"), "new")
 
 
+@pytest.mark.releases("3")
 def test_ai_resources_arrive_leave_and_do_not_block_the_way_back(move: Move) -> None:
     move.old.create_namespace()
     for name in ("kept", "gone"):
@@ -211,6 +215,25 @@ def test_ai_resources_arrive_leave_and_do_not_block_the_way_back(move: Move) -> 
     assert not named(move.run("back"), "new")
     move.state.unlink()
     move.run("in")
+
+
+@pytest.mark.releases("2.2", "2.3", "2.4")
+def test_quota_that_nacos_cannot_create_names_the_remedy(move: Move) -> None:
+    move.new.create_namespace()
+    move.new.call("POST", "cs/capacity", quota="77")
+    [refused] = move.run("back", code=1)["quotas"]["refusedItems"]
+    assert f"INSERT INTO tenant_capacity (tenant_id) VALUES ('{move.id}')" in refused["reason"]
+    move.nacos.prepare_quota(move.id)
+    move.run("back")
+    assert move.old.call("GET", "cs/capacity")["quota"] == 77
+
+
+def test_quota_of_a_group_does_not_limit_its_namespace_in_nacos(move: Move) -> None:
+    move.new.create_namespace()
+    move.new.call("POST", "cs/capacity", groupName="G", quota="7")
+    move.nacos.prepare_quota(move.id)
+    assert named(move.run("back", code=1), "refused").keys() == {"quotas"}
+    assert move.old.call("GET", "cs/capacity")["quota"] == 200
 
 
 def test_skill_is_refused_by_nacos(move: Move) -> None:

@@ -10,7 +10,9 @@ if TYPE_CHECKING:
     from support.commands import Printed
     from support.nacos_target import Nacos
 
-both_transports = pytest.mark.parametrize("transport", ["grpc", pytest.param("http", marks=pytest.mark.without_grpc)])
+pytestmark = pytest.mark.releases("2", "3")
+over_http = pytest.param("http", marks=[pytest.mark.without_grpc, pytest.mark.releases("1", "2", "3")])
+both_transports = pytest.mark.parametrize("transport", ["grpc", over_http])
 
 
 def naming(nacos: Nacos, *arguments: object) -> Printed:

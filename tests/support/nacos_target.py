@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import io
+import os
+import subprocess
 import time
 from contextlib import redirect_stderr, redirect_stdout
 from functools import cached_property
@@ -13,6 +15,7 @@ import httpx
 import nacos_core
 from nacos_core import cli
 from support.commands import Printed
+from support.older_api import OlderApi
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -31,6 +34,7 @@ class Nacos:
         password: str | None,
         run_id: str,
         *,
+        release: str,
         is_real: bool,
         recording: RecordedNacos | None = None,
         restart: Callable[[], AbstractContextManager[None]] | None = None,
@@ -39,11 +43,14 @@ class Nacos:
         self.password = password
         """Of the user `nacos`. None: authentication is off."""
         self.run_id = run_id
+        self.release = release
+        """Its first two numbers, such as `2.4`."""
         self.is_real = is_real
         self.recording = recording
         self.restart = restart
         """Returns a block that begins the restart, and waits for the server at its end."""
-        self._http = httpx.Client(base_url=f"{url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False)
+        kind = httpx.Client if release.startswith("3") else OlderApi
+        self._http = kind(base_url=f"{url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False)
 
     def close(self) -> None:
         self._http.close()
@@ -57,10 +64,16 @@ class Nacos:
         if self.recording is not None:
             self.recording.alias(text, name)
 
-    def settle(self, seconds: float = 2.0) -> None:
+    def settle(self, seconds: float = 1.5) -> None:
         """Wait for a running Nacos, because it updates its lists and its caches after a delay."""
         if self.is_real:
             time.sleep(seconds)
+
+    def prepare_quota(self, namespace: str) -> None:
+        """Create the row for a quota in the database, because Nacos 2.2 to 2.5.0 cannot do that in MySQL."""
+        if self.is_real and (command := os.environ.get("NACOS_TEST_SQL")):
+            statement = f"INSERT IGNORE INTO tenant_capacity (tenant_id) VALUES ('{namespace}');"
+            subprocess.run(command, shell=True, input=statement, text=True, check=True)
 
     @cached_property
     def http(self) -> httpx.Client:
@@ -68,7 +81,9 @@ class Nacos:
         if self.password is not None:
             response = self._http.post("v1/auth/login", data={"username": "nacos", "password": self.password})
             assert response.status_code == 200, f"login as nacos: {response.text}"
-            self._http.headers["accessToken"] = response.json()["accessToken"]
+            token = self._http.headers["accessToken"] = response.json()["accessToken"]
+            if isinstance(self._http, OlderApi):
+                self._http.headers["Authorization"] = f"Bearer {token}"
         return self._http
 
     @cached_property

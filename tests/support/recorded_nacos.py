@@ -5,6 +5,9 @@ change in a passing test is one that Nacos has answered. `docs/contributing.md` 
 
 A recording has the id of its run, then a line `[request, status, body, headers]` for each exchange. A body that is not
 UTF-8 is `{"base64": ...}`. Recordings of Nacos 2.5.1 and 3.0.3 have neither an id nor headers.
+
+Older versions of Nacos ignore one of the two headers for tokens, and some forms. So a recording marked `exact` also
+tells which of these a request has used.
 """
 
 from __future__ import annotations
@@ -21,6 +24,7 @@ from threading import Lock, Thread
 from typing import TYPE_CHECKING, Self
 from urllib.parse import parse_qsl, urlsplit
 
+import anyio.lowlevel
 import httpx
 
 from support.patience import PATIENCE_S
@@ -29,6 +33,8 @@ from support.ports import free_ports
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
+
+    import pytest
 
 PASSWORD = "recorded"
 """The password of the user `nacos` in a replay. Recordings have no passwords, but lists of users have their hashes."""
@@ -85,6 +91,7 @@ class RecordedNacos:
         head = json.loads(lines[0]) if lines and lines[0].startswith("{") else {}
         self.run_id: str = head.get("run") or secrets.token_hex(4)
         """Makes names unique, so that a test can run again on the same Nacos. A replay has the recorded one."""
+        self._is_exact = bool(real or head.get("exact"))
         self._repeatable: dict[str, Exchange] = {}
         self._aliases: dict[str, str] = {}
         self._unknown: list[str] = []
@@ -131,6 +138,26 @@ class RecordedNacos:
             unsent = [each.request for each in self._exchanges if each.is_change]
             assert not unsent, f"recorded changes were not sent: {unsent}"
 
+    def skip_sockets(self, patch: pytest.MonkeyPatch) -> None:
+        """Answer the requests of httpx in this process directly, which makes a replay cheaper."""
+        send, send_async = httpx.HTTPTransport.handle_request, httpx.AsyncHTTPTransport.handle_async_request
+
+        def answer(request: httpx.Request, body: bytes) -> httpx.Response:
+            found = self._respond(request.method, request.url.raw_path.decode(), dict(request.headers), body)
+            return httpx.Response(found.status, headers=found.headers, content=found.body)
+
+        def handle(transport: httpx.HTTPTransport, request: httpx.Request) -> httpx.Response:
+            return answer(request, request.read()) if request.url.port == self.port else send(transport, request)
+
+        async def handle_async(transport: httpx.AsyncHTTPTransport, request: httpx.Request) -> httpx.Response:
+            if request.url.port != self.port:
+                return await send_async(transport, request)
+            await anyio.lowlevel.checkpoint()
+            return answer(request, await request.aread())
+
+        patch.setattr(httpx.HTTPTransport, "handle_request", handle)
+        patch.setattr(httpx.AsyncHTTPTransport, "handle_async_request", handle_async)
+
     def alias(self, text: str, name: str) -> None:
         """Record `name` in place of a text that differs in each run, such as the address of a node."""
         self._aliases[text] = name
@@ -144,7 +171,7 @@ class RecordedNacos:
         """Write the recording."""
         lines = (_rename(each, self._aliases).to_line() for each in self._exchanges if each.status)
         self._path.parent.mkdir(parents=True, exist_ok=True)
-        self._path.write_text(f"{json.dumps({'run': self.run_id})}\n{''.join(lines)}", encoding="utf-8")
+        self._path.write_text(f"{json.dumps({'run': self.run_id, 'exact': True})}\n{''.join(lines)}", encoding="utf-8")
 
     def begin(self, request: str) -> Exchange:
         """Note a request to the running Nacos. The caller fills in the response."""
@@ -169,6 +196,9 @@ class RecordedNacos:
 
     def _respond(self, method: str, target: str, headers: dict[str, str], body: bytes) -> Exchange:
         request = _describe(method, target, headers, body, self._aliases)
+        if self._is_exact:
+            request += " (bearer)" if "authorization" in headers else ""
+            request += " (form)" if "form-urlencoded" in headers.get("content-type", "") else ""
         if not self.real:
             return self.replay(request)
         exchange = self.begin(request)

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 from types import TracebackType
 from typing import IO, Any, Final, Self, TypeVar
+from urllib.parse import urlencode
 
 import anyio
 import anyio.to_thread
@@ -20,7 +21,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.bulk import read_many
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, ServerRefused, Unreachable
-from nacos_core.client.location import identify, locate
+from nacos_core.client.location import identify, is_before, locate
 from nacos_core.client.login import Login, explain_denial
 from nacos_core.client.paging import read_pages
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
@@ -42,6 +43,8 @@ Progress = Callable[[int, int | None], None]
 Result = TypeVar("Result")
 
 _CHUNK_BYTES: Final = 64 * 1024
+_QUERY_BYTES_MAX: Final = 4096
+"""Proxies refuse long URLs."""
 _NOT_FOUND: Final = (20004, 404)
 _ACCESS_DENIED: Final = (10001, 403)
 _MISSING_EVENT: Final = ("Please check dataId", "Source must not be null")
@@ -275,7 +278,7 @@ class Admin:
     async def request(
         self, method: str, path: str, parameters: Mapping[str, str], headers: Mapping[str, str] | None = None
     ) -> Any:
-        """Send a request that has no method of its own, and return the data of the response. POST and PUT send a form.
+        """Send a request that has no method of its own, and return the data of the response.
 
         Raises:
             NotFound: the server does not have this path or the requested object.
@@ -283,11 +286,17 @@ class Admin:
             Unreachable, ServerRefused.
         """
         try:
-            if method in ("POST", "PUT"):
+            if method in ("POST", "PUT") and await self._takes_form(path, parameters):
                 return await self._send(method, path, form=parameters, headers=headers)
             return await self._send(method, path, query=parameters, headers=headers)
         except _NoSuchPath as error:
             raise NoSuchRoute(str(error), partial(self._explain_absence, path, error)) from None
+
+    async def _takes_form(self, path: str, parameters: Mapping[str, str]) -> bool:
+        """Return whether parameters go into a form. The registry of an older Nacos may read only the query."""
+        if not path.startswith("/nacos/v1/ns/"):
+            return True
+        return len(urlencode(parameters)) > _QUERY_BYTES_MAX and not is_before(await self.identify(), 2, 2)
 
     async def send_json(self, path: str, query: Mapping[str, str], content: bytes) -> Any:
         """Post JSON, on which the server may work for long. Returns and raises as ``request``."""

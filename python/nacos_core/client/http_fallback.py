@@ -29,6 +29,7 @@ _Send: TypeAlias = Callable[["Admin", Fields], Awaitable[Fields]]
 _CONFIGS: Final = "/nacos/v1/cs/configs"
 _INSTANCE: Final = "/nacos/v1/ns/instance"
 _ABSENT: Final = 300
+_CAS_MISMATCH: Final = "the casMd5 is not the md5 of the current content"
 _ADMIN_METHODS: Final = {"ConfigPublishRequest": "POST", "ConfigRemoveRequest": "DELETE"}
 
 
@@ -119,15 +120,27 @@ async def _read_config(response: "httpx.Response") -> Fields:
 async def _publish_config(admin: "Admin", fields: Fields) -> Fields:
     form = _config_names(fields) | {"content": fields["content"]} | fields["additionMap"]
     headers = {"casMd5": fields["casMd5"]} if fields["casMd5"] else {}
+    if headers:
+        await _check_ignored_condition(admin, fields)
     try:
         is_done = await admin.request("POST", _CONFIGS, form, headers)
     except ServerRefused as error:
         if headers and str(error) in ("false", "config already exist"):
-            raise ServerRefused("the casMd5 is not the md5 of the current content", error.code) from None
+            raise ServerRefused(_CAS_MISMATCH, error.code) from None
         raise
     if is_done is not True:
         raise ServerRefused("the server did not publish the configuration")
     return {}
+
+
+async def _check_ignored_condition(admin: "Admin", fields: Fields) -> None:
+    """Compare the MD5 in place of a Nacos before 2.3, which ignores ``casMd5`` over HTTP."""
+    from nacos_core.client.location import is_before  # httpx takes long to import
+
+    if is_before(await admin.identify(), 2, 3):
+        current = await admin.request("GET", _CONFIGS, _config_names(fields) | {"show": "all"})
+        if current and current["md5"] != fields["casMd5"]:
+            raise ServerRefused(_CAS_MISMATCH, 409)
 
 
 async def _remove_config(admin: "Admin", fields: Fields) -> Fields:
@@ -151,7 +164,8 @@ def _service_names(fields: Fields) -> dict[str, str]:
 async def _list_instances(admin: "Admin", fields: Fields) -> Fields:
     query = _service_names(fields) | {"clusters": fields["cluster"], "healthyOnly": _to_text(fields["healthyOnly"])}
     found = await admin.request("GET", f"{_INSTANCE}/list", query)
-    return {"serviceInfo": {**(found or {}), "name": fields["serviceName"], "groupName": fields["groupName"]}}
+    names = {"name": fields["serviceName"], "groupName": fields["groupName"]}
+    return {"serviceInfo": {"lastRefTime": 0} | (found or {}) | names}  # Nacos 1 has no time for an unknown service
 
 
 async def _list_services(admin: "Admin", fields: Fields) -> Fields:
@@ -160,7 +174,8 @@ async def _list_services(admin: "Admin", fields: Fields) -> Fields:
     return {"count": found.get("count"), "serviceNames": found.get("doms")}
 
 
-async def _change_instance(admin: "Admin", fields: Fields) -> Fields:
+async def change_instance(admin: "Admin", fields: Fields) -> Fields:
+    """Register or remove a persistent instance."""
     instance = {name: _to_text(value) for name, value in fields["instance"].items() if value is not None}
     method = "POST" if fields["type"] == "registerInstance" else "DELETE"
     await admin.request(method, _INSTANCE, _service_names(fields) | instance)
@@ -183,6 +198,6 @@ _HTTP_FORMS: Final[dict[str, _Send]] = {
     "ConfigRemoveRequest": _remove_config,
     "ServiceQueryRequest": _list_instances,
     "ServiceListRequest": _list_services,
-    "PersistentInstanceRequest": _change_instance,
+    "PersistentInstanceRequest": change_instance,
     "MemberStandingRequest": _get_standing,
 }

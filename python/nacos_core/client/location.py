@@ -5,6 +5,7 @@ server with the API below ``/nacos`` or at the root. The reading of Nacos client
 addresses cost no request.
 """
 
+import re
 import ssl
 from contextlib import suppress
 from dataclasses import replace
@@ -75,6 +76,12 @@ async def identify(server: "ServerAddress", tls: "Tls | None") -> str:
         if msgspec.json.decode(front.content, type=dict[str, object]).get("name") == "nacos-core":
             return "nacos-core"
     return f"Nacos {state['version'] or ''}".rstrip()
+
+
+def is_before(release: str, major: int, minor: int) -> bool:
+    """Return whether a release such as ``2.0.4``, or a result of ``identify``, names an older Nacos."""
+    found = re.match(r"(?:Nacos )?(\d+)\.(\d+)", release)
+    return found is not None and (int(found[1]), int(found[2])) < (major, minor)
 
 
 async def request_state(http: httpx.AsyncClient, server: "ServerAddress") -> httpx.Response:

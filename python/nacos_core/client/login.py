@@ -71,6 +71,8 @@ class Login:
         self._form = {"username": username, "password": password}
         self._tokens: dict[ServerAddress, tuple[str, float, float]] = {}
         """Per server: the token, the time when it was obtained, and the time to renew it."""
+        self._older_servers: set[ServerAddress] = set()
+        """Servers with only the login of version 1. Nacos reads the header ``accessToken`` only from 2.1."""
         self._lock = anyio.Lock()
         self._find_more_headers: FindHeaders | None = None
 
@@ -89,12 +91,13 @@ class Login:
         if server in self.failures:
             return {}
         try:
-            return {"accessToken": await self.token(server)}
+            token = await self.token(server)
         except (AccessDenied, _NoLogin) as error:
             if not self._origin:
                 raise
             self.failures[server] = AccessDenied(f"{error} ({self.username} with {self._origin})", 403)
             return {}
+        return {"accessToken": token} | ({"Authorization": f"Bearer {token}"} if server in self._older_servers else {})
 
     async def token(self, server: ServerAddress) -> str:
         """Return a valid token, and log in if necessary.
@@ -121,12 +124,12 @@ class Login:
         """Delete the token after the server has refused it."""
         self._tokens.pop(server, None)
 
-    async def _fetch(self, server: ServerAddress) -> _LoggedIn:
+    async def _fetch(self, named: ServerAddress) -> _LoggedIn:
         import httpx
 
         from nacos_core.client.location import locate
 
-        server = await locate(server, self._tls)
+        server = await locate(named, self._tls)
         async with httpx.AsyncClient(
             timeout=httpx.Timeout(self._timeout_seconds, connect=limits.CLIENT_CONNECT_SECONDS),
             trust_env=False,
@@ -141,6 +144,8 @@ class Login:
                 raise Unreachable(f"{server}: login: no response in time") from None
             except (httpx.HTTPError, ssl.SSLError) as error:  # httpx does not wrap a refused client certificate
                 raise Unreachable(f"{server}: login: {explain(error, self._tls)}") from None
+        if path != _PATHS[0]:
+            self._older_servers.add(named)
         return _read(server, response)
 
 

@@ -16,7 +16,7 @@ from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
 from nacos_core.client.outages import lengthen_pause
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.services import ServiceName, ServiceWatches
-from nacos_core.client.session import Connected, GrpcResponse, Session
+from nacos_core.client.session import NO_HANDLER, Connected, GrpcResponse, Session
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.errors import NacosCoreError, SettingsError
@@ -29,6 +29,10 @@ _logger = logging.getLogger(__name__)
 _CACHE: Final = "naming"
 _SELECTED_COUNT_MAX: Final = 500
 """Number of services to which ``select_one`` stays subscribed. A further one replaces the least recently used."""
+_NO_BATCHES: Final = (
+    "this server takes only one ephemeral instance of a service from each client: several need Nacos 2.1.1 or newer. "
+    "Open a client for each instance"
+)
 _RETURN_SECONDS: Final = 30.0
 """Time after a new connection in which an empty list may only mean that the providers have not reconnected yet."""
 
@@ -497,6 +501,15 @@ class NamingClient:
     async def _write(self, type: str, key: Key, fields: dict[str, object], at: Connected | None = None) -> None:
         try:
             await self._session.request(type, fields, GrpcResponse, at=at)
+        except ServerRefused as error:
+            if error.code == NO_HANDLER and type == "BatchInstanceRequest":
+                raise ServerRefused(_NO_BATCHES, error.code) from None
+            if error.code != NO_HANDLER or type != "PersistentInstanceRequest":
+                raise
+            from nacos_core.client.http_fallback import change_instance  # only Nacos before 2.3 needs it
+
+            async with self._session.administer() as admin:
+                await change_instance(admin, msgspec.to_builtins(fields))
         finally:  # a request that has failed may have been applied, too
             if subscribed := self._subscribed.get(key):
                 subscribed.writes_count += 1

@@ -8,6 +8,7 @@ from contextlib import aclosing, suppress
 from typing import Any, Final
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
+from nacos_core.client.location import is_before
 from nacos_core.client.values import NO_VALUES, list_values
 from nacos_core.common.content_types import DEFAULT_TYPE, type_of_name
 from nacos_core.common.names import DEFAULT_NAMESPACE
@@ -31,9 +32,14 @@ _CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}
 _HISTORY: Final = {3: "/nacos/v3/admin/cs/history", 1: "/nacos/v1/cs/history"}
 _CAPACITY: Final = {3: "/nacos/v3/admin/cs/capacity", 1: "/nacos/v1/cs/capacity"}
 _EXISTS: Final = 410
+_CHANGED: Final = "it was changed on the target in the meantime"
 _IN_ARCHIVES_OF_NACOS: Final = {"application", "description"}
 _DEFAULT_QUOTA: Final = (200, 100 * 1024)
 """Limits that Nacos shows for namespaces without limits of their own."""
+_FAILED_QUOTA_ROW: Final = (
+    "bad SQL grammar [INSERT INTO tenant_capacity",
+    "near 'usage, max_size, max_aggr_count, max_aggr_size, gmt_create",  # Nacos 2.2 does not name the statement
+)
 _BETAS_COUNT: Final = 100
 """Beta releases that are read over one connection."""
 BULK_BYTES_MAX: Final = 1024 * 1024
@@ -254,6 +260,10 @@ async def publish(
     has_values = await server.has_values()
     if config.values and not has_values:
         raise ServerRefused(f"it is a template, but {NO_VALUES}")
+    if expected is not None and is_before(server.release, 2, 3):  # it ignores the condition
+        current = await get_config(server, namespace, config.key)
+        if current is not None and _md5(current.content) != expected:
+            raise Changed(_CHANGED)
     form = server.place(namespace, config.group) | {
         "dataId": config.data_id,
         "content": config.content,
@@ -272,7 +282,7 @@ async def publish(
         await server.admin.request("POST", _CONFIG[server.version], form, headers)
     except ServerRefused as error:
         if error.code == _EXISTS or (expected is not None and "cas" in str(error).lower()):
-            raise Changed("it was changed on the target in the meantime") from None
+            raise Changed(_CHANGED) from None
         raise
 
 
@@ -422,6 +432,8 @@ async def load_quotas(server: Server, namespaces: Iterable[str]) -> list[Quota]:
             # r-nacos has none, and Nacos 1.x none for the default namespace
             if isinstance(error, NotFound) or (server.version == 1 and namespace == DEFAULT_NAMESPACE):
                 return None
+            if _lacks_quota_row(error):
+                return None
             raise
         limits = (int((found or {}).get("quota") or 0), int((found or {}).get("maxSize") or 0))
         own = [0 if limit == default else limit for limit, default in zip(limits, _DEFAULT_QUOTA, strict=True)]
@@ -430,11 +442,34 @@ async def load_quotas(server: Server, namespaces: Iterable[str]) -> list[Quota]:
     return [each for each in await run_all(load, namespaces) if each is not None]
 
 
+def _lacks_quota_row(error: ServerRefused) -> bool:
+    """Return whether Nacos has failed to create the default quota of a namespace that has none.
+
+    From 2.2.1 to 2.5.0, its INSERT does not quote the word ``usage``, which MySQL reserves.
+    """
+    return any(text in str(error) for text in _FAILED_QUOTA_ROW)
+
+
 async def set_quota(server: Server, quota: Quota) -> None:
-    """Set the limits of a namespace or a group."""
+    """Set the limits of a namespace or a group.
+
+    Raises:
+        ServerRefused: the server cannot store this quota.
+    """
+    if quota.group and not server.is_own:  # Nacos would give these limits to the whole namespace
+        raise ServerRefused("Nacos has no quotas for a group within a namespace", 400)
+    if server.version == 1 and quota.namespace == DEFAULT_NAMESPACE:
+        raise ServerRefused(f"{server.kind} has no quota for the default namespace", 400)
     form = server.place(quota.namespace, quota.group or None)
     form |= {"quota": str(quota.count_max), "maxSize": str(quota.bytes_max)}
-    await server.admin.request("POST", _CAPACITY[server.version], form)
+    try:
+        await server.admin.request("POST", _CAPACITY[server.version], form)
+    except ServerRefused as error:
+        if not _lacks_quota_row(error):
+            raise
+        statement = f"INSERT INTO tenant_capacity (tenant_id) VALUES ('{quota.namespace}')"
+        text = f"Nacos {server.release} cannot create a quota in MySQL: run `{statement}` there, and repeat this run"
+        raise ServerRefused(text, error.code) from None
 
 
 async def remove_quota(server: Server, quota: Quota) -> None:

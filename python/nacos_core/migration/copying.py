@@ -38,6 +38,7 @@ _TEMPLATE: Final = (
     "template to a nacos-core that has its values"
 )
 _OVER_TEMPLATE: Final = "it is a template on the target, which a copy would replace: `config set --no-values` does that"
+_UNCOMPARED: Final = "it is a template on the target, and stays: --finished compares it as clients get it"
 
 _NEVER_CUT: Final = ("application", "tags", "schema")
 """Attributes that programs read: a shorter one would be wrong."""
@@ -173,7 +174,7 @@ class ConfigCopier:
                 kept = {name: getattr(present, name) for name in self._source.hidden if getattr(present, name)}
                 plan.changed.extend(self._admit(namespace, msgspec.structs.replace(config, **kept), present))
             elif not (self._options.is_following and base and digest == base.source_digest):
-                self._refuse(namespace, key, CHANGED_HERE if base else DIFFERS)
+                self._refuse(namespace, key, _explain_difference(config, present, base))
         return plan
 
     def _admit(self, namespace: str, config: Config, present: Config | None) -> list[Config]:
@@ -291,6 +292,12 @@ class ConfigCopier:
             if known is None or known.target_digest != gray.digest():
                 return f"its gray release {gray.name} was published here"
         return ""
+
+
+def _explain_difference(config: Config, present: Config, base: Base | None) -> str:
+    if is_from_template(present) and not config.values:  # --overwrite would not help
+        return _UNCOMPARED if present.values else _OVER_TEMPLATE
+    return CHANGED_HERE if base else DIFFERS
 
 
 def _name(namespace: str, key: Key) -> str:

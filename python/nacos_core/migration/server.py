@@ -124,6 +124,16 @@ class Server:
         if await self.admin.request("DELETE", _NAMESPACE[self.version], {"namespaceId": id}) is False:
             raise ServerRefused(f"the server does not remove the namespace {id}", 400)
 
+    async def correct_kinds(self) -> None:
+        """Make the lists of instances tell which are persistent.
+
+        After a change of an instance or a cluster, Nacos 2.0 and 2.1.0 list all instances of that service as ephemeral.
+        A request for these metrics rebuilds the lists.
+        """
+        if self.release.startswith(("2.0.", "2.1.0")):
+            with suppress(NotFound):
+                await self.admin.request("GET", "/nacos/v1/ns/upgrade/ops/metrics", {"json": "true"})
+
     def tells_gray(self, name: str) -> bool:
         """Return whether this server returns the gray release with a name."""
         return self.is_own or name == "beta"
@@ -179,7 +189,9 @@ async def _open_version_1(admin: Admin) -> Server:
         state = await admin.request("GET", "/nacos/v1/console/server/state", {})
     except NotFound:
         return Server(admin, 1, is_rnacos=True)
-    return Server(admin, 1, release=str(state.get("version") or ""))
+    server = Server(admin, 1, release=str(state.get("version") or ""))
+    await server.correct_kinds()
+    return server
 
 
 async def _is_own(admin: Admin) -> bool:

@@ -44,6 +44,9 @@ class ServiceCopier:
                 ledger.report.note(f"the target no longer has the service {item.name} (--overwrite creates it again)")
                 return
             ledger.state.drop(item)
+        if before is None and not services.has_settings(service) and not services.can_create(self._target, service):
+            ledger.report.note("the target creates ephemeral services without settings when their instances register")
+            return
         kept = {} if before is None else before.clusters
         result = await ledger.copy(
             item,

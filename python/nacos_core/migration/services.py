@@ -51,7 +51,7 @@ async def get_service(server: Server, namespace: str, key: Key) -> Service | Non
     if server.is_rnacos:  # it tells no settings
         return Service(*key)
     try:
-        found = await _load_service(server, namespace, key)
+        found = await load_service(server, namespace, key)
     except ServerRefused as error:
         if _is_missing(error):
             return None
@@ -68,7 +68,7 @@ async def get_service(server: Server, namespace: str, key: Key) -> Service | Non
     )
 
 
-async def _load_service(server: Server, namespace: str, key: Key) -> Any:
+async def load_service(server: Server, namespace: str, key: Key) -> Any:
     """Return a service in the format of version 3."""
     query = _place(server, namespace, key)
     if server.version == 3:
@@ -122,13 +122,15 @@ async def list_instances(server: Server, namespace: str, key: Key) -> list[Insta
         instances: list[Instance] = []
         if service is not None:
             for cluster in service.clusters:  # Nacos lists one cluster at a time
-                instances += await _list_cluster(server, query | {"clusterName": cluster})
+                instances += map(read_instance, await load_cluster(server, namespace, key, cluster))
         return instances
     except NotFound:
         return []
 
 
-async def _list_cluster(server: Server, query: dict[str, str]) -> list[Instance]:
+async def load_cluster(server: Server, namespace: str, key: Key, cluster: str) -> list[Any]:
+    """Return all instances of a cluster as the server lists them, with their real health."""
+    query = _place(server, namespace, key) | {"clusterName": cluster}
     try:
         if server.version == 3:
             listed = await server.admin.request("GET", f"{_INSTANCE[3]}/list", query)
@@ -138,7 +140,7 @@ async def _list_cluster(server: Server, query: dict[str, str]) -> list[Instance]
         if _is_missing(error):  # its last instance has just left
             return []
         raise
-    return [read_instance(each) for each in listed or []]
+    return listed or []
 
 
 def read_instance(item: dict[str, Any]) -> Instance:
@@ -177,8 +179,9 @@ async def list_all_instances(
 
 async def _list_catalog(server: Server, namespace: str, before: dict[Key, list[Instance]]) -> dict[Key, list[Instance]]:
     """List all instances in one request. It lacks their kind, so clusters with new instances need another one."""
+    unknown: list[tuple[Key, str]] = []
 
-    async def read(item: dict[str, Any]) -> tuple[Key, list[Instance]]:
+    def read(item: dict[str, Any]) -> tuple[Key, list[Instance]]:
         key = str(item["groupName"]), str(item["serviceName"])
         kinds = {each.place: each.ephemeral for each in before.get(key, ())}
         instances: list[Instance] = []
@@ -187,12 +190,18 @@ async def _list_catalog(server: Server, namespace: str, before: dict[Key, list[I
             if all(each.place in kinds for each in hosts):
                 instances += [msgspec.structs.replace(each, ephemeral=kinds[each.place]) for each in hosts]
             else:
-                instances += await _list_cluster(server, _place(server, namespace, key) | {"clusterName": name})
+                unknown.append((key, name))
         return key, instances
 
     # Nacos 1 counts these pages from 0, and Nacos 2 from 1. Both ignore the number if one page is enough.
     query = {"namespaceId": namespace, "withInstances": "true"} | _ONE_PAGE
-    return dict(await run_all(read, await server.admin.request("GET", f"{_CATALOG}/services", query)))
+    found = dict(map(read, await server.admin.request("GET", f"{_CATALOG}/services", query)))
+    if unknown:
+        await server.correct_kinds()
+        clusters = await run_all(lambda place: load_cluster(server, namespace, *place), unknown)
+        for (key, _), hosts in zip(unknown, clusters, strict=True):
+            found[key] += map(read_instance, hosts)
+    return found
 
 
 # --- changes
@@ -237,13 +246,16 @@ def _with_cleared(cluster: Cluster, current: Cluster | None) -> dict[str, object
     } | cluster.health_checker
 
 
+def can_create(server: Server, service: Service) -> bool:
+    """Return whether a server creates a service on request. Otherwise only a registration does."""
+    return not (service.ephemeral and server.release.startswith(("2.0.", "2.1.")))
+
+
 async def _create_service(server: Server, service: Service, form: dict[str, str]) -> None:
+    if not can_create(server, service):
+        text = f"Nacos {server.release} cannot create ephemeral services: run again after an instance has registered"
+        raise ServerRefused(text, 400)
     if server.version == 1 and service.ephemeral:
-        if server.release.startswith(("2.0.", "2.1.")):
-            text = (
-                f"Nacos {server.release} cannot create ephemeral services: run again after an instance has registered"
-            )
-            raise ServerRefused(text, 400)
         with suppress(NotFound):  # services of Nacos 1 have no kind
             await server.admin.request(
                 "POST", _SERVICE_V2, form | {"groupName": service.group, "serviceName": service.name}

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.client.errors import ClientError
+from nacos_core.client.errors import ClientError, NoSuchRoute
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.naming.model import Instance
@@ -18,10 +18,9 @@ from nacos_core.tools.signals import wait_for_signal
 
 if TYPE_CHECKING:
     from nacos_core.client import Client, Service, ServiceName
+    from nacos_core.client.admin import Admin
 
 _PAGE_COUNT = 1000
-_ALL_INSTANCES_PATH = "/nacos/v3/admin/ns/instance/list"
-_SERVICE_PATH = "/nacos/v3/admin/ns/service"
 
 
 class _Details(msgspec.Struct, rename="camel"):
@@ -153,20 +152,35 @@ async def _list(args: argparse.Namespace) -> int:
 
 async def _with_disabled(service: "Service", args: argparse.Namespace) -> "Service":
     """Add the data that clients do not get: disabled instances, and the health that the protection threshold hides."""
-    names = {"namespaceId": namespace_of(args.namespace), "groupName": args.group, "serviceName": args.service}
+    namespace, key = namespace_of(args.namespace), (args.group, args.service)
     wanted = [name for part in args.clusters.split(",") if (name := part.strip())]
-    found: dict[tuple[str, int, str], Instance] = {}
+    found: list[Instance] = []
     try:
-        async with remote.administer(args, names["namespaceId"]) as admin:
-            # Nacos lists one cluster at a time, and refuses the name of a cluster that the service does not have.
-            clusters = msgspec.convert(await admin.request("GET", _SERVICE_PATH, names), _Details).cluster_map
-            for cluster in sorted(clusters.keys() & (wanted or clusters)):
-                listed = await admin.request("GET", _ALL_INSTANCES_PATH, names | {"clusterName": cluster})
-                found |= {(each.ip, each.port, each.cluster): each for each in msgspec.convert(listed, list[Instance])}
+        async with remote.administer(args, namespace) as admin:
+            found = msgspec.convert(await _list_stored(admin, namespace, key, wanted), list[Instance])
     except (ClientError, msgspec.ValidationError) as error:
-        remote.print_message("naming list", f"disabled instances are missing, because the admin API failed: {error}")
-    known = {(each.ip, each.port, each.cluster): each for each in service.hosts}
-    return msgspec.structs.replace(service, hosts=tuple((known | found).values()))
+        lack = "disabled instances are missing, and a protection threshold may hide unhealthy ones"
+        remote.print_message("naming list", f"{lack}, because the admin API failed: {error}")
+    by_place = {(each.ip, each.port, each.cluster): each for each in (*service.hosts, *found)}
+    return msgspec.structs.replace(service, hosts=tuple(by_place.values()))
+
+
+async def _list_stored(admin: "Admin", namespace: str, key: tuple[str, str], wanted: list[str]) -> list[object]:
+    """Return the instances of the wanted clusters, or of all. Nacos lists one at a time, and refuses unknown ones."""
+    from nacos_core.migration import services
+    from nacos_core.migration.server import Server
+
+    server = Server(admin, 3)
+    try:
+        details = await services.load_service(server, namespace, key)
+    except NoSuchRoute:
+        server = Server(admin, 1)
+        details = await services.load_service(server, namespace, key)
+    clusters = msgspec.convert(details, _Details).cluster_map
+    found: list[object] = []
+    for cluster in sorted(clusters.keys() & (wanted or clusters)):
+        found += await services.load_cluster(server, namespace, key, cluster)
+    return found
 
 
 async def _service_names(client: "Client", group: str) -> list[str]:

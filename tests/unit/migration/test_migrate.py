@@ -236,6 +236,8 @@ def test_ephemeral_service_is_not_created_on_nacos_2_1(node: Node, old: Side, mo
     """It would be persistent there, and applications could not register."""
     treat_as_nacos(monkeypatch, old.url, 1, release="2.1.2")
     node.post("ns/service", serviceName="web", groupName="G", ephemeral="true")
+    assert "services" not in counts(node.migrate(node.url, server=old.url)), "without settings, nothing is lost"
+    node.post("ns/service", serviceName="api", groupName="G", ephemeral="true", protectThreshold="0.5")
     assert counts(node.migrate(node.url, server=old.url, code=1))["services"] == (0, 0, 0, 1)
     assert old.find("ns/service", serviceName="web", namespaceId="public") is None
 

@@ -86,6 +86,14 @@ def test_plain_copy_never_replaces_a_template(ours: Commands, other: Commands, o
     assert ours.ok("config", "get", "a.txt", "--template") == "${{ word }}"
 
 
+def test_template_on_the_target_names_the_option_that_compares_it(ours: Commands, other: Commands) -> None:
+    migrate(ours, other, "--finished")
+    assert "--finished compares it" in reasons(migrate(other, ours, code=1))
+    assert migrate(other, ours, "--finished")["configurations"]["equal"] == 2
+    other.ok("config", "set", "a.txt", "edited")
+    assert "--no-values" in reasons(migrate(other, ours, "--finished", code=1))
+
+
 def test_history_and_archives_bring_no_template_as_plain_text(ours: Commands, other: Commands, tmp_path: Path) -> None:
     ours.ok("config", "export", tmp_path / "a.zip")
     assert "it is a template" in reasons(migrate(tmp_path / "a.zip", other, code=1))
