@@ -27,6 +27,7 @@ class Move:
 
     def __init__(self, nacos: Nacos, node: Side, state: Path) -> None:
         self.nacos, self.state, self.id = nacos, state, node.namespace
+        self.text = TEXT if nacos.release.startswith("3") else TEXT.replace("🙂", "")  # their MySQL tables refuse it
         self.old, self.new = Side(nacos.url, nacos.http, self.id, nacos.password), node
 
     def sides(self, direction: str) -> tuple[Side, Side]:
@@ -43,7 +44,7 @@ class Move:
         side.create_namespace()
         side.publish("app.yaml", "a: 1", **ATTRIBUTES)  # type: ignore[arg-type]
         side.publish("app.yaml", "a: 2", is_beta=True)
-        side.publish("plain", TEXT)
+        side.publish("plain", self.text)
         self.nacos.prepare_quota(self.id)
         side.call("POST", "cs/capacity", quota="77")
         side.create_service()
@@ -79,7 +80,7 @@ def test_all_kinds_arrive_and_follow_changes(move: Move, direction: str) -> None
     kinds = {"namespaces", "configurations", "gray releases", "quotas", "services", "instances"}
     assert new.keys() == kinds | {"users", "roles", "permissions"}
     assert target.find("cs/config", dataId="app.yaml").items() >= (ATTRIBUTES | {"content": "a: 1"}).items()
-    assert (target.text("plain"), target.text("app.yaml", is_beta=True)) == (TEXT, "a: 2")
+    assert (target.text("plain"), target.text("app.yaml", is_beta=True)) == (move.text, "a: 2")
     assert target.call("GET", "cs/capacity")["quota"] == 77
     service = target.find("ns/service", serviceName="db")
     assert (service["protectThreshold"], service["clusterMap"]["DEFAULT"]["healthChecker"]["type"]) == (0.5, "NONE")
@@ -236,6 +237,14 @@ def test_quota_of_a_group_does_not_limit_its_namespace_in_nacos(move: Move) -> N
     assert move.old.call("GET", "cs/capacity")["quota"] == 200
 
 
+@pytest.mark.releases("1", "2")
+def test_content_that_the_database_refuses_gets_its_reason(move: Move) -> None:
+    move.new.create_namespace()
+    move.new.publish("plain", "🙂")
+    [refused] = move.run("back", code=1)["configurations"]["refusedItems"]
+    assert "Incorrect string value" in refused["reason"]
+
+
 def test_skill_is_refused_by_nacos(move: Move) -> None:
     move.new.create_namespace()
     files = json.dumps([{"path": "SKILL.md", "content": "---\nname: pdf\ndescription: Reads\n---\nText"}])
@@ -299,6 +308,7 @@ def test_follower_keeps_a_retired_instance_removed(move: Move, direction: str) -
     assert (named(final, "new"), named(final, "removed")) == ({}, {})
 
 
+@pytest.mark.releases("2", "3")
 def test_follower_reports_a_weight_of_an_operator_once(move: Move) -> None:
     move.old.create_namespace()
     move.new.instance("POST", 1, "web")

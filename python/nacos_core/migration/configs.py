@@ -191,8 +191,13 @@ async def create_configs(server: Server, namespace: str, configs: Sequence[Confi
             single += batch
             continue
         failed = {_key(each): str(each.get("message") or "") for each in result.get("failData") or []}
-        skipped = {_key(each): "it was created in the meantime" for each in result.get("skipData") or []}
-        refused |= {key: why or "the server refuses it" for key, why in failed.items()} | skipped
+        refused |= {key: why or "the server refuses it" for key, why in failed.items()}
+        skipped = {_key(each) for each in result.get("skipData") or []}
+        for config in (each for each in batch if each.key in skipped):
+            if server.is_own or await get_config(server, namespace, config.key) is not None:
+                refused[config.key] = "it was created in the meantime"
+            else:  # Nacos also skips one that its database refuses, and tells the reason only for a publication
+                single.append(config)
 
     async def create(config: Config) -> None:
         try:
