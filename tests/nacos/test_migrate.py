@@ -7,13 +7,14 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import nacos_core.testing
+from support import stopped
 from support.migration_sides import Side, named, open_bridge, open_http, run
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    import nacos_core.testing
     from support.nacos_target import Nacos
 
 ATTRIBUTES = {"type": "yaml", "appName": "shop", "desc": "订单: all", "configTags": "x"}
@@ -55,7 +56,7 @@ class Move:
 
 @pytest.fixture(scope="module")
 def server() -> Iterator[nacos_core.testing.Server]:
-    with nacos_core.testing.server() as running:
+    with stopped.server() as running:
         yield running
 
 
@@ -188,7 +189,7 @@ def test_new_password_in_nacos_is_named(move: Move) -> None:
     def logs_in(password: str) -> bool:
         return move.new.http.post("v3/auth/user/login", data={"username": ann, "password": password}).is_success
 
-    with nacos_core.testing.server(auth=True, password="secret") as server, open_http(server.url) as http:
+    with stopped.server(auth=True, password="secret") as server, open_http(server.url) as http:
         move.new = Side(server.url, http, move.id, "secret")
         move.run("in")
         assert logs_in("own")
@@ -242,7 +243,7 @@ def test_content_that_the_database_refuses_gets_its_reason(move: Move) -> None:
     move.new.create_namespace()
     move.new.publish("plain", "🙂")
     [refused] = move.run("back", code=1)["configurations"]["refusedItems"]
-    assert "Incorrect string value" in refused["reason"]
+    assert "utf8mb4" in refused["reason"]
 
 
 def test_skill_is_refused_by_nacos(move: Move) -> None:

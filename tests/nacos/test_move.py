@@ -21,9 +21,10 @@ import pytest
 import nacos_core.testing
 from nacos_core import cli
 from nacos_core.migration.follow import Follower
-from support.cluster_process import ClusterProcess, wait_until
+from support import stopped
+from support.cluster_process import ClusterProcess
 from support.migration_sides import Side, open_http
-from support.patience import PATIENCE_S
+from support.patience import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -111,7 +112,7 @@ class Shell(Terminal):
             self.nacos.settle()
             return holds()
 
-        wait_until(holds_soon, PATIENCE_S, lambda: "--follow has not copied this")
+        wait_until(holds_soon)
 
 
 class Site:
@@ -139,6 +140,7 @@ def play(terminal: Terminal, url: str) -> None:
         assert (new.dev.text("app.yaml", is_beta=True), new.public.text(shared)) == ("a: 2", "名称=a+b&c")
         assert (new.dev.call("GET", "cs/capacity")["quota"], new.prod.weights()) == (57, {1: 3, 2: 1})
         assert new.prod.instances()[2]["enabled"] is False
+        assert new.public.namespaces()[new.dev.namespace] == "first"
         assert new.dev.accounts(ann) == {"user", "role", "permission"}
         if nacos.password:
             assert http.post("v3/auth/user/login", data={"username": ann, "password": "own"}).is_success
@@ -223,7 +225,7 @@ def servers() -> Iterator[Callable[[bool], nacos_core.testing.Server]]:
     def find(has_login: bool) -> nacos_core.testing.Server:
         if has_login not in running:
             login = {"auth": True, "password": NEW_PASSWORD} if has_login else {}
-            running[has_login] = stack.enter_context(nacos_core.testing.server(**login))
+            running[has_login] = stack.enter_context(stopped.server(**login))
         running[has_login].reset()
         return running[has_login]
 
@@ -231,6 +233,7 @@ def servers() -> Iterator[Callable[[bool], nacos_core.testing.Server]]:
         yield find
 
 
+@pytest.mark.sweep(5)  # each version once
 def test_move_and_way_back(nacos: Nacos, servers: Callable[[bool], nacos_core.testing.Server]) -> None:
     url = servers(bool(nacos.password)).url
     play(Terminal(nacos, url.removeprefix("http://")), url)

@@ -60,7 +60,13 @@ class Side:
         self.call("POST", "core/namespace", namespaceName="Tests", namespaceDesc="first")
 
     def namespaces(self) -> dict[str, str]:
-        return {each["namespace"]: each["namespaceDesc"] for each in self.call("GET", "core/namespace/list")}
+        """Return the descriptions by id. The lists of Nacos 1 and 2.0 lack them."""
+        listed = self.call("GET", "core/namespace/list")
+        if "namespaceDesc" not in listed[0]:
+            listed = [
+                self.call("GET", "core/namespace", namespaceId=each["namespace"], show="all") for each in listed[1:]
+            ]
+        return {each["namespace"]: each["namespaceDesc"] for each in listed}
 
     def publish(self, data_id: str, content: str = "1", *, is_beta: bool = False, **attributes: str) -> None:
         headers = {"betaIps": "127.0.0.9"} if is_beta else None

@@ -33,6 +33,7 @@ _HISTORY: Final = {3: "/nacos/v3/admin/cs/history", 1: "/nacos/v1/cs/history"}
 _CAPACITY: Final = {3: "/nacos/v3/admin/cs/capacity", 1: "/nacos/v1/cs/capacity"}
 _EXISTS: Final = 410
 _CHANGED: Final = "it was changed on the target in the meantime"
+_NARROW_TABLES: Final = "it has a character such as an emoji, which MySQL stores only in tables with utf8mb4"
 _IN_ARCHIVES_OF_NACOS: Final = {"application", "description"}
 _DEFAULT_QUOTA: Final = (200, 100 * 1024)
 """Limits that Nacos shows for namespaces without limits of their own."""
@@ -288,6 +289,8 @@ async def publish(
     except ServerRefused as error:
         if error.code == _EXISTS or (expected is not None and "cas" in str(error).lower()):
             raise Changed(_CHANGED) from None
+        if error.code == 500 and not server.is_own and max(config.content, default="") > "\uffff":
+            raise ServerRefused(f"{error} ({_NARROW_TABLES})", error.code) from None
         raise
 
 

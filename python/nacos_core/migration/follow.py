@@ -116,7 +116,7 @@ class Follower:
 
     async def _sync_namespaces(self) -> None:
         """Start to follow new namespaces. A known one is not created again after an operator has removed it."""
-        found = [{each.id: each for each in await server.namespaces()} for server in self._servers]
+        found = [{each.id: each for each in await server.namespaces(is_brief=True)} for server in self._servers]
         listed = found[0] | found[1]
         for id in self._wanted or listed:  # clients can use a namespace that no server lists
             if id in self._bridges:
@@ -128,9 +128,11 @@ class Follower:
 
     async def _create_namespace(self, server: Server, namespace: Namespace) -> bool:
         state = self._state if server is self._servers[1] else self._state.reversed()
+        source = self._servers[0] if server is self._servers[1] else self._servers[1]
         try:
             if state.find(namespace.item()) is not None:
                 raise ServerRefused("it was removed there, and is not followed")
+            namespace = await source.describe(namespace)
             await server.create_namespace(namespace)
         except AccessDenied:
             raise

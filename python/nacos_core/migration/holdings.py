@@ -61,6 +61,7 @@ async def _list_registry(server: Server, kind: str, namespace: str) -> Keys:
     keys = [key async for page in services.list_services(server, namespace) for key in page]
     if kind == "services":
         return keys
+    await server.correct_kinds()
     lists = await run_all(partial(services.list_instances, server, namespace), keys)
     found = ((key, each) for key, instances in zip(keys, lists, strict=True) for each in instances)
     return [each.item(namespace, key).key for key, each in found if not each.ephemeral]
@@ -184,6 +185,7 @@ class Inspector:
 
     async def _read_instance(self, item: Item) -> Held | None:
         place = self._target, item.namespace, item.pair
+        await self._target.correct_kinds()  # this run may have changed another instance
         for each in await services.list_instances(*place):
             if each.item(item.namespace, item.pair) == item and not each.ephemeral:
                 return Held(each.digest(), partial(services.deregister, *place, each))

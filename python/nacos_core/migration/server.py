@@ -8,9 +8,11 @@ from contextlib import aclosing, suppress
 from typing import Any, Final, TypeVar
 
 import anyio
+import msgspec
 
 from nacos_core.client.admin import V1, V3, Admin
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
+from nacos_core.client.location import is_before
 from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
 from nacos_core.client.values import has_values
@@ -65,11 +67,15 @@ class Server:
         """Return a client for the operations on configurations of a namespace."""
         return self.admin.in_namespace(namespace, V3 if self.version == 3 else V1)
 
-    async def namespaces(self) -> list[Namespace]:
-        """Return all namespaces. The default one has the id ``public`` in all versions."""
+    async def namespaces(self, *, is_brief: bool = False) -> list[Namespace]:
+        """Return all namespaces. The default one has the id ``public`` in all versions.
+
+        Args:
+            is_brief: leave out the descriptions that need a request of their own.
+        """
         path = f"{_NAMESPACE[3]}/list" if self.version == 3 else _NAMESPACE[1]
         found = await self.admin.request("GET", path, {}) or []
-        return [
+        listed = [
             Namespace(
                 namespace_of(each.get("namespace")),
                 str(each.get("namespaceShowName") or ""),
@@ -78,6 +84,14 @@ class Server:
             )
             for each in found
         ]
+        return listed if is_brief else await run_all(self.describe, listed)
+
+    async def describe(self, namespace: Namespace) -> Namespace:
+        """Return a listed namespace with its description, which the lists of Nacos before 2.2 may lack."""
+        if namespace.description or namespace.id == DEFAULT_NAMESPACE or not is_before(self.release, 2, 2):
+            return namespace
+        found = await self.admin.request("GET", _NAMESPACE[1], {"show": "all", "namespaceId": namespace.id})
+        return msgspec.structs.replace(namespace, description=str(found.get("namespaceDesc") or ""))
 
     async def cluster_id(self) -> str:
         """Return the id of a nacos-core cluster. It is empty for other servers, and if the user may not read it."""

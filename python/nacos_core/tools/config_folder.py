@@ -104,7 +104,7 @@ def _read_target(root: Path) -> SeedFolder:
 
 
 async def _list_namespaces(server: Server) -> list[str]:
-    found = {each.id for each in await server.namespaces()}
+    found = {each.id for each in await server.namespaces(is_brief=True)}
     if await server.count_unlisted():  # clients can publish to namespaces that nobody has created
         async for items in server.pages("/nacos/v3/console/cs/config/search", {"namespaceId": "*"}):
             found.update(each["namespaceId"] for each in items)

@@ -205,7 +205,7 @@ async def make_plan(
 ) -> Plan:
     """Compare these namespaces of a folder with a server. An empty group stands for all."""
     plan = Plan(server.is_own and await _has_applies(server))
-    created = {each.id for each in await server.namespaces()} | {DEFAULT_NAMESPACE}
+    created = {each.id for each in await server.namespaces(is_brief=True)} | {DEFAULT_NAMESPACE}
     for namespace in namespaces:
         wanted = sorted(key for key in folder.seeds.configs if key[0] == namespace and group in ("", key[1]))
         blank = [key for key in folder.blank if key[0] == namespace and group in ("", key[1])]

@@ -183,8 +183,8 @@ def test_many_lost_configurations_stay_on_the_other_server(pair: Pair, monkeypat
 def test_refusals_do_not_stop_the_bridge(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     namespaces = Server.namespaces
 
-    async def add_invalid(server: Server) -> list[Namespace]:
-        return await namespaces(server) + [Namespace("not valid!", "invalid")] * (not server.is_own)
+    async def add_invalid(server: Server, **options: bool) -> list[Namespace]:
+        return await namespaces(server, **options) + [Namespace("not valid!", "invalid")] * (not server.is_own)
 
     def refuse_first(_: str, parameters: Any) -> None:
         if parameters.get("port") == "1":
