@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import suppress
 from typing import Any, Final
 
+import anyio
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
@@ -19,6 +20,8 @@ _INSTANCE: Final = {3: "/nacos/v3/admin/ns/instance", 1: "/nacos/v1/ns/instance"
 _CATALOG: Final = "/nacos/v1/ns/catalog"
 _ONE_PAGE: Final = {"pageNo": "1", "pageSize": "100000"}
 _DEFAULT_CLUSTER: Final = Cluster({"type": "TCP"})
+_CREATION_TRIES: Final = 100
+_CREATION_PAUSE_SECONDS: Final = 0.05
 MARK: Final = "syncSource"
 """The key in the metadata of copies that ``--follow`` makes. nacos-sync marks its copies with the same key."""
 OWN_MARK: Final = "nacos-core-migrate"
@@ -221,6 +224,8 @@ async def write_service(server: Server, namespace: str, service: Service, before
         form["selector"] = json.dumps({"type": service.selector[0], "expression": service.selector[1]})
     if before is None:
         await _create_service(server, service, form)
+        if server.release.startswith("1."):
+            await _await_service(server, namespace, service.key)
     elif settings_of(before) != settings_of(service):
         await server.admin.request("PUT", _SERVICE[server.version], form)
     for name, cluster in service.clusters.items():
@@ -262,6 +267,15 @@ async def _create_service(server: Server, service: Service, form: dict[str, str]
             )
             return
     await server.admin.request("POST", _SERVICE[server.version], form)
+
+
+async def _await_service(server: Server, namespace: str, key: Key) -> None:
+    """Wait until Nacos 1 has a new service. Before that, a registration would create it again without its settings."""
+    for _ in range(_CREATION_TRIES):
+        if await get_service(server, namespace, key) is not None:
+            return
+        await anyio.sleep(_CREATION_PAUSE_SECONDS)
+    raise ServerRefused("Nacos has accepted the service, but does not list it yet: run again", 504)
 
 
 def settings_of(service: Service) -> tuple[object, ...]:
