@@ -11,6 +11,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
+from nacos_core.common.content_types import ALL_TYPES
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config import rules
 from nacos_core.features.config.service import ConfigCommands
@@ -104,5 +105,5 @@ def test_unknown_type_becomes_text(given_type: str | None) -> None:
             rules.known_type(given_type)
     else:
         known = rules.known_type(given_type)
-        assert known in rules.TYPES
+        assert known in ALL_TYPES
         assert known == (given_type or "").lower() or known == "text"

@@ -87,9 +87,7 @@ def two_leaders() -> list[str]:
     for _ in range(3):
         scenario.request_vote("c", "b")
     scenario.logs()
-    scenario.comment(
-        "Only a still has x, and a stays unusable: its log refuses to remove entries that it knows to be committed."
-    )
+    scenario.comment("Only a still has x, and a withdraws: the leader lacks entries that a knows to be committed.")
     scenario.lose_all()
     cluster.nodes["c"].replica.peer_lost("a", cluster.now)
     cluster.tick("c")

@@ -169,7 +169,7 @@ BAD_FOLDERS: dict[str, tuple[dict[str, str | bytes], str]] = {
     "metadata": ({"configs/a": "a", "configs/.metadata.yml": "a: 1"}, r"configs/.metadata.yml: line 1: 'metadata:'"),
     "type": (
         {"configs/G/a": "a", "configs/.metadata.yml": "metadata: [{dataId: a, group: G, type: yaml.}]"},
-        r"configs/G/a: unknown type 'yaml.' \(known: html, json",
+        r"configs/G/a: unknown type 'yaml.' \(known: env, html, json",
     ),
     "namespace": ({"namespaces/a b/configs/a": "a"}, r"namespaces/a b: namespaceId \[a b\] mismatch"),
     "public": ({"namespaces/public/configs/a": "a"}, r"namespaces/public: this is the default namespace"),
