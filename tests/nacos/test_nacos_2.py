@@ -93,7 +93,7 @@ def test_second_instance_of_a_service_names_the_needed_version(nacos: Nacos, nam
         client.naming.register("web", "127.0.0.1", 1, weight=2)
 
 
-@pytest.mark.releases("1", "2")
+@pytest.mark.releases("1", "2.0", "2.1", "2.2")  # later ones limit metadata to 1,024 characters
 def test_instance_with_long_metadata_is_registered(nacos: Nacos, namespace: str) -> None:
     metadata = f"a={'b' * 5000}"
     given = ("--persistent", "--metadata", metadata, "--namespace", namespace)
