@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from nacos_core.client import config
 from support.patience import PATIENCE_S, wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from support.client_clock import ClientClock
     from support.nacos_target import Nacos
 
 pytestmark = pytest.mark.live
@@ -65,10 +65,9 @@ def test_clients_repair_everything_after_a_restart(nacos: Nacos, caplog: pytest.
 
 @pytest.mark.with_login
 def test_settings_are_stale_without_the_permission(
-    nacos: Nacos, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+    nacos: Nacos, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch, client_clock: ClientClock
 ) -> None:
     caplog.set_level(logging.INFO, "nacos_core.client")
-    monkeypatch.setattr(config, "CLIENT_ACCESS_SECONDS", 0.5)
     monkeypatch.setenv("NACOS_CORE_NEW_PASSWORD", "first")
     user, role = nacos.unique("ann"), nacos.unique("devs")
     permission = role, f"{nacos.namespace}:*:*", "r"
@@ -78,8 +77,8 @@ def test_settings_are_stale_without_the_permission(
         settings = client.config.live(["a.yaml", "b.yaml"], dict, optional=True)
         assert not settings.is_stale
         assert nacos.run("permission", "remove", *permission).code == 0
-        wait_until(lambda: settings.is_stale)
+        client_clock.skip_until(lambda: settings.is_stale)
         administrator.config.publish("a.yaml", "fee: 2")
         assert nacos.run("permission", "add", *permission).code == 0
-        wait_until(lambda: settings.value == {"fee": 2} and not settings.is_stale)
+        client_clock.skip_until(lambda: settings.value == {"fee": 2} and not settings.is_stale)
         assert count_lines(caplog) == (1, 1)

@@ -70,6 +70,7 @@ def move(nacos: Nacos, server: nacos_core.testing.Server, tmp_path: Path) -> Ite
 both_directions = pytest.mark.parametrize("direction", ["in", "back"])
 
 
+@pytest.mark.sweep(1)
 @both_directions
 def test_all_kinds_arrive_and_follow_changes(move: Move, direction: str) -> None:
     source, target = move.sides(direction)
@@ -128,6 +129,7 @@ def check_retired(move: Move, side: Side) -> None:
     assert side.call("GET", "cs/capacity")["quota"] != 77
 
 
+@pytest.mark.sweep(1)
 @both_directions
 def test_repeated_run_removes_what_the_source_removed(move: Move, direction: str) -> None:
     source, target = move.sides(direction)
@@ -159,6 +161,7 @@ def test_way_back_keeps_removed_objects_removed(move: Move) -> None:
     check_retired(move, move.old)
 
 
+@pytest.mark.sweep(1)
 def test_way_back_brings_changes_and_removals(move: Move) -> None:
     move.fill(move.old)
     move.old.instance("PUT", 2, enabled="false", weight="2")  # this hides the attributes of later registrations
@@ -172,6 +175,7 @@ def test_way_back_brings_changes_and_removals(move: Move) -> None:
     assert (named(forth, "new"), named(forth, "changed"), named(forth, "removed")) == ({}, {}, {})
 
 
+@pytest.mark.sweep(1)
 def test_user_that_nacos_removes_without_its_role_is_removed(move: Move) -> None:
     ann = move.nacos.unique("ann")
     move.fill(move.old)
@@ -182,6 +186,7 @@ def test_user_that_nacos_removes_without_its_role_is_removed(move: Move) -> None
     move.run("in")
 
 
+@pytest.mark.sweep(1)
 def test_new_password_in_nacos_is_named(move: Move) -> None:
     ann = move.nacos.unique("ann")
     move.fill(move.old)
@@ -202,6 +207,7 @@ def test_new_password_in_nacos_is_named(move: Move) -> None:
         assert not named(move.run("in"), "new")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.releases("3")
 def test_ai_resources_arrive_leave_and_do_not_block_the_way_back(move: Move) -> None:
     move.old.create_namespace()
@@ -262,6 +268,7 @@ def test_namespace_that_nacos_does_not_list_is_copied(move: Move) -> None:
         move.old.remove("a")
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("path", ["", "/", "/nacos", "/nacos/"], ids=["plain", "slash", "context", "both"])
 def test_every_form_of_the_address_is_accepted(move: Move, path: str) -> None:
     """Nacos redirects `/nacos`, which the command asks for."""
@@ -293,6 +300,7 @@ def test_follower_copies_changes_and_removals(move: Move) -> None:
         assert (old.weights("web"), new.weights("web"), bridge.sync()) == ({}, {}, [])
 
 
+@pytest.mark.sweep(1)
 @both_directions
 def test_follower_keeps_a_retired_instance_removed(move: Move, direction: str) -> None:
     source, target = move.sides(direction)

@@ -233,7 +233,7 @@ def servers() -> Iterator[Callable[[bool], nacos_core.testing.Server]]:
         yield find
 
 
-@pytest.mark.sweep(5)  # each version once
+@pytest.mark.sweep(2)
 def test_move_and_way_back(nacos: Nacos, servers: Callable[[bool], nacos_core.testing.Server]) -> None:
     url = servers(bool(nacos.password)).url
     play(Terminal(nacos, url.removeprefix("http://")), url)

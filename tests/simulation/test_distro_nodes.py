@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
 import trio
 import trio.testing
 
@@ -14,8 +15,6 @@ from support.distro_nodes import NAMES, Nodes, play
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
-
-    import pytest
 
 GRACE = limits.DISTRO_CONNECTION_GRACE_SECONDS
 DOWN = limits.DISTRO_DOWN_SECONDS
@@ -152,6 +151,7 @@ def test_broken_link_removes_nothing_and_passes_changes() -> None:
     play(story)
 
 
+@pytest.mark.sweep
 def test_minority_keeps_addresses_whose_heartbeats_go_to_the_majority() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -170,6 +170,7 @@ def test_minority_keeps_addresses_whose_heartbeats_go_to_the_majority() -> None:
     play(story)
 
 
+@pytest.mark.sweep
 def test_resumed_member_keeps_the_instance_of_a_client_that_has_moved() -> None:
     async def story(nodes: Nodes) -> None:
         async with open_application(nodes.wiring, "app", NAMES) as client, trio.open_nursery() as nursery:
@@ -192,6 +193,7 @@ def test_resumed_member_keeps_the_instance_of_a_client_that_has_moved() -> None:
     play(story)
 
 
+@pytest.mark.sweep
 def test_short_partition_causes_no_push() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -209,6 +211,7 @@ def test_short_partition_causes_no_push() -> None:
     play(story)
 
 
+@pytest.mark.sweep
 def test_rolling_restart_keeps_instances_listed() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -291,6 +294,7 @@ def test_isolated_member_sends_every_second_heartbeat_to_the_majority() -> None:
     play(story)
 
 
+@pytest.mark.sweep
 def test_returning_member_waits_for_the_next_heartbeat_of_an_address_that_it_took_over() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:

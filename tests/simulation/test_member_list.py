@@ -179,6 +179,7 @@ def site() -> Site:
 # --- longer and shorter lists ----------------------------------------------------------------------------------------
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("before", "after"), [("a", "abc"), ("c", "abc"), slow("abc", "abcde")])
 @simulated
 async def test_longer_list_adds_voters(site: Site, before: str, after: str) -> None:
@@ -224,6 +225,7 @@ async def test_learner_asks_for_its_vote(site: Site) -> None:
 # --- empty folders ---------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize("listed", ["abc", slow("abcde")])
 @simulated
 async def test_members_return_empty_one_after_another(site: Site, listed: str) -> None:
@@ -313,6 +315,7 @@ async def test_empty_node_does_not_replace_a_member_that_has_moved(site: Site) -
 # --- copies ----------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("source", "winner"), [("p", "a"), slow("b", "b")])
 @pytest.mark.parametrize("pause_seconds", [0, 3])
 @simulated
@@ -491,6 +494,7 @@ async def test_unused_node_yields_although_it_is_first(site: Site, order: str, i
     assert ([*site.errors], site.read("b")) == (["a"], "first")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("kind", ["persistent instance", "removed configuration", "write before a crash"])
 @simulated
 async def test_any_write_of_a_user_outranks_an_unused_node(site: Site, kind: str) -> None:
@@ -547,6 +551,7 @@ async def test_removal_that_ends_the_majority_is_refused(site: Site, asked: str)
     await site.write(live, "second")
 
 
+@pytest.mark.sweep
 @simulated
 async def test_newcomer_keeps_an_unlisted_member_that_others_reach(site: Site) -> None:
     await site.form("abc")
@@ -580,6 +585,7 @@ async def test_recovered_node_goes_on_when_one_old_member_returns(site: Site) ->
     await site.write("a", "after the recovery")
 
 
+@pytest.mark.sweep
 @simulated
 async def test_distant_newcomer_gets_its_vote_under_steady_writes(site: Site) -> None:
     await site.form("abc")

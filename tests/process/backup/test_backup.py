@@ -8,6 +8,8 @@ import stat
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import pytest
+
 from released import content
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.cluster_process import is_published, publish, read, wait_published, wait_ready, wait_until
@@ -200,6 +202,7 @@ def test_cluster_is_restored_as_another_cluster(tmp_path: Path, cluster_of: Call
     assert raft_state(first)["lastApplied"] > raft_state(old.nodes[1])["lastApplied"], "tokens of locks increase"
 
 
+@pytest.mark.sweep
 def test_backup_works_after_the_majority_is_lost(tmp_path: Path, cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -309,6 +312,7 @@ def test_backup_folder_without_interval_is_refused(tmp_path: Path) -> None:
     assert "need both --backup-every and --backup-folder" in refused.stderr
 
 
+@pytest.mark.sweep
 def test_only_the_leader_saves_scheduled_backups(tmp_path: Path, cluster_of: Callable[..., ClusterProcess]) -> None:
     """The folder is relative, so each member has its own."""
     cluster = cluster_of("--backup-every", "1s", "--backup-folder", "backups")

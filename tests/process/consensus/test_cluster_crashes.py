@@ -133,6 +133,7 @@ def test_rolling_restart_hands_over_leadership(cluster_of: MakeCluster) -> None:
     assert any(handed_over), "no leader had a successor when it ended"
 
 
+@pytest.mark.sweep
 def test_cluster_without_majority_is_read_only(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()

@@ -153,6 +153,7 @@ def test_restore_and_recover_encrypt_or_decrypt(start_node: StartNode, key_file:
     assert read_config(start_node(name="c"), "db") == SECRET
 
 
+@pytest.mark.sweep
 def test_cluster_turns_it_on_member_by_member(cluster_of: Callable[..., ClusterProcess], key_file: Path) -> None:
     cluster = cluster_of()
     cluster.start()

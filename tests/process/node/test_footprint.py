@@ -86,6 +86,7 @@ def test_idle_connection_uses_little_memory(start_node: StartNode) -> None:
     assert each < CONNECTION_BYTES_MAX
 
 
+@pytest.mark.sweep
 def test_client_that_never_reads_is_disconnected(start_node: StartNode) -> None:
     """Its pending output is limited and then freed, and other clients are not affected."""
     node = start_node(command=COMMAND)

@@ -27,6 +27,7 @@ KEY = {"dataId": "app.properties", "groupName": "DEFAULT_GROUP"}
 ADMIN = "/nacos/v3/admin"
 
 
+@pytest.mark.sweep
 def test_fatal_value_reaches_one_of_20_applications(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """They are processes with our client. The one that exits starts again, with the old value in the end."""
     printed = tmp_path / "printed"
@@ -188,6 +189,7 @@ def audit(accounts: Accounts) -> str:
     return call_http(accounts.port, "GET", "/nacos/v3/auth/audit/list", headers={"accessToken": accounts.token}).text
 
 
+@pytest.mark.sweep
 def test_only_the_start_needs_an_approval(accounts: Accounts) -> None:
     author = accounts.add("author", guarded="rw")
     key = {"namespaceId": "guarded", "dataId": "a"}

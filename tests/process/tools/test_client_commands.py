@@ -426,6 +426,7 @@ def test_simulate_accepts_a_closed_output_pipe(tmp_path: Path) -> None:
     assert process.returncode == 0
 
 
+@pytest.mark.sweep
 def test_ctrl_c_ends_reading_stdin_and_a_simulation(tool: Tool) -> None:
     reading = subprocess.Popen(
         [*COMMAND, "config", "set", "a"], env=tool.environment, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True

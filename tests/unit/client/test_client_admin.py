@@ -67,6 +67,7 @@ def node_of_2x(node: NodeThread) -> Iterator[str]:
         thread.join()
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("namespace", ["public", "dev"])
 @pytest.mark.parametrize("is_old", [False, True], ids=["3.x", "2.x"])
 def test_admin_operations_on_configs(

@@ -74,6 +74,7 @@ async def test_member_is_found_whatever_its_name_leads_to(stale: str | None) -> 
         assert len(b.of("accepted")) == 2, "a single request also reaches the node with this name"
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("holder", ["a", "c", "stranger"])
 async def test_former_address_of_another_node_is_not_used(holder: str) -> None:
     network = Routed({"b": "nobody", IP: holder})

@@ -147,6 +147,7 @@ def move(
 both_directions = pytest.mark.parametrize("direction", ["in", "back"])
 
 
+@pytest.mark.sweep(1)
 @both_directions
 def test_configurations_arrive_with_attributes(move: Move, direction: str) -> None:
     source, target = move.sides(direction)
@@ -169,6 +170,7 @@ def test_configurations_arrive_with_attributes(move: Move, direction: str) -> No
     assert target.config("app.yaml")["content"] == "a: 3"
 
 
+@pytest.mark.sweep(1)
 @both_directions
 def test_quotas_arrive(move: Move, direction: str) -> None:
     source, target = move.sides(direction)
@@ -179,6 +181,7 @@ def test_quotas_arrive(move: Move, direction: str) -> None:
     assert move.run(source, target)["quotas"] == (0, 0, 1, 0)
 
 
+@pytest.mark.sweep(1)
 @both_directions
 def test_history_arrives_without_gray_contents(move: Move, direction: str) -> None:
     source, target = move.sides(direction)
@@ -193,6 +196,7 @@ def test_history_arrives_without_gray_contents(move: Move, direction: str) -> No
     assert contents == ["2", "1", "1"]
 
 
+@pytest.mark.sweep(1)
 @both_directions
 def test_services_arrive_with_their_kind_and_settings(move: Move, direction: str) -> None:
     source, target = move.sides(direction)
@@ -266,6 +270,7 @@ async def test_follower_copies_changes_and_removals(move: Move) -> None:
         assert await sync() == []
 
 
+@pytest.mark.sweep(1)
 @both_directions
 def test_users_can_read_the_default_namespace(move: Move, direction: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """This test is the last one, because users belong to all namespaces."""

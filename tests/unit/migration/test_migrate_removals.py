@@ -120,6 +120,7 @@ def test_way_back_does_not_undo_removals(old: Side, new: Side) -> None:
     assert outline(old) == WHOLE
 
 
+@pytest.mark.sweep(1)
 @with_copies
 @pytest.mark.parametrize("more", [[], ["--overwrite", "--missing", "remove"]])
 def test_changes_on_the_target_are_never_removed(old: Side, new: Side, more: list[str]) -> None:
@@ -192,6 +193,7 @@ def test_source_at_another_address_removes_nothing(
     assert outline(new) == WHOLE
 
 
+@pytest.mark.sweep(1)
 @with_copies
 @pytest.mark.parametrize("failing", ["accounts", "load_quotas"])
 def test_source_that_hides_a_part_removes_nothing(
@@ -218,6 +220,7 @@ def test_lost_state_names_what_only_the_target_has(old: Side, new: Side, tmp_pat
     run(old, new)
 
 
+@pytest.mark.sweep(1)
 @with_copies
 @pytest.mark.parametrize("release", ["0.1.0", "0.2.0"])
 def test_state_of_a_release_names_removals(old: Side, new: Side, tmp_path: Path, release: str) -> None:

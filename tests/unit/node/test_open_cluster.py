@@ -48,6 +48,7 @@ async def test_changes_at_one_node_reach_all_nodes() -> None:
                 await content_at(node, "a-1", None)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("event", ["acknowledged", "notified"])
 async def test_change_is_at_all_members_when_a_client_learns_of_it(event: str) -> None:
     """Members that are late, or follow a new leader, are not awaited. So require an unbroken series of changes.
@@ -159,6 +160,7 @@ async def test_cluster_survives_the_loss_of_its_leader() -> None:
                 await content_at(other, "after", b"3")
 
 
+@pytest.mark.sweep
 async def test_minority_refuses_writes_and_still_serves_reads() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:

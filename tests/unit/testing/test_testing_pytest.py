@@ -214,7 +214,7 @@ def test_without_the_fixture():
 """
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.sweep
 @pytest.mark.parametrize("workers", ["0", "2"])
 def test_client_of_an_import_uses_the_server_of_the_fixtures(tmp_path: Path, monkeypatch, workers: str) -> None:
     monkeypatch.setenv("NACOS_CORE_SERVER", closed_address())
@@ -228,6 +228,7 @@ def test_client_of_an_import_uses_the_server_of_the_fixtures(tmp_path: Path, mon
     assert "cannot keep" not in output
 
 
+@pytest.mark.sweep
 def test_import_without_server_or_seeds_names_the_option(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setenv("NACOS_CORE_SERVER", closed_address())
     assert "set nacos_environment = true" in run_pytest(tmp_path, code=2, shop=SHOP, test_shop=AT_IMPORT)

@@ -64,6 +64,7 @@ def test_all_routes_are_available_by_default(node: NodeThread) -> None:
     assert [route for route in api.ROUTES if is_gone(node, *route)] == []
 
 
+@pytest.mark.sweep(1)
 def test_switches_do_not_disable_new_routes(disabled_api: DisabledApi) -> None:
     _, node = disabled_api
     assert [route for route in api.ROUTES if route not in OLD and is_gone(node, *route)] == []

@@ -93,6 +93,7 @@ def repairs(members: list[Node]) -> list[int]:
     return [comparisons(node).repairs_count for node in members]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("count", "failing"), [(3, [1]), (3, [0, 1]), (2, [0]), (5, [0, 3])])
 def test_member_that_fails_a_command_stops_serving_and_repairs_itself(
     count: int, failing: list[int], monkeypatch: pytest.MonkeyPatch

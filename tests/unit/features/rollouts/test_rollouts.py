@@ -43,7 +43,7 @@ async def test_good_version_reaches_1_5_and_20_clients(fleet: Fleet) -> None:
     assert len(set(digests)) == 1
 
 
-@pytest.mark.sweep(2)
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("content", "polls", "words"),
     [
@@ -189,7 +189,7 @@ async def test_failure_during_a_deployment_is_still_found(fleet: Fleet) -> None:
     assert len(fleet.having_seen("exit")) == 1
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.sweep
 @pytest.mark.parametrize(
     ("content", "step", "state"), [("new", 3, "finished"), ("exit", 1, "taken-back"), ("late", 1, "taken-back")]
 )
@@ -283,7 +283,7 @@ async def test_paused_rollout_stays_and_still_guards(fleet: Fleet) -> None:
     assert (await fleet.status())["state"] == "taken-back"
 
 
-@pytest.mark.sweep(2)
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("method", "path", "form", "state", "versions"),
     [
