@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import os
 import shutil
+import subprocess
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -16,8 +17,7 @@ from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import read as read_config
 from support.cluster_process import wait_for_log, wait_published, wait_ready, wait_until
 from support.cluster_writers import Writers
-from support.forks import run_command
-from support.node_process import COMMAND, NodeProcess
+from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.reviews import User
 from wire.client import call_http
@@ -61,7 +61,7 @@ def status(node: NodeProcess) -> dict[str, dict[str, Any]]:
 
 
 def refusal(node: NodeProcess) -> str:
-    ended = run_command(node.command_line()[len(COMMAND) :], node.folder, node.environment)
+    ended = subprocess.run(node.command_line(), capture_output=True, text=True, timeout=PATIENCE_S, check=False)
     assert ended.returncode != 0
     assert "Traceback" not in ended.stderr
     return ended.stderr
