@@ -109,7 +109,7 @@ def test_change_to_another_member_is_no_outage(log: Log, until) -> None:
         settings = client.config.live("a.yaml", dict, optional=True)
         cluster.kill(cluster.addresses.index(client.server.removeprefix("http://")))
         cluster[cluster.leader()].config.publish("a.yaml", "fee: 2")
-        until(lambda: settings.value)
+        until(lambda: cluster.advance(seconds=0.1) or settings.value)  # a follower may need the next heartbeat
         assert (settings.is_stale, log.warnings) == (False, [])
 
 
