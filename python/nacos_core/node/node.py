@@ -498,6 +498,7 @@ class Node:
             dispatch=self._dispatch,
             process_events=self._process_events,
             supervisor=self._supervisor,
+            merges_changes=self._runtime.merges_changes,
         )
 
     def _process_events(self) -> None:

@@ -165,5 +165,7 @@ def test_quick_changes_of_a_service_share_one_push(tmp_path: Path) -> None:
         connection.pushes.clear()
         for port in (1, 2, 3):
             connection.call("InstanceRequest", phrases.register("busy", port))
+            node.advance(seconds=0)  # otherwise the core may answer the next request before Python sees this change
+            connection.call("HealthCheckRequest", {})  # acknowledges a push, which would hold back the next one
         node.deliver_pushes(connection)
         assert [phrases.ports(push.body["serviceInfo"]["hosts"]) for push in connection.pushes] == [[1], [3]]

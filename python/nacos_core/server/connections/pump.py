@@ -21,11 +21,16 @@ async def run_pump(
     dispatch: "Callable[[Sequence[Event]], None]",
     process_events: Callable[[], None],
     supervisor: "Supervisor",
+    merges_changes: bool = True,
 ) -> None:
-    """Run until cancelled. Each turn has a time budget, so that timers and elections are not delayed."""
+    """Run until cancelled. Each turn has a time budget, so that timers and elections are not delayed.
+
+    Without ``merges_changes`` a turn reads each socket once, so Python sees a change before the client's next request.
+    """
+    budget_us = TURN_BUDGET_US if merges_changes else 0
 
     def turn() -> None:
-        events = reactor.turn(wall_clock(), TURN_BUDGET_US)
+        events = reactor.turn(wall_clock(), budget_us)
         if events or reactor.has_changed:  # after a turn of only reads, Python has nothing to do
             dispatch(events)
             process_events()
