@@ -177,8 +177,9 @@ impl Reactor {
             self.handle_events(hub, now_ms);
             let has_connections = self.accept(hub, now_ms);
             let left = self.finish(hub, now_ms) || has_connections || polled == EVENTS_PER_POLL;
-            // With threads, new events make the descriptor readable again, and are rarely there so soon.
-            if (polled == 0 || self.threads.is_some()) && !left {
+            // With threads, new events make the descriptor readable again, and are rarely there so soon. Without a
+            // budget, the event that wakes the next turn would count as more work for ever.
+            if (polled == 0 || self.threads.is_some() || budget.is_zero()) && !left {
                 return Ok(false);
             }
             if started.elapsed() >= budget {
