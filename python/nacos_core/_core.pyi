@@ -1703,6 +1703,7 @@ class Log:
         segment_bytes: int | None = None,
         unsafe_no_sync: bool = False,
         keys: DataKeys | None = None,
+        needs_witness: bool = False,
     ) -> Log:
         """Open or create the log in a folder. The default segment size is 64 MiB.
 
@@ -1710,9 +1711,21 @@ class Log:
 
         With `unsafe_no_sync` no data survives a power cut: for measurements only.
 
-        Raise LogLocked if another process uses the folder, and LogCorrupt if the log has other damage than a torn
-        write.
+        Raise LogLocked if another process uses the folder, and LogCorrupt if entries or votes are lost, or may be; no
+        file is changed then. With `needs_witness`, that includes a log without the file that says how far it reached.
         """
+    @staticmethod
+    def salvage(directory: str | PathLike[str], *, keys: DataKeys | None = None) -> Log:
+        """Open a log for reading only. If entries are lost, it ends before them, and `damage` says why."""
+    def scrub(self, max_bytes: int) -> bool:
+        """Read the next `max_bytes` of the files again. Return whether a pass over all of them has ended.
+
+        Raise LogCorrupt at the first damage, which ends the pass; the log goes on. Call this in a worker thread.
+        """
+    def end_segment(self) -> None:
+        """Begin a new segment with the next sync. The present ones are removed once their entries are compacted."""
+    def sync_witness(self) -> None:
+        """Make the witness of a simulated log durable. Other logs do that 0.1 s after each sync."""
     @staticmethod
     def in_memory() -> Log:
         """Create a log without storage. All operations count as durable at once."""
@@ -1724,6 +1737,7 @@ class Log:
         cache_bytes: int | None = None,
         salt: int,
         keys: DataKeys | None = None,
+        needs_witness: bool = False,
     ) -> Log:
         """Open or create a log on a simulated disk.
 
@@ -1758,6 +1772,9 @@ class Log:
     @property
     def recovery_report(self) -> str | None:
         """Description of the data that recovery removed, or None."""
+    @property
+    def damage(self) -> str | None:
+        """Description of the damage that recovery found, or None. It has lost nothing, except after `salvage`."""
     @property
     def first_index(self) -> int:
         """Index of the first readable entry; `last_index` + 1 if there is none."""
@@ -1894,6 +1911,14 @@ class SimulatedDisk:
         """Return name and length of each file, sorted by name."""
     def flip_bit(self, name: str, byte: int, bit: int) -> None:
         """Flip one bit of a file, on the disk and in the page cache. Raise ValueError if there is no such file."""
+    def zero(self, name: str, start: int, end: int) -> None:
+        """Replace the bytes of a file from `start` to `end` by zeros, like `flip_bit`."""
+    def shorten(self, name: str, length: int) -> None:
+        """Cut a file after `length` bytes, like `flip_bit`."""
+    def lose(self, name: str) -> None:
+        """Let a file vanish, like `flip_bit`."""
+    def make_unreadable(self, name: str) -> None:
+        """Let reads of a file fail until all of it is overwritten."""
 
 def unpack(packed: bytes) -> list[tuple[int, bytes]]:
     """Return term and payload of each entry in a blob of `Log.pack`. Raise ValueError if it is malformed."""

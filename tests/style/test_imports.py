@@ -185,3 +185,13 @@ def test_modules_do_not_import_each_other_in_cycles() -> None:
     needs = {path: modules_of(path) for path in SOURCE.rglob("*.py")}
     assert sum(map(len, needs.values())) > 500, "the imports were read"
     assert in_cycles(needs) == []
+
+
+def test_layers_of_the_log_use_only_those_above_them() -> None:
+    folder = Path(__file__).parents[2] / "rust/core/src/log"
+    layers = re.findall(r"^//! \d\. `(\w+)`", (folder / "mod.rs").read_text(), re.MULTILINE)
+    assert {path.stem for path in folder.iterdir()} == {*layers, "mod", "tests"}
+    for number, layer in enumerate(layers):
+        for path in [*folder.glob(f"{layer}.rs"), *folder.glob(f"{layer}/*.rs")]:
+            used = set(re.findall(r"(?:crate::log|super::super)::(\w+)", path.read_text()))
+            assert used <= set(layers[: number + 1]), path

@@ -30,10 +30,10 @@ LINES_MAX = 700
 """For Python and Rust. The stub of the extension module has no limit: one file must describe the whole module."""
 
 RUST_EFFECTS = {
-    "time": (re.compile(r"\b(SystemTime|Instant)::now\b"), ("reactor/", "log/shared.rs", "serve/metrics.rs")),
+    "time": (re.compile(r"\b(SystemTime|Instant)::now\b"), ("reactor/", "log/shared/", "serve/metrics.rs")),
     "sockets": (re.compile(r"\b(TcpListener|TcpStream|UdpSocket|UnixStream|mio)::"), ("reactor/",)),
     "threads": (re.compile(r"\bthread::(spawn|Builder)\b"), ("log/", "reactor/threads", "parallel.rs")),
-    "files": (re.compile(r"\b(std::fs|fs::File|File::(open|create)|OpenOptions)\b"), ("log/",)),
+    "files": (re.compile(r"\b(std::fs|fs::File|File::(open|create)|OpenOptions)\b"), ("log/disk/",)),
     "random numbers": (re.compile(r"\b(thread_rng|rand::|getrandom)\b"), ()),
 }
 """Effects and the folders of the core that may use them. The reactor owns sockets and threads, and measures its budget.

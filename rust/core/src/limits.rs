@@ -255,6 +255,9 @@ pub const LOG_VOTE_BYTES_MAX: usize = 255;
 pub const LOG_FULL_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// Milliseconds between two attempts to write while the disk is full.
 pub const LOG_FULL_RETRY_MS: u64 = 250;
+/// Time from a group until the sync of the witness. After a power failure, damage to younger groups looks like a torn
+/// write.
+pub const LOG_WITNESS_SYNC_MS: u64 = 100;
 /// Size of the newest part of the log that stays in memory. Older entries are read from their segments. The value is
 /// small, so that its buffers stay in the processor cache.
 pub const LOG_CACHE_BYTES: usize = 1024 * 1024;

@@ -6,7 +6,7 @@ use nacos_core::log::{Log, Options, ReadResult, SimulatedDisk, Slice, Writer};
 
 /// A fuzzer cannot guess checksums, so the target computes them.
 #[allow(dead_code, reason = "it only writes records")]
-#[path = "../../core/src/log/record.rs"]
+#[path = "../../core/src/log/format/record.rs"]
 mod record;
 
 const SEGMENT: &str = "segment-00000000000000000001.log";

@@ -1,7 +1,7 @@
 //! The replicated log for Python: one call per batch, borrowed payloads, and blocking work without the GIL.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::simulated_disk::SimulatedDisk;
 use crate::streams::consume;
 use nacos_core::limits::{LOG_CACHE_BYTES, LOG_SEGMENT_BYTES};
 use nacos_core::log::{
-    self, AppendResult, ArchivedConfig, KEY_BYTES, KeyId, Keys, Options, RealDisk, SharedLog, Slice, SnapshotId,
+    self, AppendResult, KEY_BYTES, KeyId, Keys, Options, PackedEntries, RealDisk, SharedLog, Slice, SnapshotId,
 };
 use nacos_core::replication;
 use pyo3::create_exception;
@@ -207,6 +207,11 @@ fn shared(keys: Option<&Bound<'_, DataKeys>>) -> Option<Arc<Keys>> {
     keys.map(|keys| Arc::clone(&keys.get().0))
 }
 
+fn existing_folder(directory: &Path) -> PyResult<RealDisk> {
+    let disk = std::fs::read_dir(directory).and_then(|_| RealDisk::new(directory, false));
+    disk.map_err(|error| LogError::new_err(format!("cannot open {}: {error}", directory.display())))
+}
+
 /// The data of a snapshot on the disk. It stays readable after a newer snapshot has replaced it.
 #[pyclass(frozen, module = "nacos_core._core")]
 #[derive(Debug)]
@@ -250,38 +255,50 @@ impl Log {
 impl Log {
     /// Open or create the log in a folder: lock the folder and recover the existing data.
     #[staticmethod]
-    #[pyo3(signature = (directory, *, segment_bytes = None, unsafe_no_sync = false, keys = None))]
+    #[pyo3(signature = (directory, *, segment_bytes = None, unsafe_no_sync = false, keys = None, needs_witness = false))]
     fn open(
         py: Python<'_>,
         directory: PathBuf,
         segment_bytes: Option<u64>,
         unsafe_no_sync: bool,
         keys: Option<&Bound<'_, DataKeys>>,
+        needs_witness: bool,
     ) -> PyResult<Self> {
         // The salt makes the checksums of this log differ from those of any other log. Clients do not know it.
         let salt = RandomState::new().build_hasher().finish();
-        let options = Options { segment_bytes: segment_bytes.unwrap_or(LOG_SEGMENT_BYTES), salt, ..Options::default() };
+        let segment_bytes = segment_bytes.unwrap_or(LOG_SEGMENT_BYTES);
+        let options = Options { segment_bytes, salt, needs_witness, ..Options::default() };
         let keys = shared(keys);
         let log =
             py.detach(|| SharedLog::open_with_keys(&directory, options, !unsafe_no_sync, keys)).map_err(to_py_err)?;
         Ok(Self { log })
     }
 
+    /// Open the log in a folder for reading only. If entries are lost, it ends before them, and `damage` says why.
+    #[staticmethod]
+    #[pyo3(signature = (directory, *, keys = None))]
+    fn salvage(py: Python<'_>, directory: PathBuf, keys: Option<&Bound<'_, DataKeys>>) -> PyResult<Self> {
+        let (disk, keys) = (Arc::new(existing_folder(&directory)?), shared(keys));
+        Ok(Self { log: py.detach(|| SharedLog::salvage(disk, keys)).map_err(to_py_err)? })
+    }
+
     /// Open or create a log on a simulated disk. Only `begin_sync` and `complete_sync` write data.
     #[staticmethod]
-    #[pyo3(signature = (disk, *, segment_bytes = None, cache_bytes = None, salt, keys = None))]
+    #[pyo3(signature = (disk, *, segment_bytes = None, cache_bytes = None, salt, keys = None, needs_witness = false))]
     fn open_simulated(
         disk: &Bound<'_, SimulatedDisk>,
         segment_bytes: Option<u64>,
         cache_bytes: Option<usize>,
         salt: u64,
         keys: Option<&Bound<'_, DataKeys>>,
+        needs_witness: bool,
     ) -> PyResult<Self> {
         let options = Options {
             segment_bytes: segment_bytes.unwrap_or(LOG_SEGMENT_BYTES),
             cache_bytes: cache_bytes.unwrap_or(LOG_CACHE_BYTES),
             salt,
             zero_ahead_bytes: SIMULATED_ZERO_AHEAD_BYTES,
+            needs_witness,
         };
         let log = SharedLog::by_hand_with_keys(disk.get().attach(), options, shared(keys)).map_err(to_py_err)?;
         Ok(Self { log })
@@ -293,8 +310,7 @@ impl Log {
         if !directory.is_dir() {
             return Ok(Vec::new());
         }
-        let disk = RealDisk::new(&directory, false);
-        let disk = disk.map_err(|error| LogError::new_err(format!("cannot open {}: {error}", directory.display())))?;
+        let disk = existing_folder(&directory)?;
         let found = py.detach(|| log::stored_keys(&disk)).map_err(to_py_err)?;
         Ok(found.into_iter().map(|(name, id)| (name, id.map(|id| id.to_string()))).collect())
     }
@@ -302,6 +318,21 @@ impl Log {
     /// Replace the keys of an encrypted log. The next sync begins a segment with the first one.
     fn change_keys(&self, keys: &Bound<'_, DataKeys>) -> PyResult<()> {
         self.attempt(|log| log.change_keys(Arc::clone(&keys.get().0)))
+    }
+
+    /// Begin a new segment with the next sync.
+    fn end_segment(&self) -> PyResult<()> {
+        self.attempt(|log| log.end_segment())
+    }
+
+    /// Read the next `max_bytes` of the files again. Return whether a pass over all of them has ended.
+    fn scrub(&self, py: Python<'_>, max_bytes: usize) -> PyResult<bool> {
+        py.detach(|| self.log.scrub(max_bytes)).map_err(to_py_err)
+    }
+
+    /// Make the witness of a simulated log durable.
+    fn sync_witness(&self) -> PyResult<()> {
+        self.log.sync_witness().map_err(to_py_err)
     }
 
     /// Start a sync of all waiting operations. Return False if there are none, or if a sync is in progress.
@@ -335,6 +366,11 @@ impl Log {
     #[getter]
     fn recovery_report(&self) -> PyResult<Option<String>> {
         self.with(|log| log.recovery_report().map(str::to_owned))
+    }
+
+    #[getter]
+    fn damage(&self) -> PyResult<Option<String>> {
+        self.with(|log| log.damage().map(str::to_owned))
     }
 
     #[getter]
@@ -457,7 +493,7 @@ impl Log {
         last: u64,
         max_bytes: usize,
     ) -> PyResult<(u64, Bound<'py, PyBytes>)> {
-        let packed: ArchivedConfig = py.detach(|| self.log.gather(first, last, max_bytes)).map_err(to_py_err)?;
+        let packed: PackedEntries = py.detach(|| self.log.gather(first, last, max_bytes)).map_err(to_py_err)?;
         Ok((packed.last_index().unwrap_or(first.saturating_sub(1)), PyBytes::new(py, packed.bytes())))
     }
 

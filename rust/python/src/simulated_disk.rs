@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use nacos_core::log::{self, Disk, Faults};
+use nacos_core::log::{self, Damage, Disk, Faults};
 use pyo3::exceptions::{PyIndexError, PyValueError};
 use pyo3::prelude::*;
 
@@ -16,6 +16,15 @@ pub struct SimulatedDisk {
 impl SimulatedDisk {
     pub fn attach(&self) -> Arc<dyn Disk> {
         self.disk.attach()
+    }
+
+    fn length_of(&self, name: &str) -> PyResult<usize> {
+        let found = self.disk.files().into_iter().find(|(other, _)| other == name);
+        found.map(|(_, length)| length).ok_or_else(|| PyValueError::new_err(format!("there is no file {name}")))
+    }
+
+    fn damage(&self, name: &str, damage: Damage) -> PyResult<()> {
+        self.length_of(name).map(|_| self.disk.damage(name, damage))
     }
 }
 
@@ -55,9 +64,7 @@ impl SimulatedDisk {
 
     /// Flip one bit of a file, on the disk and in the page cache.
     fn flip_bit(&self, name: &str, byte: usize, bit: u8) -> PyResult<()> {
-        let Some((_, length)) = self.disk.files().into_iter().find(|(other, _)| other == name) else {
-            return Err(PyValueError::new_err(format!("there is no file {name}")));
-        };
+        let length = self.length_of(name)?;
         if byte >= length || bit >= 8 {
             return Err(PyIndexError::new_err(format!(
                 "bit {bit} of byte {byte} is out of range: the file has {length} bytes"
@@ -65,5 +72,25 @@ impl SimulatedDisk {
         }
         self.disk.flip_bit(name, byte, bit);
         Ok(())
+    }
+
+    /// Replace the bytes of a file from `start` to `end` by zeros.
+    fn zero(&self, name: &str, start: usize, end: usize) -> PyResult<()> {
+        self.damage(name, Damage::Zeroed { start, end })
+    }
+
+    /// Cut a file after `length` bytes.
+    fn shorten(&self, name: &str, length: usize) -> PyResult<()> {
+        self.damage(name, Damage::Shortened { length })
+    }
+
+    /// Let a file vanish.
+    fn lose(&self, name: &str) -> PyResult<()> {
+        self.damage(name, Damage::Missing)
+    }
+
+    /// Let reads of a file fail.
+    fn make_unreadable(&self, name: &str) -> PyResult<()> {
+        self.damage(name, Damage::Unreadable)
     }
 }

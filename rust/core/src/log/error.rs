@@ -4,7 +4,13 @@ use std::io;
 
 use rustix::io::Errno;
 
-use super::keys::KeyId;
+/// How systems report a bad sector, a wrong checksum of the file system, or a damaged structure in it.
+const UNREADABLE: &[Errno] = &[
+    Errno::IO,
+    Errno::BADMSG,
+    #[cfg(target_os = "linux")]
+    Errno::UCLEAN,
+];
 
 /// An error of the log. All errors except `Failed` and `Io` leave the log unchanged.
 #[derive(Debug, thiserror::Error)]
@@ -12,16 +18,15 @@ pub enum LogError {
     /// The disk refused an operation. If this happens during a write, the log fails permanently.
     #[error("cannot {action} {path}: {source}")]
     Io { action: &'static str, path: String, source: io::Error },
-    /// Synced bytes have changed. The log never repairs this silently, because acknowledged entries may be lost.
-    #[error(
-        "{path} is damaged at offset {offset}: {what}. These bytes were synced, so acknowledged entries may be lost; \
-         move the data folder of a member aside and start it (never with an older copy), and it fetches everything \
-         from the others; restore a single node from a backup"
-    )]
+    /// Synced bytes have changed, are missing or cannot be read. The remedy depends on who else has the data.
+    #[error("{path} is damaged at offset {offset}: {what}")]
     Damaged { path: String, offset: u64, what: String },
+    /// The header of a file is intact, but names an unknown format.
+    #[error("{path} was written by another version of the format: start the version that wrote it")]
+    UnknownFormat { path: String },
     /// A file is encrypted with a key that the caller has not given. The file is not damaged.
     #[error("{path} is encrypted with the key {id}: give --data-key-file a file that contains this key")]
-    KeyMissing { path: String, id: KeyId },
+    KeyMissing { path: String, id: String },
     /// Records in memory have room for a tag only if the log was opened with keys.
     #[error("the log was opened without keys, so it has none to change")]
     NotEncrypted,
@@ -74,9 +79,32 @@ pub enum LogError {
 }
 
 impl LogError {
-    /// Wrap an error of the operating system together with the failed action and the path.
+    /// Wrap an error of the operating system together with the failed action and the path. A file that the disk cannot
+    /// deliver is damaged; a missing permission or a lack of descriptors is not damage.
     pub(crate) fn io(action: &'static str, path: String, source: io::Error) -> Self {
+        use io::ErrorKind::{InvalidData, IsADirectory, NotFound, UnexpectedEof};
+        let is_unreadable = matches!(source.kind(), InvalidData | IsADirectory | NotFound | UnexpectedEof)
+            || source.raw_os_error().map(Errno::from_raw_os_error).is_some_and(|code| UNREADABLE.contains(&code));
+        if is_unreadable && (action == "open" || action.starts_with("read")) {
+            return LogError::damaged(&path, 0, &format!("it cannot be read: {source}"));
+        }
         LogError::Io { action, path, source }
+    }
+
+    pub(crate) fn damaged(path: &str, offset: u64, what: &str) -> Self {
+        LogError::Damaged { path: path.to_owned(), offset, what: what.to_owned() }
+    }
+
+    /// Return the same damage once more. Errors of the system cannot be cloned.
+    pub(crate) fn copy_of_damage(&self) -> Self {
+        match self {
+            LogError::Damaged { path, offset, what } => LogError::damaged(path, *offset, what),
+            other => LogError::damaged("the log", 0, &other.to_string()),
+        }
+    }
+
+    pub(crate) fn is_damage(&self) -> bool {
+        matches!(self, LogError::Damaged { .. })
     }
 
     /// Return whether the operation failed only because disk space or file descriptors ran out, so that it can be

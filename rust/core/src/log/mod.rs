@@ -1,49 +1,38 @@
 //! The replicated log: segment files with a checksum per record, one durable order for entries and hard state, and
-//! snapshots.
+//! snapshots. With [`Keys`], segments and snapshots are encrypted.
 //!
-//! - [`Log`] is the log without a thread. It returns work, which [`Writer`] performs. A simulation can call both
-//!   directly.
-//! - [`SharedLog`] adds a writer thread with group commit and a descriptor to wait on. It can also leave the time of
-//!   each write to the caller.
-//! - [`Disk`] is the storage interface: [`RealDisk`], or [`SimulatedDisk`], which loses, tears and corrupts writes.
-//! - With [`Keys`], segments and snapshots are encrypted.
+//! Each layer uses only those above it in this list:
+//! 1. `error`: what can go wrong.
+//! 2. `format`: the bytes of records, headers and snapshots, and their encryption. No I/O.
+//! 3. `disk`: the file operations, on a [`RealDisk`] or a [`SimulatedDisk`] that loses, tears and damages writes.
+//! 4. `files`: writes and reads segments, snapshots and the witness. The [`Writer`] is here.
+//! 5. `state`: [`Log`], the log in memory. It has no thread, and returns its writes as work.
+//! 6. `recovery`: opens a folder, and tells a torn write from harmless damage and from a loss.
+//! 7. `shared`: [`SharedLog`] adds a writer thread with group commit, or leaves the time of each write to the caller.
 
-mod by_hand;
-mod cache;
 mod disk;
 mod error;
-mod index;
-mod keys;
-mod packed;
-mod read;
-mod real_disk;
-mod record;
-mod recover;
-mod sealing;
-mod segment;
+mod files;
+mod format;
+mod recovery;
 mod shared;
-mod signal;
-mod simulated_disk;
-mod simulated_file;
-mod snapshot;
-mod snapshot_reader;
 mod state;
-mod storage;
 #[cfg(test)]
 mod tests;
-mod writer;
 
+pub use disk::real::RealDisk;
+pub use disk::simulated::{Damage, Faults, SimulatedDisk};
 pub use disk::{Disk, DiskFile};
 pub use error::LogError;
-pub use keys::{KEY_BYTES, KeyId, Keys};
-pub use packed::{ArchivedConfig, unpack};
-pub use read::{EntryBuffer, PendingRead, ReadResult, Slice};
-pub use real_disk::RealDisk;
-pub use recover::Options;
-pub use sealing::stored_keys;
+pub use files::snapshot_reader::{SnapshotReader, SnapshotSource};
+pub use files::snapshot_writer::{SnapshotFailure, SnapshotWork};
+pub use files::stored_keys::stored_keys;
+pub use files::writer::{Work, Writer};
+pub use format::keys::{KEY_BYTES, KeyId, Keys};
+pub use format::segment::HardState;
+pub use format::snapshot::SnapshotId;
+pub use recovery::Options;
 pub use shared::SharedLog;
-pub use simulated_disk::{Faults, SimulatedDisk};
-pub use snapshot::{SnapshotFailure, SnapshotWork};
-pub use snapshot_reader::{SnapshotReader, SnapshotSource};
-pub use state::{AppendResult, HardState, Log, SnapshotId, Synced, Work};
-pub use writer::Writer;
+pub use state::log::{AppendResult, Log, Synced};
+pub use state::packed::{PackedEntries, unpack};
+pub use state::read::{EntryBuffer, PendingRead, ReadResult, Slice};

@@ -6,7 +6,7 @@ use super::operations::{Harness, Operation, operations, options};
 use crate::log::{Faults, Log, LogError, SimulatedDisk};
 
 /// Run operations on a new log while faults are injected. Return None if the log could not be created.
-fn run(seed: u64, operations: &[Operation], faults: Faults) -> Option<Harness> {
+pub fn run(seed: u64, operations: &[Operation], faults: Faults) -> Option<Harness> {
     let disk = SimulatedDisk::new(seed);
     disk.set_faults(faults);
     match Harness::new(disk.clone()) {
@@ -24,7 +24,7 @@ fn run(seed: u64, operations: &[Operation], faults: Faults) -> Option<Harness> {
 }
 
 /// Return a history with every kind of write: groups, cuts, new segments, snapshots, compaction and removals.
-fn history() -> Vec<Operation> {
+pub fn history() -> Vec<Operation> {
     let mut operations = Vec::new();
     for round in 0..6u64 {
         operations.extend([
@@ -211,59 +211,6 @@ proptest! {
             harness.run(&between);
             harness.disk.cut_power();
             harness.reopen();
-        }
-    }
-
-    #[test]
-    fn flipped_bit_is_detected_or_harmless(
-        before in operations(30),
-        seed in any::<u64>(),
-        stop in 0..400u64,
-        power in any::<bool>(),
-        reopened in any::<bool>(),
-        place in any::<prop::sample::Index>(),
-        bit in 0..8u8,
-    ) {
-        let faults = Faults { stop_at_operation: Some(stop), ..Faults::default() };
-        let Some(mut harness) = run(seed, &before, faults) else { return Ok(()) };
-        if power { harness.disk.cut_power() } else { harness.disk.kill_process() }
-        if reopened {
-            harness = harness.reopen();
-            harness.disk.cut_power();
-        }
-        let files = harness.disk.files();
-        let total: usize = files.iter().map(|(_, length)| length).sum();
-        prop_assume!(total > 0);
-        let mut byte = place.index(total);
-        let mut file = files.iter();
-        let name = loop {
-            let (name, length) = file.next().expect("the place is in encode_entry of the files");
-            if byte < *length {
-                break name;
-            }
-            byte -= length;
-        };
-        harness.disk.flip_bit(name, byte, bit);
-        let result = Log::open(harness.disk.attach(), options());
-        match result {
-            Err(LogError::Damaged { path, .. }) => prop_assert!(path.contains(name), "{path} instead of {name}"),
-            Err(error) => prop_assert!(false, "{error}"),
-            Ok((mut log, _)) => {
-                let mut model = harness.model;
-                // A flipped bit may damage the last mark. Then only this mark is lost; the entries before it are
-                // intact.
-                model.forget_marks();
-                match log.snapshot_source().load() {
-                    Err(LogError::Damaged { path, .. }) => prop_assert!(path.contains(name)),
-                    Err(error) => prop_assert!(false, "{error}"),
-                    Ok(_) => {
-                        // A damaged last mark looks like a torn write. The entries before it are kept, but its commit
-                        // index is lost.
-                        model.commit_synced = 0;
-                        model.check_recovered(&mut log);
-                    }
-                }
-            }
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Compares the log with a simple model, on a disk that injects faults.
 
 mod crash;
+mod damage;
 mod model;
 mod operations;
 mod packed;

@@ -22,7 +22,7 @@ pub enum Operation {
 
 pub fn operations(count_max: usize) -> impl Strategy<Value = Vec<Operation>> {
     let sizes = || prop::collection::vec(0..900u16, 1..5);
-    let encode_entry = prop_oneof![
+    let operation = prop_oneof![
         4 => (0..2u64, sizes()).prop_map(|(term_step, sizes)| Operation::Append { term_step, sizes }),
         3 => (0..6u64, 0..2u64, sizes()).prop_map(|(back, term_step, sizes)| Operation::TryAppend { back, term_step, sizes }),
         2 => (0..2u64, 0..3u8).prop_map(|(term_step, vote)| Operation::HardState { term_step, vote }),
@@ -34,12 +34,12 @@ pub fn operations(count_max: usize) -> impl Strategy<Value = Vec<Operation>> {
         1 => (0..4u64).prop_map(|ahead| Operation::Snapshot { ahead }),
         1 => (0..4u64).prop_map(|back| Operation::Compact { back }),
     ];
-    prop::collection::vec(encode_entry, 1..count_max)
+    prop::collection::vec(operation, 1..count_max)
 }
 
 /// Small segments and almost no cache, so that a few operations reach all code paths.
 pub fn options() -> Options {
-    Options { segment_bytes: 6000, salt: 0x5eed, cache_bytes: 2000, zero_ahead_bytes: 1500 }
+    Options { segment_bytes: 6000, salt: 0x5eed, cache_bytes: 2000, zero_ahead_bytes: 1500, needs_witness: false }
 }
 
 /// A log on a simulated disk, and its model.
@@ -68,6 +68,25 @@ impl Harness {
         let mut harness = Self { disk, log, writer, work: None, model, counter };
         harness.model.check_recovered(&mut harness.log);
         harness
+    }
+
+    /// Open the log again after damage. If it opens, it must have all that was acknowledged.
+    pub fn reopen_damaged(self) -> Result<Self, LogError> {
+        let Self { disk, log, mut model, counter, .. } = self;
+        drop(log);
+        let (mut log, writer) = Log::open(disk.attach(), Options { needs_witness: true, ..options() })?;
+        let data = log.snapshot_source().load()?;
+        if log.snapshot().index < model.snapshot.index {
+            (model.snapshot, model.data) = (log.snapshot(), data); // the log has its entries
+        }
+        model.forget_marks();
+        model.check_recovered(&mut log);
+        Ok(Self { disk, log, writer, work: None, model, counter })
+    }
+
+    /// Make the witness durable, as the second thread does.
+    pub fn sync_witness(&self) -> Result<(), LogError> {
+        self.writer.witness.sync()
     }
 
     /// Run operations until one fails. Return whether all succeeded.

@@ -2,9 +2,9 @@
 
 use proptest::prelude::*;
 
-use crate::log::{AppendResult, ArchivedConfig, Log, LogError, Options, SharedLog, SimulatedDisk, unpack};
+use crate::log::{AppendResult, Log, LogError, Options, PackedEntries, SharedLog, SimulatedDisk, unpack};
 
-fn packed(log: &SharedLog, first: u64, last: u64, max_bytes: usize) -> ArchivedConfig {
+fn packed(log: &SharedLog, first: u64, last: u64, max_bytes: usize) -> PackedEntries {
     log.gather(first, last, max_bytes).expect("readable")
 }
 
@@ -21,8 +21,8 @@ fn packed_layout_matches_documentation() {
     let blob = packed(&log, 1, 3, 1000);
     assert_eq!(blob.bytes(), b"\x03\0\0\0\xac\x02\x02ab\0\0\x01\x01c");
     assert_eq!(blob.last_index(), Some(3));
-    assert_eq!(packed(&log, 4, 3, 1000), ArchivedConfig::default(), "an empty range packs to no entries");
-    assert_eq!(unpack(ArchivedConfig::default().bytes()).expect("valid"), []);
+    assert_eq!(packed(&log, 4, 3, 1000), PackedEntries::default(), "an empty range packs to no entries");
+    assert_eq!(unpack(PackedEntries::default().bytes()).expect("valid"), []);
 }
 
 #[test]

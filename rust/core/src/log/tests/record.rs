@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use crate::log::record::{
+use crate::log::format::record::{
     BlankSectors, Defect, Kind, Place, RECORD_ALIGN_BYTES, SECTOR_BYTES, blank_sectors, decode, encode, fill_checksums,
     mark_candidates, record_bytes,
 };

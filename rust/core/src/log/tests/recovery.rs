@@ -1,10 +1,11 @@
-//! Recovery must distinguish torn writes from damage. One test for each case.
+//! Recovery must distinguish torn writes from damage. One test for each case. These logs have no witness, like
+//! the end that it did not cover at a power failure.
 
 use std::sync::Arc;
 
 use super::model::read_state;
-use crate::log::record::SECTOR_BYTES;
-use crate::log::{DiskFile, Faults, Log, LogError, Options, SimulatedDisk};
+use crate::log::format::record::SECTOR_BYTES;
+use crate::log::{Damage, DiskFile, Faults, Log, LogError, Options, SimulatedDisk};
 
 const SEGMENT: &str = "segment-00000000000000000001.log";
 
@@ -25,6 +26,7 @@ fn written_on(disk: SimulatedDisk) -> (SimulatedDisk, Arc<dyn DiskFile>, Vec<u8>
         let work = log.begin_sync().expect("there is work");
         log.complete_sync(writer.perform(&work));
     }
+    disk.damage("witness", Damage::Missing);
     let file = disk.attach().open(SEGMENT, false).expect("there");
     let mut bytes = vec![0; file.length().expect("known") as usize];
     file.read_at(&mut bytes, 0).expect("readable");
@@ -72,7 +74,7 @@ fn interrupted_repair_can_be_repeated() {
         assert_eq!(fourth % SECTOR_BYTES, 0, "the mark of the repair must fill the missing sector");
         file.write_at(&[0; SECTOR_BYTES], fourth as u64).expect("written");
         file.sync().expect("synced");
-        for stop in 5..16 {
+        for stop in 5..22 {
             disk.set_faults(Faults { stop_at_operation: Some(stop), ..Faults::default() });
             let result = open(&disk).map(|log| log.last_index());
             disk.cut_power();
@@ -170,7 +172,7 @@ fn second_log_on_same_disk_is_locked_out() {
 
 #[test]
 fn old_marks_without_commit_index_are_accepted() {
-    use crate::log::record::{Kind, Place, decode, encode, fill_checksums};
+    use crate::log::format::record::{Kind, Place, decode, encode, fill_checksums};
 
     let (disk, file, bytes) = written();
     // Write the same log in the old format, in which marks had no payload.

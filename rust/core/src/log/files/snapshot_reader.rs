@@ -4,15 +4,13 @@ use std::sync::Arc;
 
 use crc32fast::Hasher;
 
-use super::disk::{Disk, DiskFile};
-use super::error::LogError;
-use super::keys::{Cipher, Keys, Purpose, TAG_BYTES, missing};
-use super::snapshot::{
-    HEADER_BYTES, SEALED_BLOCK_BYTES, SEALED_HEADER_BYTES, encode_header, encode_sealed_header, sealed_block_offset,
-    sealed_blocks_count, sealed_header, snapshot_name,
+use crate::log::disk::{self, Disk, DiskFile};
+use crate::log::error::LogError;
+use crate::log::format::keys::{Cipher, Keys, Purpose, TAG_BYTES, missing};
+use crate::log::format::snapshot::{
+    HEADER_BYTES, SEALED_BLOCK_BYTES, SEALED_HEADER_BYTES, SnapshotId, encode_header, encode_sealed_header,
+    sealed_block_offset, sealed_blocks_count, sealed_header, snapshot_name,
 };
-use super::state::SnapshotId;
-use crate::limits::LOG_READ_BLOCK_BYTES;
 
 /// The part of the header that the file name determines.
 const NAMED_HEADER_BYTES: usize = 40;
@@ -20,11 +18,11 @@ const NAMED_HEADER_BYTES: usize = 40;
 /// The location of the last snapshot.
 #[derive(Debug)]
 pub struct SnapshotSource {
-    pub(super) id: SnapshotId,
-    pub(super) disk: Option<Arc<dyn Disk>>,
-    pub(super) keys: Option<Arc<Keys>>,
+    pub(crate) id: SnapshotId,
+    pub(crate) disk: Option<Arc<dyn Disk>>,
+    pub(crate) keys: Option<Arc<Keys>>,
     /// The data, if the log is in memory.
-    pub(super) data: Option<Arc<Vec<u8>>>,
+    pub(crate) data: Option<Arc<Vec<u8>>>,
 }
 
 /// An open snapshot. It stays readable after a newer one has replaced it.
@@ -43,6 +41,14 @@ enum Place {
     Sealed { file: Arc<dyn DiskFile>, path: String, cipher: Box<Cipher> },
 }
 
+/// The progress of a check of all bytes.
+#[derive(Debug, Default)]
+pub(crate) struct Verification {
+    blocks_count: usize,
+    checksum: Hasher,
+    block: Vec<u8>,
+}
+
 impl SnapshotSource {
     /// Open the last snapshot. Return None if there is none.
     pub fn open(self) -> Result<Option<SnapshotReader>, LogError> {
@@ -55,7 +61,7 @@ impl SnapshotSource {
         }
         let name = snapshot_name(id);
         let path = disk.path(&name);
-        let file = disk.open(&name, false).map_err(|error| LogError::io("open", path.clone(), error))?;
+        let file = disk::open(disk.as_ref(), &name)?;
         let length = file.length().map_err(|error| LogError::io("read the length of", path.clone(), error))?;
         let Some(bytes) = (length as usize).checked_sub(HEADER_BYTES) else {
             return Err(damaged(path, 0, "the snapshot is shorter than its header"));
@@ -77,7 +83,7 @@ impl SnapshotSource {
 
     /// Return the data of the last snapshot, or no bytes if there is none.
     #[cfg(test)]
-    pub(super) fn load(self) -> Result<Vec<u8>, LogError> {
+    pub(crate) fn load(self) -> Result<Vec<u8>, LogError> {
         let Some(reader) = self.open()? else { return Ok(Vec::new()) };
         let mut data = vec![0; reader.bytes];
         reader.verify()?;
@@ -109,14 +115,36 @@ impl SnapshotReader {
 
     /// Check every byte.
     pub fn verify(&self) -> Result<(), LogError> {
+        let mut verification = Verification::default();
+        while !self.verify_block(&mut verification)? {}
+        Ok(())
+    }
+
+    /// Check the next block. Return whether it was the last one.
+    pub(crate) fn verify_block(&self, verification: &mut Verification) -> Result<bool, LogError> {
+        let Verification { blocks_count, checksum, block } = verification;
+        let number = std::mem::replace(blocks_count, *blocks_count + 1);
+        let is_last = *blocks_count == sealed_blocks_count(self.bytes);
         match &self.place {
-            Place::Memory(_) => Ok(()),
-            Place::File { file, path } => self.verify_plain(&**file, path),
-            Place::Sealed { file, path, cipher } => {
-                let mut block = Vec::new();
-                (0..sealed_blocks_count(self.bytes))
-                    .try_for_each(|number| self.read_sealed(&**file, path, cipher, number, &mut block))
+            Place::Memory(_) => {}
+            Place::Sealed { file, path, cipher } => self.read_sealed(&**file, path, cipher, number, block)?,
+            Place::File { file, path } => {
+                let offset = number * SEALED_BLOCK_BYTES;
+                block.resize(SEALED_BLOCK_BYTES.min(self.bytes - offset), 0);
+                read(&**file, path, block, HEADER_BYTES + offset)?;
+                checksum.update(block);
+                if is_last {
+                    self.verify_header(&**file, path, checksum.clone().finalize())?;
+                }
             }
+        }
+        Ok(is_last)
+    }
+
+    /// Let the next reads ask the device.
+    pub(crate) fn forget_cache(&self) {
+        if let Place::File { file, .. } | Place::Sealed { file, .. } = &self.place {
+            file.forget_cache(file.length().unwrap_or(0));
         }
     }
 
@@ -139,15 +167,11 @@ impl SnapshotReader {
         }
     }
 
-    fn verify_plain(&self, file: &dyn DiskFile, path: &str) -> Result<(), LogError> {
-        let (mut header, mut block, mut checksum) = ([0; HEADER_BYTES], Vec::new(), Hasher::new());
+    /// Check the header of a plain snapshot, whose data has this checksum.
+    fn verify_header(&self, file: &dyn DiskFile, path: &str, checksum: u32) -> Result<(), LogError> {
+        let mut header = [0; HEADER_BYTES];
         read(file, path, &mut header, 0)?;
-        for offset in (0..self.bytes).step_by(LOG_READ_BLOCK_BYTES) {
-            block.resize(LOG_READ_BLOCK_BYTES.min(self.bytes - offset), 0);
-            read(file, path, &mut block, HEADER_BYTES + offset)?;
-            checksum.update(&block);
-        }
-        let (checksum, path) = (checksum.finalize(), path.to_owned());
+        let path = path.to_owned();
         if header[..NAMED_HEADER_BYTES] != encode_header(self.id, 0, 0)[..NAMED_HEADER_BYTES]
             && let Ok(Some((stamp, _))) = sealed_header(&read_start(file, &path, HEADER_BYTES + self.bytes)?)
         {

@@ -13,16 +13,16 @@ use ring::hkdf::{HKDF_SHA256, Prk, Salt};
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
 
-use super::error::LogError;
+use crate::log::error::LogError;
 
 /// Length of a data key.
 pub const KEY_BYTES: usize = 32;
-pub(super) const TAG_BYTES: usize = 16;
+pub(crate) const TAG_BYTES: usize = 16;
 const ID_BYTES: usize = 8;
-pub(super) const STAMP_BYTES: usize = ID_BYTES + 32;
+pub(crate) const STAMP_BYTES: usize = ID_BYTES + 32;
 
 /// The id of a data key, followed by a random seed. It is no secret.
-pub(super) type Stamp = [u8; STAMP_BYTES];
+pub(crate) type Stamp = [u8; STAMP_BYTES];
 
 /// The public name of a data key. It reveals nothing about the key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +34,7 @@ impl KeyId {
         sealed.first_chunk().copied().map(Self)
     }
 
-    pub(super) fn of_stamp(stamp: &Stamp) -> Self {
+    pub(crate) fn of_stamp(stamp: &Stamp) -> Self {
         Self(std::array::from_fn(|at| stamp[at]))
     }
 }
@@ -86,7 +86,7 @@ impl Keys {
     }
 
     /// Return a stamp of the first key with a new seed.
-    pub(super) fn new_stamp(&self) -> Result<Stamp, LogError> {
+    pub(crate) fn new_stamp(&self) -> Result<Stamp, LogError> {
         let mut stamp = [0; STAMP_BYTES];
         stamp[..ID_BYTES].copy_from_slice(&self.0[0].0.0);
         let failed = |_| LogError::io("read", "random numbers".into(), io::Error::other("the system has none"));
@@ -95,7 +95,7 @@ impl Keys {
     }
 
     /// Derive a working key. `path` is for the error if the data key is missing.
-    pub(super) fn cipher(
+    pub(crate) fn cipher(
         &self,
         stamp: &Stamp,
         purpose: Purpose,
@@ -111,20 +111,20 @@ impl Keys {
 }
 
 /// Return the error for a file whose key is not there.
-pub(super) fn missing(stamp: &Stamp, path: &str) -> LogError {
-    LogError::KeyMissing { path: path.to_owned(), id: KeyId::of_stamp(stamp) }
+pub(crate) fn missing(stamp: &Stamp, path: &str) -> LogError {
+    LogError::KeyMissing { path: path.to_owned(), id: KeyId::of_stamp(stamp).to_string() }
 }
 
 /// Keeps the working keys of different kinds of data apart.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Purpose {
+pub(crate) enum Purpose {
     Segment = 1,
     Snapshot = 2,
     Message = 3,
 }
 
 /// A working key. A `number` must never be used for two different contents.
-pub(super) struct Cipher(LessSafeKey);
+pub(crate) struct Cipher(LessSafeKey);
 
 impl fmt::Debug for Cipher {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use rustix::fs::{FlockOperation, flock};
 
-use super::disk::{Disk, DiskFile};
+use super::{Disk, DiskFile};
 
 const LOCK_NAME: &str = "lock";
 
@@ -160,6 +160,14 @@ impl DiskFile for RealFile {
     fn reserve(&self, offset: u64, length: u64) {
         // Ignore errors: if the disk is full or does not support this, the write itself reports it.
         let _ = rustix::fs::fallocate(&self.file, rustix::fs::FallocateFlags::KEEP_SIZE, offset, length);
+    }
+
+    #[cfg(target_os = "linux")]
+    fn forget_cache(&self, length: u64) {
+        // Ignore errors: the reads then check the cached bytes.
+        if let Some(length) = std::num::NonZeroU64::new(length) {
+            let _ = rustix::fs::fadvise(&self.file, 0, Some(length), rustix::fs::Advice::DontNeed);
+        }
     }
 
     fn set_length(&self, length: u64) -> io::Result<()> {

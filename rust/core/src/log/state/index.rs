@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::record::RECORD_ALIGN_BYTES;
+use crate::log::format::record::RECORD_ALIGN_BYTES;
 
 /// Consecutive entries of one term.
 #[derive(Clone, Copy, Debug)]

@@ -1,9 +1,15 @@
 //! The file operations that the log needs. A simulated disk can implement them as well.
 
+pub(crate) mod real;
+pub(crate) mod simulated;
+mod simulated_file;
+
 use std::any::Any;
 use std::fmt::Debug;
 use std::io;
 use std::sync::Arc;
+
+use crate::log::error::LogError;
 
 /// One folder of files. File creations, renames and removals are durable only after `sync_directory`.
 pub trait Disk: Debug + Send + Sync {
@@ -44,8 +50,28 @@ pub trait DiskFile: Debug + Send + Sync {
     /// Announce that `length` bytes from `offset` on will be written soon. This changes neither contents nor length.
     /// Disks without support for it do nothing.
     fn reserve(&self, _offset: u64, _length: u64) {}
+    /// Let the next reads of the first `length` bytes ask the device, not the page cache. Disks without support for it
+    /// do nothing.
+    fn forget_cache(&self, _length: u64) {}
     /// Truncate the file, or extend it with zeros.
     fn set_length(&self, length: u64) -> io::Result<()>;
     /// Make contents and length durable.
     fn sync(&self) -> io::Result<()>;
+}
+
+/// Open a file that must exist.
+pub(crate) fn open(disk: &dyn Disk, name: &str) -> Result<Arc<dyn DiskFile>, LogError> {
+    disk.open(name, false).map_err(|error| LogError::io("open", disk.path(name), error))
+}
+
+/// Remove a file durably. It may be gone already, because damage has removed it.
+pub(crate) fn remove(disk: &dyn Disk, name: &str) -> Result<(), LogError> {
+    match disk.remove(name) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(LogError::io("remove", disk.path(name), error)),
+        _ => sync_directory(disk),
+    }
+}
+
+pub(crate) fn sync_directory(disk: &dyn Disk) -> Result<(), LogError> {
+    disk.sync_directory().map_err(|error| LogError::io("sync", disk.path(""), error))
 }

@@ -4,19 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::limits::{LOG_CHUNK_BYTES, LOG_SPARE_CHUNKS_COUNT_MAX};
-
-/// A contiguous piece of the record stream; records do not span chunks.
-#[derive(Debug)]
-pub(crate) struct Chunk {
-    pub position: u64,
-    pub bytes: Vec<u8>,
-}
-
-impl Chunk {
-    pub fn end(&self) -> u64 {
-        self.position + self.bytes.len() as u64
-    }
-}
+use crate::log::format::record::Chunk;
 
 /// A bounded queue of chunks, newest last. Evicted chunks are read back from the segments.
 ///

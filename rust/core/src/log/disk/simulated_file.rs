@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::record::SECTOR_BYTES;
+use crate::log::format::record::SECTOR_BYTES;
 
 /// SplitMix64: a small generator that returns the same numbers on all platforms.
 #[derive(Debug)]
@@ -55,6 +55,7 @@ pub(super) struct Content {
     /// Sectors that are marked clean after a failed sync, but may not be on the disk.
     lost: Sectors,
     length_is_dirty: bool,
+    pub is_unreadable: bool,
     /// Cloned by every open file.
     pub handle: Arc<()>,
 }
@@ -69,6 +70,7 @@ impl Content {
         if bytes.is_empty() {
             return;
         }
+        self.is_unreadable &= offset > 0 || bytes.len() < self.cached.len();
         let end = offset + bytes.len();
         self.resize(self.cached.len().max(end));
         self.cached[offset..end].copy_from_slice(bytes);
@@ -127,13 +129,10 @@ impl Content {
         debug_assert!(self.cached == self.on_disk, "all sectors that differ are recorded");
     }
 
-    /// Flip a bit in the page cache and on the disk.
-    pub fn flip_bit(&mut self, byte: usize, bit: u8) {
-        for bytes in [&mut self.cached, &mut self.on_disk] {
-            if let Some(byte) = bytes.get_mut(byte) {
-                *byte ^= 1 << (bit % 8);
-            }
-        }
+    /// Change the bytes in the page cache and on the disk alike.
+    pub fn change(&mut self, change: impl Fn(&mut Vec<u8>)) {
+        change(&mut self.cached);
+        change(&mut self.on_disk);
     }
 }
 

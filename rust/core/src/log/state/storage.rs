@@ -5,13 +5,13 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 
-use super::disk::{Disk, DiskFile};
-use super::keys::Cipher;
-use super::sealing::Sealing;
+use crate::log::disk::{Disk, DiskFile};
+use crate::log::format::keys::Cipher;
+use crate::log::format::sealing::Sealing;
 
 /// A segment file.
 #[derive(Debug)]
-pub(super) struct Segment {
+pub(crate) struct Segment {
     pub sequence: u64,
     pub position: u64,
     /// Opened by the first read.
@@ -21,14 +21,14 @@ pub(super) struct Segment {
 }
 
 /// The storage of a log. A log in memory has none.
-pub(super) struct Storage {
+pub(crate) struct Storage {
     pub disk: Arc<dyn Disk>,
     pub segments: VecDeque<Segment>,
     pub segment_bytes: u64,
     pub cache_bytes: usize,
     /// None if the log is not encrypted.
     pub sealing: Option<Sealing>,
-    /// Whether the current segment has another stamp than `sealing`, so that it must get no more records.
+    /// Whether the current segment must get no more records: it has another stamp than `sealing`, or is damaged.
     pub wants_segment: bool,
     /// Keeps the folder locked.
     pub _lock: Box<dyn Any + Send + Sync>,

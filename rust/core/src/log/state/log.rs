@@ -7,38 +7,27 @@
 
 use std::sync::Arc;
 
-use super::cache::{Cache, Chunk};
-use super::disk::Disk;
-use super::error::LogError;
+use super::cache::Cache;
 use super::index::Index;
-use super::keys::{Cipher, TAG_BYTES};
-use super::record::{BlankSectors, Kind, encode_with_room, fill_checksums, mark_payload, record_bytes};
-use super::segment::{SEGMENT_HEADER_BYTES, SegmentHeader};
-use super::snapshot::{SnapshotFailure, SnapshotWork};
-use super::snapshot_reader::SnapshotSource;
 use super::storage::{Segment, Storage};
 use crate::limits::{
     LOG_CHECKSUM_LAG_BYTES, LOG_CHUNK_BYTES, LOG_ENTRY_BYTES_MAX, LOG_FULL_BYTES_MAX, LOG_VOTE_BYTES_MAX,
 };
-
-/// The durable state of elections: the current term and the candidate that got this node's vote in it ("" if none).
-///
-/// A space and a note may follow the candidate. The note may change within a term, the candidate may not.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct HardState {
-    pub term: u64,
-    pub vote: String,
-}
+use crate::log::disk::Disk;
+use crate::log::error::LogError;
+use crate::log::files::snapshot_reader::SnapshotSource;
+use crate::log::files::snapshot_writer::{SnapshotFailure, SnapshotWork};
+use crate::log::files::writer::Work;
+use crate::log::format::keys::{Keys, TAG_BYTES};
+use crate::log::format::record::{
+    BlankSectors, Chunk, Kind, encode_with_room, fill_checksums, mark_payload, record_bytes,
+};
+use crate::log::format::segment::{HardState, SEGMENT_HEADER_BYTES, SegmentHeader};
+use crate::log::format::snapshot::SnapshotId;
 
 /// Return a vote without its note.
 fn candidate(vote: &str) -> &str {
     vote.split_once(' ').map_or(vote, |(candidate, _)| candidate)
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct SnapshotId {
-    pub index: u64,
-    pub term: u64,
 }
 
 /// The result of `try_append`.
@@ -60,19 +49,6 @@ pub struct Synced {
     pub ticket: u64,
 }
 
-/// One group of records for `Writer::perform`.
-#[derive(Debug)]
-pub struct Work {
-    /// If set, start this segment first.
-    pub(super) segment: Option<SegmentHeader>,
-    /// The records of the group. The last one is its mark.
-    pub(super) group: Vec<Arc<Chunk>>,
-    /// The working key of the group's segment and the salt of the log, if the group must be encrypted.
-    pub(super) cipher: Option<(Arc<Cipher>, u64)>,
-    /// Segments that are no longer needed, oldest first.
-    pub(super) removals: Vec<u64>,
-}
-
 /// A group that is being written.
 #[derive(Clone, Copy, Debug)]
 struct InFlight {
@@ -84,23 +60,23 @@ struct InFlight {
 /// The replicated log of one node.
 #[derive(Debug)]
 pub struct Log {
-    pub(super) index: Index,
-    pub(super) hard: HardState,
-    pub(super) committed: u64,
+    pub(crate) index: Index,
+    pub(crate) hard: HardState,
+    pub(crate) committed: u64,
     /// The commit index in the last mark, and whether to write a mark even if there are no other records.
     marked_commit: u64,
     wants_mark: bool,
-    pub(super) snapshot: SnapshotId,
+    pub(crate) snapshot: SnapshotId,
     /// The data of the snapshot, if there is no disk.
-    pub(super) memory_snapshot: Option<Arc<Vec<u8>>>,
-    pub(super) salt: u64,
-    pub(super) storage: Option<Storage>,
-    pub(super) cache: Cache,
+    pub(crate) memory_snapshot: Option<Arc<Vec<u8>>>,
+    pub(crate) salt: u64,
+    pub(crate) storage: Option<Storage>,
+    pub(crate) cache: Cache,
     /// Full chunks that are not part of a group yet. The cache has them already.
     sealed: Vec<Arc<Chunk>>,
     /// Records after the full chunks, and the position of the first one.
-    pub(super) pending: Vec<u8>,
-    pub(super) pending_position: u64,
+    pub(crate) pending: Vec<u8>,
+    pub(crate) pending_position: u64,
     /// How many bytes of `pending` have their checksums.
     checksummed: usize,
     /// Counts the blank sectors of the next group, for the records that have their checksums.
@@ -108,16 +84,17 @@ pub struct Log {
     /// The start of the next group, and the last entry and hard state before it. A new segment that starts there needs
     /// them.
     group_position: u64,
-    pub(super) written: (u64, u64, HardState),
+    pub(crate) written: (u64, u64, HardState),
     in_flight: Option<InFlight>,
     synced: Synced,
     ticket: u64,
     /// The position up to which all records are durable.
-    synced_position: u64,
+    pub(crate) synced_position: u64,
     /// Why the group in flight waits for disk space.
     full: Option<String>,
     failed: Option<String>,
-    pub(super) report: Option<String>,
+    pub(crate) report: Option<String>,
+    pub(crate) damage: Option<String>,
 }
 
 impl Log {
@@ -127,7 +104,7 @@ impl Log {
     }
 
     /// Create a log from recovered state, all of which is durable.
-    pub(super) fn start(
+    pub(crate) fn start(
         index: Index,
         hard: HardState,
         snapshot: SnapshotId,
@@ -162,6 +139,7 @@ impl Log {
             full: None,
             failed: None,
             report: None,
+            damage: None,
         };
         log.blanks = BlankSectors::new(log.group_offset());
         log
@@ -207,6 +185,11 @@ impl Log {
         self.report.as_deref()
     }
 
+    /// Describe the damage that recovery found, if any. It has lost nothing, unless the log was salvaged.
+    pub fn damage(&self) -> Option<&str> {
+        self.damage.as_deref()
+    }
+
     /// Return the term of an entry, of the last compacted entry, or of the last entry in the snapshot. Other indexes
     /// return `None`.
     pub fn term_at(&self, index: u64) -> Option<u64> {
@@ -244,7 +227,7 @@ impl Log {
     }
 
     /// Return an error while a group waits for disk space.
-    pub(super) fn check_not_full(&self) -> Result<(), LogError> {
+    pub(crate) fn check_not_full(&self) -> Result<(), LogError> {
         self.full.as_ref().map_or(Ok(()), |cause| Err(LogError::Full { cause: cause.clone() }))
     }
 
@@ -356,19 +339,32 @@ impl Log {
         Ok(self.ticket)
     }
 
+    /// Begin a new segment with the next sync. The present ones are removed once their entries are compacted.
+    pub fn end_segment(&mut self) -> Result<(), LogError> {
+        self.check()?;
+        let Some(storage) = &mut self.storage else { return Ok(()) };
+        storage.wants_segment = true;
+        // The pending records move to other sectors.
+        self.blanks = BlankSectors::new(self.group_offset());
+        self.sealed.iter().for_each(|chunk| self.blanks.add(&chunk.bytes));
+        self.blanks.add(&self.pending[..self.checksummed]);
+        self.force_group();
+        Ok(())
+    }
+
     /// Write a group with the next sync, even if it is only a mark.
-    pub(super) fn force_group(&mut self) {
+    fn force_group(&mut self) {
         self.wants_mark = self.storage.is_some();
         self.finish_operation();
     }
 
     /// Return the room for a tag at the end of the payloads in memory.
-    pub(super) fn tag_bytes(&self) -> usize {
+    pub(crate) fn tag_bytes(&self) -> usize {
         if self.storage.as_ref().is_some_and(|storage| storage.sealing.is_some()) { TAG_BYTES } else { 0 }
     }
 
     /// Restore the commit index that recovery found.
-    pub(super) fn recover_commit(&mut self, index: u64) {
+    pub(crate) fn recover_commit(&mut self, index: u64) {
         self.committed = self.committed.max(index.min(self.last_index()));
         self.marked_commit = self.committed;
     }
@@ -427,9 +423,9 @@ impl Log {
 
     /// Discard the log if it does not match the snapshot. A leader sends a snapshot if the logs have no common entry
     /// left.
-    pub(super) fn reset_to_snapshot(&mut self) {
+    pub(crate) fn reset_to_snapshot(&mut self) {
         let SnapshotId { index, term } = self.snapshot;
-        if index > self.index.base_index() && self.index.term_at(index) != Some(term) {
+        if index >= self.index.base_index() && self.index.term_at(index) != Some(term) {
             self.push_cut(index, term);
             self.finish_operation();
         }
@@ -449,7 +445,9 @@ impl Log {
         let (segment, group) = if has_group { (self.next_segment(), self.take_group()) } else { (None, Vec::new()) };
         self.in_flight = Some(InFlight { synced, end: self.group_position });
         let cipher = self.storage.as_ref().and_then(|storage| storage.segments.back()?.cipher.clone());
-        Some(Work { segment, group, cipher: cipher.map(|cipher| (cipher, self.salt)), removals })
+        let end = self.storage.as_ref().and_then(|storage| storage.segments.back()).filter(|_| has_group);
+        let end = end.map(|current| self.header_at_group(current.sequence));
+        Some(Work { segment, group, end, cipher: cipher.map(|cipher| (cipher, self.salt)), removals })
     }
 
     /// Handle the result of `Writer::perform`. If the disk was full, perform the same work again.
@@ -477,7 +475,7 @@ impl Log {
     }
 
     /// Fail the log permanently. Only the first cause is kept.
-    pub(super) fn fail(&mut self, cause: String) {
+    pub(crate) fn fail(&mut self, cause: String) {
         self.failed.get_or_insert(cause);
     }
 
@@ -499,8 +497,12 @@ impl Log {
     }
 
     /// Return the disk of the log. A log in memory has none.
-    pub(super) fn disk(&self) -> Option<Arc<dyn Disk>> {
+    pub(crate) fn disk(&self) -> Option<Arc<dyn Disk>> {
         self.storage.as_ref().map(|storage| Arc::clone(&storage.disk))
+    }
+
+    pub(crate) fn keys(&self) -> Option<Arc<Keys>> {
+        Some(Arc::clone(&self.storage.as_ref()?.sealing.as_ref()?.keys))
     }
 
     fn check_terms(&self, after: u64, entries: impl Iterator<Item = (u64, usize)>) -> Result<(), LogError> {
@@ -636,16 +638,19 @@ impl Log {
         SEGMENT_HEADER_BYTES + segment.map_or(0, |segment| self.group_position - segment.position)
     }
 
+    /// Return the state of the log before the next group.
+    fn header_at_group(&self, sequence: u64) -> SegmentHeader {
+        let (last_index, last_term, hard) = self.written.clone();
+        let (position, salt) = (self.group_position, self.salt);
+        SegmentHeader { sequence, position, last_index, last_term, salt, hard, seal: None }
+    }
+
     /// Return the header of a new segment if the current one is full.
     fn next_segment(&mut self) -> Option<SegmentHeader> {
+        let storage = self.storage.as_ref().filter(|storage| storage.is_full(self.group_position))?;
+        let (sequence, position) = (storage.segments.back()?.sequence + 1, self.group_position);
+        let mut header = self.header_at_group(sequence);
         let storage = self.storage.as_mut()?;
-        let current = storage.segments.back()?;
-        if !storage.is_full(self.group_position) {
-            return None;
-        }
-        let (last_index, last_term, hard) = self.written.clone();
-        let (sequence, position) = (current.sequence + 1, self.group_position);
-        let mut header = SegmentHeader { sequence, position, last_index, last_term, salt: self.salt, hard, seal: None };
         let cipher = header.seal_with(storage.sealing.as_ref());
         storage.segments.push_back(Segment { sequence, position, file: None, cipher });
         storage.wants_segment = false;

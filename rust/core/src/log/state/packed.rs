@@ -8,9 +8,9 @@
 //! first one in full). This is almost always one zero byte, because terms never decrease. No bytes may follow the last
 //! entry.
 
-use super::error::LogError;
+use super::log::{AppendResult, Log};
 use super::read::EntryBuffer;
-use super::state::{AppendResult, Log};
+use crate::log::error::LogError;
 
 const COUNT_BYTES: usize = 4;
 /// Size of an entry without payload: two varints.
@@ -19,20 +19,20 @@ const VARINT_BYTES_MAX: usize = 10;
 
 /// Consecutive entries, packed into one byte string.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ArchivedConfig {
+pub struct PackedEntries {
     bytes: Vec<u8>,
     count: u32,
     last_index: u64,
     last_term: u64,
 }
 
-impl Default for ArchivedConfig {
+impl Default for PackedEntries {
     fn default() -> Self {
         Self { bytes: vec![0; COUNT_BYTES], count: 0, last_index: 0, last_term: 0 }
     }
 }
 
-impl ArchivedConfig {
+impl PackedEntries {
     /// Return the index of the last packed entry, or `None` if there is none.
     pub fn last_index(&self) -> Option<u64> {
         (self.count > 0).then_some(self.last_index)
@@ -43,7 +43,7 @@ impl ArchivedConfig {
     }
 }
 
-impl EntryBuffer for ArchivedConfig {
+impl EntryBuffer for PackedEntries {
     fn take(&mut self, index: u64, term: u64, payload: &[u8], max_bytes: usize) -> bool {
         let term_step = term.saturating_sub(self.last_term);
         let size = varint_bytes(term_step) + varint_bytes(payload.len() as u64) + payload.len();

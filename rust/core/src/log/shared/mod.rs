@@ -1,34 +1,46 @@
 //! A log with a writer thread. Callers append, the thread syncs all pending records as one group, and a descriptor
 //! reports when that is done.
 
+mod by_hand;
+mod scrubbing;
+mod signal;
+
 use std::hint::spin_loop;
 use std::io::{self, Read};
 use std::os::fd::RawFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Receiver};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, TryLockError};
 use std::thread::{self, JoinHandle, Thread};
 use std::time::{Duration, Instant};
 
-use super::by_hand::ByHand;
-use super::disk::Disk;
-use super::error::LogError;
-use super::keys::Keys;
-use super::read::{EntryBuffer, ReadResult};
-use super::real_disk::RealDisk;
-use super::recover::Options;
-use super::signal::Signal;
-use super::snapshot_reader::SnapshotReader;
-use super::state::{Log, SnapshotId, Synced, Work};
-use super::writer::Writer;
-use crate::limits::{LOG_FULL_RETRY_MS, LOG_LOCK_PAUSES_COUNT, LOG_LOCK_TRIES_COUNT};
+use self::signal::Signal;
+use crate::limits::{LOG_FULL_RETRY_MS, LOG_LOCK_PAUSES_COUNT, LOG_LOCK_TRIES_COUNT, LOG_WITNESS_SYNC_MS};
+use crate::log::disk::Disk;
+use crate::log::disk::real::RealDisk;
+use crate::log::error::LogError;
+use crate::log::files::scrub::Scrub;
+use crate::log::files::snapshot_reader::SnapshotReader;
+use crate::log::files::witness::Witness;
+use crate::log::files::writer::{Work, Writer};
+use crate::log::format::keys::Keys;
+use crate::log::format::snapshot::SnapshotId;
+use crate::log::recovery::Options;
+use crate::log::state::log::{Log, Synced};
+use crate::log::state::read::{EntryBuffer, ReadResult};
 
 /// A log that several threads can use. Only `sync`, `close`, snapshots and reads of entries outside the cache wait for
 /// the disk.
 #[derive(Debug)]
 pub struct SharedLog {
     shared: Arc<Shared>,
-    pub(super) writing: Writing,
+    writing: Writing,
+    /// None if nothing is written to a disk.
+    witness: Option<Arc<Witness>>,
+    /// The pass that `scrub` continues.
+    scrub: Mutex<Option<Scrub>>,
     /// Serializes snapshots.
     snapshots: Mutex<()>,
     /// The process that opened the log. Forked processes must not use it.
@@ -37,13 +49,20 @@ pub struct SharedLog {
 
 /// How records are written to the disk.
 #[derive(Debug)]
-pub(super) enum Writing {
-    /// The log is in memory only.
+enum Writing {
+    /// The log is in memory, or is only read.
     Nothing,
     /// A thread of this log; `close` takes the handle.
     InThread(Mutex<Option<JoinHandle<()>>>),
     /// Explicit calls to `begin_sync` and `complete_sync`.
     ByHand(Box<Mutex<ByHand>>),
+}
+
+/// The writer, and the group that `begin_sync` has started.
+#[derive(Debug)]
+struct ByHand {
+    writer: Writer,
+    in_flight: Option<Work>,
 }
 
 #[derive(Debug)]
@@ -66,7 +85,12 @@ struct Inner {
 impl SharedLog {
     /// Create a log without a disk. All operations are durable at once.
     pub fn in_memory() -> Self {
-        Self::new(Log::in_memory(), Writing::Nothing)
+        Self::new(Shared::new(Log::in_memory()), Writing::Nothing, None)
+    }
+
+    /// Open the log in a folder for reading only. If entries are lost, it ends before them, and `Log::damage` says why.
+    pub fn salvage(disk: Arc<dyn Disk>, keys: Option<Arc<Keys>>) -> Result<Self, LogError> {
+        Ok(Self::new(Shared::new(Log::salvage(disk, keys)?), Writing::Nothing, None))
     }
 
     /// Open or create the log in a folder and start its writer thread. Without `syncs`, a power failure may lose all
@@ -96,19 +120,15 @@ impl SharedLog {
         let path = disk.path("");
         let (log, writer) = Log::open_with_keys(disk, options, keys)?;
         let shared = Shared::new(log);
-        let writer_shared = Arc::clone(&shared);
-        let spawned =
-            thread::Builder::new().name("log-writer".into()).spawn(move || writer_shared.write_until_closed(writer));
+        let (writer_shared, witness) = (Arc::clone(&shared), Arc::clone(&writer.witness));
+        let spawned = thread::Builder::new().name("log-writer".into()).spawn(move || writer_shared.run(writer));
         let handle = spawned.map_err(|error| LogError::io("start the writer of", path, error))?;
-        Ok(Self::from_shared(shared, Writing::InThread(Mutex::new(Some(handle)))))
+        Ok(Self::new(shared, Writing::InThread(Mutex::new(Some(handle))), Some(witness)))
     }
 
-    pub(super) fn new(log: Log, writing: Writing) -> Self {
-        Self::from_shared(Shared::new(log), writing)
-    }
-
-    fn from_shared(shared: Arc<Shared>, writing: Writing) -> Self {
-        Self { shared, writing, snapshots: Mutex::new(()), process_id: std::process::id() }
+    fn new(shared: Arc<Shared>, writing: Writing, witness: Option<Arc<Witness>>) -> Self {
+        let (scrub, snapshots) = (Mutex::new(None), Mutex::new(()));
+        Self { shared, writing, witness, scrub, snapshots, process_id: std::process::id() }
     }
 
     /// Run an operation on the log. Wake the writer if there is something to sync afterwards.
@@ -173,7 +193,7 @@ impl SharedLog {
         }
     }
 
-    /// Return entries from `first` to `last` as a `Slice` or as `ArchivedConfig`. Reading from the disk does not lock the log.
+    /// Return entries from `first` to `last` as a `Slice` or as `PackedEntries`. Reading from the disk does not lock the log.
     pub fn gather<G: EntryBuffer>(&self, first: u64, last: u64, max_bytes: usize) -> Result<G, LogError> {
         match self.with(|log| log.gather(first, last, max_bytes))?? {
             ReadResult::Ready(gathered) => Ok(gathered),
@@ -216,7 +236,7 @@ impl SharedLog {
             Writing::Nothing => {}
             Writing::InThread(thread) => self.stop_thread(thread),
             // The check in `release_log` returns the error.
-            Writing::ByHand(_) => drop(self.sync_by_hand()),
+            Writing::ByHand(_) => drop(self.sync_by_hand().and_then(|()| self.sync_witness())),
         }
         self.release_log()
     }
@@ -302,8 +322,44 @@ impl Shared {
         }
     }
 
-    /// Run the writer thread: write and sync one group after the other until the log is closed.
-    fn write_until_closed(&self, mut writer: Writer) {
+    /// Run the writer thread, and a second one that syncs the witness, until the log is closed.
+    fn run(&self, writer: Writer) {
+        let (witness, is_due) = (&Arc::clone(&writer.witness), &AtomicBool::new(false));
+        let (wake, woken) = mpsc::channel();
+        thread::scope(|scope| {
+            let second = thread::Builder::new().name("log-witness".into());
+            if let Err(error) = second.spawn_scoped(scope, move || self.sync_witness(witness, is_due, &woken)) {
+                self.fail(&LogError::io("start the thread for", "the witness".into(), error));
+            }
+            self.write_until_closed(writer, move || {
+                if !is_due.swap(true, Ordering::SeqCst) {
+                    let _ = wake.send(());
+                }
+            });
+        });
+    }
+
+    /// Sync the witness a short time after it has changed, and at once when the writer has ended.
+    fn sync_witness(&self, witness: &Witness, is_due: &AtomicBool, woken: &Receiver<()>) {
+        while woken.recv().is_ok() {
+            let _ = woken.recv_timeout(Duration::from_millis(LOG_WITNESS_SYNC_MS));
+            is_due.store(false, Ordering::SeqCst);
+            if let Err(error) = witness.sync() {
+                return self.fail(&error);
+            }
+        }
+    }
+
+    fn fail(&self, error: &LogError) {
+        if let Some(log) = self.lock().log.as_mut() {
+            log.fail(error.to_string());
+        }
+        self.raise();
+        self.done.notify_all();
+    }
+
+    /// Write and sync one group after the other until the log is closed. Call `after_group` after each.
+    fn write_until_closed(&self, mut writer: Writer, after_group: impl Fn()) {
         // Publish the thread before the first check for work. Otherwise a caller could append without waking it.
         let _ = self.writer.set(thread::current());
         let mut written = None;
@@ -317,6 +373,7 @@ impl Shared {
             if has_result {
                 self.raise(); // first, because clients wait for it, and each of the two is a system call
                 self.done.notify_all();
+                after_group();
             }
             match work {
                 // `work` is dropped here, before the log evicts its chunks. So the log is the last owner of the buffers

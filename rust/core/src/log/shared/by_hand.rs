@@ -3,20 +3,12 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::disk::Disk;
-use super::error::LogError;
-use super::keys::Keys;
-use super::recover::Options;
-use super::shared::{SharedLog, Writing};
-use super::state::{Log, Work};
-use super::writer::Writer;
-
-/// The writer, and the group that `begin_sync` has started.
-#[derive(Debug)]
-pub(super) struct ByHand {
-    writer: Writer,
-    in_flight: Option<Work>,
-}
+use super::{ByHand, Shared, SharedLog, Writing};
+use crate::log::disk::Disk;
+use crate::log::error::LogError;
+use crate::log::format::keys::Keys;
+use crate::log::recovery::Options;
+use crate::log::state::log::Log;
 
 impl SharedLog {
     /// Open or create the log on any disk. Only `begin_sync` with `complete_sync`, `sync`, `close` and snapshots write
@@ -28,7 +20,9 @@ impl SharedLog {
     /// Open the log like `by_hand`, and encrypt it if there are keys.
     pub fn by_hand_with_keys(disk: Arc<dyn Disk>, options: Options, keys: Option<Arc<Keys>>) -> Result<Self, LogError> {
         let (log, writer) = Log::open_with_keys(disk, options, keys)?;
-        Ok(Self::new(log, Writing::ByHand(Box::new(Mutex::new(ByHand { writer, in_flight: None })))))
+        let witness = Arc::clone(&writer.witness);
+        let writing = Writing::ByHand(Box::new(Mutex::new(ByHand { writer, in_flight: None })));
+        Ok(Self::new(Shared::new(log), writing, Some(witness)))
     }
 
     /// Start a group with all pending records. Return false if there are none or if a group is already in flight.
@@ -54,6 +48,11 @@ impl SharedLog {
             log.complete_sync(result);
             log.check()
         })?
+    }
+
+    /// Make the witness durable, as a log with a thread does shortly after each group.
+    pub fn sync_witness(&self) -> Result<(), LogError> {
+        self.writer_by_hand()?.writer.witness.sync()
     }
 
     /// Return whether `begin_sync` would start a group.

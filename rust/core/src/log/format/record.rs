@@ -55,6 +55,19 @@ pub(crate) struct Record<'a> {
     pub payload: &'a [u8],
 }
 
+/// A contiguous piece of the record stream; records do not span chunks.
+#[derive(Debug)]
+pub(crate) struct Chunk {
+    pub position: u64,
+    pub bytes: Vec<u8>,
+}
+
+impl Chunk {
+    pub fn end(&self) -> u64 {
+        self.position + self.bytes.len() as u64
+    }
+}
+
 /// The reason why the bytes are not a valid record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Defect {
@@ -240,6 +253,6 @@ fn word32(bytes: &[u8], at: usize) -> u32 {
     u32::from_le_bytes([bytes[at], bytes[at + 1], bytes[at + 2], bytes[at + 3]])
 }
 
-pub(super) fn word64(bytes: &[u8], at: usize) -> u64 {
+pub(crate) fn word64(bytes: &[u8], at: usize) -> u64 {
     u64::from(word32(bytes, at)) | u64::from(word32(bytes, at + 4)) << 32
 }

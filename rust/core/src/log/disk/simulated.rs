@@ -7,14 +7,15 @@
 //!   2020).
 //! - A killed process leaves the page cache intact.
 //! - If the disk is full, a write stores the part that fits and then fails.
+//! - [`Damage`] changes synced files without a sign.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::disk::{Disk, DiskFile};
 use super::simulated_file::{Content, Rng};
+use super::{Disk, DiskFile};
 
 /// Faults to inject, given as the number of the operation (every call counts) or of the sync.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -25,6 +26,25 @@ pub struct Faults {
     pub fail_sync: Option<u64>,
     /// Maximum total size of all files.
     pub capacity_bytes: Option<u64>,
+}
+
+/// A change of a file that no program has made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Damage {
+    FlippedBit {
+        byte: usize,
+        bit: u8,
+    },
+    Zeroed {
+        start: usize,
+        end: usize,
+    },
+    Shortened {
+        length: usize,
+    },
+    Missing,
+    /// Reads fail until the whole file is overwritten.
+    Unreadable,
 }
 
 /// A simulated disk. Clones share their state.
@@ -123,11 +143,30 @@ impl SimulatedDisk {
         state.names.iter().map(|(name, id)| (name.clone(), state.contents[*id].cached.len())).collect()
     }
 
-    /// Flip one bit of a file, in the page cache and on the disk.
-    pub fn flip_bit(&self, name: &str, byte: usize, bit: u8) {
+    /// Damage a file, in the page cache and on the disk.
+    pub fn damage(&self, name: &str, damage: Damage) {
         let mut state = self.lock_state();
         let Some(id) = state.names.get(name).copied() else { return };
-        state.contents[id].flip_bit(byte, bit);
+        let content = &mut state.contents[id];
+        match damage {
+            Damage::FlippedBit { byte, bit } => content.change(|bytes| {
+                bytes.iter_mut().skip(byte).take(1).for_each(|byte| *byte ^= 1 << (bit % 8));
+            }),
+            Damage::Zeroed { start, end } => {
+                content.change(|bytes| bytes.iter_mut().take(end).skip(start).for_each(|byte| *byte = 0));
+            }
+            Damage::Shortened { length } => content.change(|bytes| bytes.truncate(length)),
+            Damage::Unreadable => content.is_unreadable = true,
+            Damage::Missing => {
+                state.change_name(NameChange::Remove(name.to_owned()));
+                state.names_on_disk.remove(name);
+            }
+        }
+    }
+
+    /// Flip one bit of a file.
+    pub fn flip_bit(&self, name: &str, byte: usize, bit: u8) {
+        self.damage(name, Damage::FlippedBit { byte, bit });
     }
 
     fn lock_state(&self) -> MutexGuard<'_, State> {
@@ -327,6 +366,9 @@ impl DiskFile for SimulatedFile {
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
         let state = self.process.count_operation()?;
+        if state.contents[self.id].is_unreadable {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "the disk failed to read"));
+        }
         let start = offset as usize;
         let bytes = state.contents[self.id].cached.get(start..start + buffer.len());
         buffer.copy_from_slice(bytes.ok_or(io::ErrorKind::UnexpectedEof)?);

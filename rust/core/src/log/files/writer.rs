@@ -3,19 +3,36 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::cache::Chunk;
-use super::disk::{Disk, DiskFile};
-use super::error::LogError;
-use super::sealing::seal_group;
-use super::segment::{SEGMENT_HEADER_BYTES, SegmentHeader, segment_name};
-use super::state::Work;
+use super::witness::Witness;
 use crate::limits::{LOG_RESERVE_BYTES, LOG_ZERO_AHEAD_GROUP_BYTES_MAX};
+use crate::log::disk::{Disk, DiskFile, remove, sync_directory};
+use crate::log::error::LogError;
+use crate::log::format::keys::Cipher;
+use crate::log::format::record::Chunk;
+use crate::log::format::sealing::seal_group;
+use crate::log::format::segment::{SEGMENT_HEADER_BYTES, SegmentHeader, segment_name};
+
+/// One group of records for `Writer::perform`.
+#[derive(Debug)]
+pub struct Work {
+    /// If set, start this segment first.
+    pub(crate) segment: Option<SegmentHeader>,
+    /// The records of the group. The last one is its mark.
+    pub(crate) group: Vec<Arc<Chunk>>,
+    /// The state of the log after the group, for the witness. None if there is no group.
+    pub(crate) end: Option<SegmentHeader>,
+    /// The working key of the group's segment and the salt of the log, if the group must be encrypted.
+    pub(crate) cipher: Option<(Arc<Cipher>, u64)>,
+    /// Segments that are no longer needed, oldest first.
+    pub(crate) removals: Vec<u64>,
+}
 
 /// Performs the work that `Log::begin_sync` returns. This blocks, so it needs its own thread.
 #[derive(Debug)]
 pub struct Writer {
     disk: Arc<dyn Disk>,
     current: OpenSegment,
+    pub(crate) witness: Arc<Witness>,
     zero_ahead_bytes: usize,
     /// Set by the first error that leaves the state of the disk unknown. No write follows it.
     failed: bool,
@@ -24,7 +41,7 @@ pub struct Writer {
 }
 
 #[derive(Debug)]
-pub(super) struct OpenSegment {
+pub(crate) struct OpenSegment {
     pub file: Arc<dyn DiskFile>,
     pub path: String,
     pub sequence: u64,
@@ -39,13 +56,13 @@ pub(super) struct OpenSegment {
 }
 
 impl Writer {
-    pub(super) fn new(disk: Arc<dyn Disk>, current: OpenSegment, zero_ahead_bytes: usize) -> Self {
-        Self { disk, current, zero_ahead_bytes, failed: false, removals: VecDeque::new() }
+    pub(crate) fn new(disk: Arc<dyn Disk>, current: OpenSegment, witness: Witness, zero_ahead_bytes: usize) -> Self {
+        Self { disk, current, witness: Arc::new(witness), zero_ahead_bytes, failed: false, removals: VecDeque::new() }
     }
 
     /// Write and sync one group. On success, the whole group is durable.
     ///
-    /// If the disk is full (`LogError::is_no_room`), no record of the group counts as written, and the caller must
+    /// If the disk is full (`LogError::is_disk_full`), no record of the group counts as written, and the caller must
     /// repeat the same group. After any other error, the state of the disk is unknown.
     pub fn perform(&mut self, work: &Work) -> Result<(), LogError> {
         if self.failed {
@@ -61,11 +78,13 @@ impl Writer {
         if let Some(header) = work.segment.as_ref().filter(|header| header.sequence != self.current.sequence) {
             self.current.finish()?;
             self.current = create_segment(&self.disk, header)?;
+            self.witness.copy_header(header)?;
         }
-        if !work.group.is_empty() {
+        if let Some(end) = &work.end {
             let sealed =
                 work.cipher.as_ref().map(|(cipher, salt)| seal_group(&work.group, cipher, *salt, self.current.end));
             self.current.write_group(sealed.as_ref().unwrap_or(&work.group), self.zero_ahead_bytes)?;
+            self.witness.record_end(end)?;
         }
         self.removals.extend(&work.removals);
         self.remove_segments()
@@ -80,13 +99,14 @@ impl Writer {
                 Err(error) if error.is_disk_full() => return Ok(()),
                 result => result?,
             }
+            self.witness.drop_header(*sequence)?;
             self.removals.pop_front();
         }
         Ok(())
     }
 
     /// Return whether a group that did not fit on the disk may fit now.
-    pub(super) fn may_have_space(&self, work: &Work) -> bool {
+    pub(crate) fn may_have_space(&self, work: &Work) -> bool {
         let wanted: u64 = work.group.iter().map(|chunk| chunk.bytes.len() as u64).sum();
         // Bytes that the file has already are overwritten and need no new space.
         let existing = self.current.allocated.saturating_sub(self.current.end);
@@ -167,17 +187,17 @@ impl OpenSegment {
         Ok(())
     }
 
-    pub(super) fn write(&self, bytes: &[u8], offset: u64) -> Result<(), LogError> {
+    pub(crate) fn write(&self, bytes: &[u8], offset: u64) -> Result<(), LogError> {
         self.file.write_at(bytes, offset).map_err(|error| LogError::io("write to", self.path.clone(), error))
     }
 
-    pub(super) fn sync(&self) -> Result<(), LogError> {
+    pub(crate) fn sync(&self) -> Result<(), LogError> {
         self.file.sync().map_err(|error| LogError::io("sync", self.path.clone(), error))
     }
 }
 
 /// Create a segment. Its header and its name are durable on return.
-pub(super) fn create_segment(disk: &Arc<dyn Disk>, header: &SegmentHeader) -> Result<OpenSegment, LogError> {
+pub(crate) fn create_segment(disk: &Arc<dyn Disk>, header: &SegmentHeader) -> Result<OpenSegment, LogError> {
     let name = header.name();
     let path = disk.path(&name);
     let file = disk.open(&name, true).map_err(|error| LogError::io("create", path.clone(), error))?;
@@ -188,14 +208,4 @@ pub(super) fn create_segment(disk: &Arc<dyn Disk>, header: &SegmentHeader) -> Re
     segment.sync()?;
     sync_directory(disk.as_ref())?;
     Ok(segment)
-}
-
-/// Remove a file durably.
-pub(super) fn remove(disk: &dyn Disk, name: &str) -> Result<(), LogError> {
-    disk.remove(name).map_err(|error| LogError::io("remove", disk.path(name), error))?;
-    sync_directory(disk)
-}
-
-pub(super) fn sync_directory(disk: &dyn Disk) -> Result<(), LogError> {
-    disk.sync_directory().map_err(|error| LogError::io("sync", disk.path(""), error))
 }

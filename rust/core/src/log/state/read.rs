@@ -3,14 +3,15 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::disk::DiskFile;
-use super::error::LogError;
-use super::keys::Cipher;
-use super::record::{Defect, Kind, Place, RECORD_HEADER_BYTES, Record, decode};
-use super::sealing::{NOT_AUTHENTIC, open_record};
-use super::segment::{SEGMENT_HEADER_BYTES, segment_name};
-use super::state::Log;
-use crate::limits::{LOG_CHUNK_BYTES, LOG_READ_BLOCK_BYTES};
+use super::log::Log;
+use crate::limits::LOG_CHUNK_BYTES;
+use crate::log::disk::DiskFile;
+use crate::log::error::LogError;
+use crate::log::files::window::Window;
+use crate::log::format::keys::Cipher;
+use crate::log::format::record::{Defect, Kind, Place, RECORD_HEADER_BYTES, decode};
+use crate::log::format::sealing::{NOT_AUTHENTIC, open_record};
+use crate::log::format::segment::{SEGMENT_HEADER_BYTES, segment_name};
 
 /// Entries that were read.
 #[derive(Debug, Default)]
@@ -105,7 +106,7 @@ impl Log {
     }
 
     /// Read entries like `slice`, into any collection.
-    pub(super) fn gather<G: EntryBuffer>(
+    pub(crate) fn gather<G: EntryBuffer>(
         &mut self,
         first: u64,
         last: u64,
@@ -199,57 +200,6 @@ impl PendingRead {
             }
         }
         Ok(gathered)
-    }
-}
-
-/// A part of a file that is read in blocks.
-#[derive(Debug)]
-pub(super) struct Window {
-    file: Arc<dyn DiskFile>,
-    path: String,
-    pub length: u64,
-    start: u64,
-    bytes: Vec<u8>,
-}
-
-impl Window {
-    pub fn new(file: Arc<dyn DiskFile>, path: String) -> Result<Self, LogError> {
-        let length = file.length().map_err(|error| LogError::io("read the length of", path.clone(), error))?;
-        Ok(Self { file, path, length, start: 0, bytes: Vec::new() })
-    }
-
-    /// Return the record at `offset`. Load more of the file if the record needs it.
-    pub fn record(&mut self, offset: u64, place: Place) -> Result<Result<(Record<'_>, usize), Defect>, LogError> {
-        self.load(offset, RECORD_HEADER_BYTES)?;
-        if let Err(Defect::Short { needed }) = decode(self.at(offset), place) {
-            self.load(offset, needed)?;
-        }
-        Ok(decode(self.at(offset), place))
-    }
-
-    /// Return the bytes from `start` to `end` or to the end of the file.
-    pub fn range(&mut self, start: u64, end: u64) -> Result<&[u8], LogError> {
-        let end = end.min(self.length).max(start);
-        self.load(start, (end - start) as usize)?;
-        let bytes = self.at(start);
-        Ok(&bytes[..bytes.len().min((end - start) as usize)])
-    }
-
-    fn at(&self, offset: u64) -> &[u8] {
-        offset.checked_sub(self.start).and_then(|skip| self.bytes.get(skip as usize..)).unwrap_or_default()
-    }
-
-    /// Load at least `needed` bytes from `offset`, or all bytes up to the end of the file.
-    fn load(&mut self, offset: u64, needed: usize) -> Result<(), LogError> {
-        let end = (offset + needed as u64).min(self.length);
-        if offset >= self.start && end <= self.start + self.bytes.len() as u64 {
-            return Ok(());
-        }
-        let end = end.max(offset + LOG_READ_BLOCK_BYTES as u64).min(self.length);
-        self.start = offset;
-        self.bytes.resize(end.saturating_sub(offset) as usize, 0);
-        let read = self.file.read_at(&mut self.bytes, offset);
-        read.map_err(|error| LogError::io("read", self.path.clone(), error))
     }
 }
 

@@ -5,12 +5,11 @@
 
 use std::sync::Arc;
 
-use super::error::LogError;
 use super::keys::{Cipher, Keys, Purpose, STAMP_BYTES, Stamp, TAG_BYTES, missing};
 use super::record::{SECTOR_BYTES, word64};
 use super::sealing::Sealing;
-use super::state::HardState;
 use crate::limits::LOG_VOTE_BYTES_MAX;
+use crate::log::error::LogError;
 
 /// The offset of the first record in a segment.
 pub(crate) const SEGMENT_HEADER_BYTES: u64 = SECTOR_BYTES as u64;
@@ -26,6 +25,15 @@ const STAMP_OFFSET: usize = TAG_OFFSET - STAMP_BYTES;
 const _: () = assert!(FIXED_BYTES + LOG_VOTE_BYTES_MAX <= STAMP_OFFSET);
 /// The nonce of the header's tag. No record has this position.
 const HEADER_NUMBER: u64 = u64::MAX;
+
+/// The durable state of elections: the current term and the candidate that got this node's vote in it ("" if none).
+///
+/// A space and a note may follow the candidate. The note may change within a term, the candidate may not.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HardState {
+    pub term: u64,
+    pub vote: String,
+}
 
 /// The part of a header that names the key of the segment and proves that the header is unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,8 +65,18 @@ impl SegmentHeader {
         segment_name(self.sequence)
     }
 
+    /// Return the file offset of a stream position in this segment.
+    pub fn offset_of(&self, position: u64) -> u64 {
+        SEGMENT_HEADER_BYTES + position - self.position
+    }
+
+    /// Return the stream position of a file offset in this segment.
+    pub fn position_of(&self, offset: u64) -> u64 {
+        self.position + offset - SEGMENT_HEADER_BYTES
+    }
+
     /// Make this the header of an encrypted segment if the log has keys, and return the working key of the segment.
-    pub(super) fn seal_with(&mut self, sealing: Option<&Sealing>) -> Option<Arc<Cipher>> {
+    pub(crate) fn seal_with(&mut self, sealing: Option<&Sealing>) -> Option<Arc<Cipher>> {
         let Sealing { keys, stamp } = sealing?;
         let mut seal = Seal { stamp: *stamp, tag: [0; TAG_BYTES] };
         self.seal = Some(seal);
@@ -70,7 +88,7 @@ impl SegmentHeader {
     }
 
     /// Return the working key of the segment, or None if it is not encrypted.
-    pub(super) fn cipher(&self, keys: Option<&Keys>, path: &str) -> Result<Option<Arc<Cipher>>, LogError> {
+    pub(crate) fn cipher(&self, keys: Option<&Keys>, path: &str) -> Result<Option<Arc<Cipher>>, LogError> {
         let Some(Seal { stamp, tag }) = &self.seal else { return Ok(None) };
         let keys = keys.ok_or_else(|| missing(stamp, path))?;
         let cipher = keys.cipher(stamp, Purpose::Segment, &self.encode()[16..STAMP_OFFSET], path)?;
@@ -105,15 +123,16 @@ impl SegmentHeader {
 
     /// Decode the first sector. Return `None` if it is blank or incomplete, which means that the segment was never
     /// used.
-    pub fn decode(sector: &[u8]) -> Result<Option<Self>, &'static str> {
+    pub fn decode(sector: &[u8], path: &str) -> Result<Option<Self>, LogError> {
+        let damaged = |what| LogError::damaged(path, 0, what);
         if sector.len() < SECTOR_BYTES || sector.iter().all(|byte| *byte == 0) {
             return Ok(None);
         }
         if &sector[..8] != MAGIC {
-            return Err("this is not the header of a log segment");
+            return Err(damaged("this is not the header of a log segment"));
         }
         if u64::from(crc32fast::hash(&sector[16..])) != word64(sector, 8) {
-            return Err("the checksum of the segment header does not match");
+            return Err(damaged("the checksum of the segment header does not match"));
         }
         let seal = match word64(sector, 16) {
             VERSION => None,
@@ -121,14 +140,14 @@ impl SegmentHeader {
                 stamp: std::array::from_fn(|at| sector[STAMP_OFFSET + at]),
                 tag: std::array::from_fn(|at| sector[TAG_OFFSET + at]),
             }),
-            _ => return Err("the segment was written by another version of the format"),
+            _ => return Err(LogError::UnknownFormat { path: path.to_owned() }),
         };
         let vote_length = word64(sector, 72) as usize;
         if vote_length > LOG_VOTE_BYTES_MAX {
-            return Err("the vote in the segment header is too long");
+            return Err(damaged("the vote in the segment header is too long"));
         }
         let vote = std::str::from_utf8(&sector[FIXED_BYTES..FIXED_BYTES + vote_length])
-            .map_err(|_| "the vote in the segment header is not text")?;
+            .map_err(|_| damaged("the vote in the segment header is not text"))?;
         Ok(Some(Self {
             sequence: word64(sector, 24),
             position: word64(sector, 32),
