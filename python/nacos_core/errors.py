@@ -21,6 +21,13 @@ class StartError(NacosCoreError):
     """The node cannot start. An address may be in use, or a file in the data folder unusable."""
 
 
+class FolderDamaged(StartError):
+    """The identity of a node is damaged or missing, or its log is gone."""
+
+    peers: tuple[str, ...] = ()
+    """The other members, if the log has named them."""
+
+
 class CoreMissing(NacosCoreError, ImportError):
     """This installation is the wheel for any platform, which has no Rust core and therefore no node."""
 

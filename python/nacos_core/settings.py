@@ -237,6 +237,13 @@ class Settings:
         "leader's process ends",
     )
     heartbeat_ms: int = _CLUSTER.option(50, number(1, 30_000), "MS", "interval between heartbeats of the leader")
+    self_heal: bool = _CLUSTER.option(
+        True,
+        options.parse_switch,
+        "on|off",
+        "replace the damaged data of a member by that of the others",
+        more="With `off` the member exits ([damage.md](damage.md))",
+    )
     distro_connection_grace_ms: int = _CLUSTER.option(
         round(limits.DISTRO_CONNECTION_GRACE_SECONDS * 1000),
         number(0, 3_600_000),

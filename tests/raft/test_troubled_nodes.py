@@ -8,10 +8,12 @@ import pytest
 import trio
 
 from nacos_core.consensus.raft.configuration import RemoveMember
+from nacos_core.consensus.raft.follower import Follower
 from nacos_core.errors import DiskFull, MembershipRefused
 from nacos_core.features.config.commands import SetConfigQuota
 from nacos_core.limits import DISTRO_LOAD_SECONDS
 from support.distro_nodes import NAMES, Nodes, play
+from support.slow import slow_after
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -207,8 +209,10 @@ def troubles(nodes: Nodes, name: str) -> list[str]:
     return [each.kind for each in nodes[name]._standing.troubles()]
 
 
-@pytest.mark.parametrize("later_count", [1, 8], ids=["shorter log of the others", "longer log of the others"])
-def test_member_with_writes_that_the_others_lost_refuses_clients_and_keeps_them(later_count: int) -> None:
+def play_two_histories(seed: int) -> None:
+    """The others have a shorter log than the holder for odd seeds, and a longer one for even seeds."""
+    later_count = 1 if seed % 2 else 8
+
     async def story(nodes: Nodes) -> None:
         holder, forgetful, absent = await roles(nodes)
         nodes.kill(absent)
@@ -228,7 +232,7 @@ def test_member_with_writes_that_the_others_lost_refuses_clients_and_keeps_them(
         nodes.machines[holder].start()
         for _ in range(1500):
             await trio.sleep(0.01)
-            assert not nodes[holder].is_ready
+            assert not nodes[holder].is_ready, "it serves its own history"
         assert troubles(nodes, holder) == ["other_history", "no_spare"]
         assert troubles(nodes, absent) == ["other_history", "no_spare"], "the majority is not behind"
         await nodes[absent].config.publish("app", "still works")
@@ -241,7 +245,22 @@ def test_member_with_writes_that_the_others_lost_refuses_clients_and_keeps_them(
         assert (log(nodes, holder).last_index, log(nodes, holder).last_term) == kept
         assert content(nodes, holder) == b"lost 3"
 
-    play(story)
+    play(story, seed=seed)
+
+
+@pytest.mark.sweep(1)
+@pytest.mark.parametrize("seed", slow_after(2, range(1, 9)))
+def test_member_with_writes_that_the_others_lost_refuses_clients_and_keeps_them(seed: int) -> None:
+    play_two_histories(seed)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [1, 2])
+def test_mutant_that_overlooks_another_history_is_detected(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Follower, "is_contradicted", lambda self, message: False)
+    unnoticed = pytest.RaisesExc(AssertionError, match=r"its own history|other_history")
+    with pytest.RaisesGroup(unnoticed, allow_unwrapped=True):
+        play_two_histories(seed)
 
 
 @pytest.mark.parametrize("position", [0, 1], ids=["leader", "follower"])

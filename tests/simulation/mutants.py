@@ -6,6 +6,7 @@ A mutant patches a method of ``raft/``, or the setup of a node, while a test run
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
@@ -72,6 +73,12 @@ def changes(seed: int) -> Simulation:
 def readers(seed: int) -> Simulation:
     """The same clients as in ``many_clients``, but mostly reading."""
     return many_clients(seed, writes_share=0.2, snapshot_log_bytes=1 << 20)
+
+
+def rotting_disks(seed: int) -> Simulation:
+    """Damaged files, between crashes and partitions."""
+    kinds = ("damaged files", "flipped bits", "power cut", "isolation")
+    return Simulation(seed, seconds=12.0, profile=Profile(faults=FaultProfile(pause_seconds=0.3, kinds=kinds)))
 
 
 def churn(seed: int) -> Simulation:
@@ -349,6 +356,18 @@ def trust_old_acknowledgements(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, Leader.handle_append_response, is_current, f"{is_current} and {is_later}")
 
 
+def open_without_witness(patch: pytest.MonkeyPatch) -> None:
+    """Take any log for whole whose end looks like an unfinished write."""
+    open_log = Disk.open_log
+
+    def open_blindly(disk: Disk, *, needs_witness: bool | None = None) -> object:
+        with suppress(ValueError):
+            disk._files.lose("witness")
+        return open_log(disk, needs_witness=False)
+
+    patch.setattr(Disk, "open_log", open_blindly)
+
+
 def read_before_the_no_op(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(ReadIndex, "_may_begin", lambda self: True)
 
@@ -435,6 +454,8 @@ class Mutant:
         return self.patch.__name__
 
 
+FORGETFUL = ("Durable Entries", "Durable Term", "Durable Vote")
+
 MUTANTS = [
     # Elections
     Mutant(forget_the_vote_at_restart, split_votes, ("Durable Vote", "One Vote a Term")),
@@ -445,6 +466,7 @@ MUTANTS = [
     Mutant(raise_the_term_after_winning, elections, ("Elected by a Majority",)),
     Mutant(keep_the_vote_without_the_disk, storm, ("Durable Term", "Durable Vote", "Durable Entries")),
     # Entries and commits
+    Mutant(open_without_witness, rotting_disks, FORGETFUL),
     Mutant(skip_the_check_of_the_term_before, split_votes, ("Log Matching", "State Machine Safety")),
     Mutant(cut_behind_an_old_message, split_votes, ("Log Matching", "Committed Is Durable", "State Machine Safety")),
     Mutant(acknowledge_before_the_sync, storm, ("Committed Is Durable",)),

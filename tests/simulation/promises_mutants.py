@@ -138,6 +138,14 @@ def forward_with_full_disk(patch: pytest.MonkeyPatch) -> None:
     rewrite(patch, Replica._refuse_while_full, "if is_patient and", "if not self.is_leader or is_patient and")
 
 
+def heal_without_majority(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Enrolment.wait_for_majority, "rivals.has_majority(configuration, found)", "True")
+
+
+def never_heal(patch: pytest.MonkeyPatch) -> None:
+    rewrite(patch, Enrolment.wait_for_majority, "rivals.has_majority(configuration, found)", "False")
+
+
 def keep_damaged_snapshot(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(Replica, "snapshot_unreadable", lambda self: None)
 
@@ -234,6 +242,9 @@ MUTANTS = [
     Mutant(vote_with_old_folder, "old-folder-election", ("Leader Completeness",)),
     Mutant(forward_with_full_disk, "full-disk", ("Honest Refusals",)),
     Mutant(keep_damaged_snapshot, "damaged-snapshot", ("Heals",)),
+    Mutant(mutants.open_without_witness, "damaged-folder", (*mutants.FORGETFUL, "Committed Entries Stay")),
+    Mutant(heal_without_majority, "damaged-folder", ("Heals Itself",)),
+    Mutant(never_heal, "damaged-folder", ("Heals Itself", CURRENT)),
     Mutant(trim_log_by_count_only, "many-writes", ("Disk Follows Data",)),
     Mutant(count_only_whole_messages, "large-write", ("No Election While Bytes Flow",)),
     Mutant(give_long_writes_no_time, "slow-write", ("Writes Go On",)),

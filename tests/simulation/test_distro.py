@@ -52,6 +52,7 @@ def test_same_seed_gives_same_trace_in_any_process() -> None:
     assert b"equal again after" in output
 
 
+@pytest.mark.sweep
 def test_tracing_does_not_change_run() -> None:
     traced, untraced = DistroSimulation(5, trace=Trace()).run(), DistroSimulation(5).run()
     assert traced.events_count == untraced.events_count

@@ -89,6 +89,7 @@ def test_instances_of_killed_node_expire_after_grace_period() -> None:
     play(story)
 
 
+@pytest.mark.sweep
 def test_node_without_majority_keeps_all_instances() -> None:
     async def story(nodes: Nodes) -> None:
         await nodes["n1"].naming.register("orders", "10.0.0.1", 80)
@@ -103,6 +104,7 @@ def test_node_without_majority_keeps_all_instances() -> None:
     play(story)
 
 
+@pytest.mark.sweep
 def test_minority_keeps_all_instances_during_partition() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -272,6 +274,7 @@ def test_stopping_node_refuses_registrations_and_pushes_nothing(monkeypatch: pyt
     play(story)
 
 
+@pytest.mark.sweep
 def test_isolated_member_sends_every_second_heartbeat_to_the_majority() -> None:
     async def story(nodes: Nodes) -> None:
         query = "serviceName=orders&ip=10.0.1.1&port=80"

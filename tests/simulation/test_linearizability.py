@@ -15,7 +15,7 @@ from simulation import mutants
 from support.slow import slow_after
 
 if TYPE_CHECKING:
-    from simulation.conftest import Judge
+    from support.porcupine import Judge
 
 CROWDED_SEEDS = range(1, 4)
 

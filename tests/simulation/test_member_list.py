@@ -240,6 +240,7 @@ async def test_members_return_empty_one_after_another(site: Site, listed: str) -
     await site.write("a", "second")
 
 
+@pytest.mark.sweep
 @simulated
 async def test_new_address_in_the_list_replaces_a_dead_member(site: Site) -> None:
     await site.form("abc")

@@ -29,7 +29,7 @@ from support.slow import slow_after
 if TYPE_CHECKING:
     from nacos_core.simulation.nodes.cluster import NodesCluster
     from nacos_core.simulation.world import Report
-    from simulation.conftest import Judge
+    from support.porcupine import Judge
 
 SEEDS = range(1, 5)
 LEADER_FAULTS = (
@@ -188,6 +188,7 @@ class IsolatedLeader:
         return 0.0
 
 
+@pytest.mark.sweep
 def test_node_added_by_isolated_leader_becomes_member(monkeypatch: pytest.MonkeyPatch) -> None:
     """The node has a part of the log and waits for the leader, but no later leader knows it (found by seed 276)."""
     monkeypatch.setattr(world, "NodesFaults", IsolatedLeader)

@@ -15,7 +15,15 @@ from support.distro_nodes import play
 if TYPE_CHECKING:
     from support.distro_nodes import Nodes
 
-FAST_EPISODES = ("broken-link", "pause", "wrong-removal", "old-folder", "failed-command", "late-release")
+FAST_EPISODES = (
+    "damaged-folder",
+    "broken-link",
+    "pause",
+    "wrong-removal",
+    "old-folder",
+    "failed-command",
+    "late-release",
+)
 
 
 def assert_promises_hold(episode: str, seed: int, nodes_count: int) -> None:

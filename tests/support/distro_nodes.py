@@ -114,9 +114,9 @@ class _Disks(trio.abc.Instrument):
                     machine.process.wake_sync()
 
 
-def play(story: Callable[[Nodes], Awaitable[None]], settings: dict[str, str] | None = None) -> None:
+def play(story: Callable[[Nodes], Awaitable[None]], settings: dict[str, str] | None = None, seed: int = 1) -> None:
     """Start three nodes and run ``story`` with them. It must not be called from a trio task."""
-    timeline, disks = TrioTimeline(1), _Disks()
+    timeline, disks = TrioTimeline(seed), _Disks()
 
     async def main() -> None:
         async with trio.open_nursery() as nursery:
@@ -130,4 +130,4 @@ def play(story: Callable[[Nodes], Awaitable[None]], settings: dict[str, str] | N
                     machine.process.node.abandon()
             nursery.cancel_scope.cancel()
 
-    run(main, random.Random(1), disks)
+    run(main, random.Random(seed), disks)

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 def found_cluster(
     log: "Log",
-    node_id: str,
+    identity: "Identity",
     address: str,
     settings: "Settings",
     cluster: "ClusterSettings | None",
@@ -31,10 +31,13 @@ def found_cluster(
 
     The log may already have a term: an earlier first start was killed between its two syncs.
     """
+    if identity.peers:  # a member that heals itself
+        return
     if cluster is not None and cluster.listed:
         check_common_password(settings)
     if cluster is not None and (cluster.listed or cluster.join):
         return
+    node_id = identity.node_id
     member = (
         Member(node_id, address, 0) if cluster is None else Member(node_id, cluster.own.name, cluster.own.peer_port)
     )

@@ -3,8 +3,8 @@
 import logging
 import os
 import random
-from collections.abc import AsyncIterator, Callable
-from contextlib import ExitStack, asynccontextmanager, nullcontext
+from collections.abc import Callable
+from contextlib import ExitStack, nullcontext
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -25,13 +25,14 @@ from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import StartError, StoreDamaged
-from nacos_core.node import operations
+from nacos_core.node import healing, operations
 from nacos_core.node.declarations import Hooks, create_one, open_features
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import make_routes, make_state_machine
 from nacos_core.node.founding import check_incarnation, check_single_node_id, found_cluster
 from nacos_core.node.holdings import count_holdings
-from nacos_core.node.runtime import Runtime, check_runs_on_trio
+from nacos_core.node.runtime import Runtime
+from nacos_core.node.scrubbing import Scrubber
 from nacos_core.node.stopping import drain, hand_over_leadership
 from nacos_core.replication.fatal_entries import load_fatal_entries
 from nacos_core.replication.log_time import LogClock, LogTime
@@ -58,17 +59,18 @@ from nacos_core.settings import Settings, check
 from nacos_core.system.clock import SteppingClock
 from nacos_core.system.data_keys import open_keyring
 from nacos_core.system.hosts import resolve
-from nacos_core.system.identity import check_log_is_there, load_identity, remember
+from nacos_core.system.identity import check_log_is_there, remember
 from nacos_core.system.keys import load_digest_key
 from nacos_core.system.memory import LoadWatch
 from nacos_core.system.stalls import Stalls
 from nacos_core.system.storage import Folder, open_folder
-from nacos_core.system.supervision import Starter, Supervisor, only_error
+from nacos_core.system.supervision import Starter, Supervisor
 
 if TYPE_CHECKING:
     from nacos_core.consensus.distro.forwarding_driver import Forwarding
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.peers.network import Listener
+    from nacos_core.consensus.raft.configuration import Configuration
     from nacos_core.features.encryption.status import EncryptionStatus
 
 CLOSE_SECONDS: Final = 0.8
@@ -76,72 +78,6 @@ CLOSE_SECONDS: Final = 0.8
 
 
 _logger = logging.getLogger("nacos_core")
-
-
-@asynccontextmanager
-async def open_node(
-    *,
-    port: int | None = 0,
-    host: str = "127.0.0.1",
-    data: str | Path | None = None,
-    auth: bool = False,
-    insecure: bool = False,
-    push_merge_ms: int = 100,
-    admin_password: str | None = None,
-    data_key_file: str | Path | None = None,
-) -> AsyncIterator["Node"]:
-    """Run a node inside the block. At its end the node is stopped and all resources are released.
-
-    Args:
-        port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
-        data: data folder. None creates a temporary one, which is removed at the end.
-        data_key_file: encrypts the stored data (docs/encryption.md).
-
-    Raises:
-        SettingsError, StartError, LogError: the node cannot start.
-        LogError: the log failed while the node was running. The block is cancelled.
-    """
-    settings = Settings(
-        host=host,
-        port=port,
-        data=None if data is None else Path(data),
-        auth=auth,
-        insecure=insecure,
-        push_merge_ms=push_merge_ms,
-        admin_password=admin_password,
-        data_key_file=None if data_key_file is None else Path(data_key_file),
-    )
-    async with run_node(settings) as node:
-        yield node
-
-
-@asynccontextmanager
-async def run_node(
-    settings: Settings, *, announce: Callable[["Node"], None] = lambda node: None, runtime: Runtime | None = None
-) -> AsyncIterator["Node"]:
-    """Run a node like ``open_node``. Call ``announce`` when the ports are bound, before the node is ready."""
-    check_runs_on_trio("open_node")
-    node: Node | None = None
-    failure: Exception | None = None
-    with ExitStack() as resources:
-        try:
-            async with trio.open_nursery() as nursery:
-                node = Node(settings, resources, nursery, runtime or Runtime())
-                try:
-                    await node._start(announce)
-                    yield node
-                    await node._hand_over()
-                except Exception as error:
-                    failure = error  # raised below, outside the exception group of the nursery
-                nursery.cancel_scope.cancel()
-        except BaseExceptionGroup as group:
-            raise only_error(group) from None
-        finally:
-            if node is not None:
-                with trio.CancelScope(shield=True):
-                    await node._stop()
-        if failure is not None:
-            raise failure
 
 
 class Node:
@@ -173,10 +109,8 @@ class Node:
         keyring = open_keyring(settings.data_key_file)
         self._storage = runtime.storage or open_folder(settings.data, resources, keyring)
         self._storage.keyring = keyring
-        self._log, log_sync = self._storage.open_log()
+        self._log, log_sync = healing.open_log(self._storage)
         resources.callback(self._log.close)
-        if self._log.recovery_report:
-            _logger.warning("recovery of the log: %s", self._log.recovery_report)
 
         routes = make_routes(features, settings)
         compatibility = Compatibility(settings, routes)
@@ -193,13 +127,15 @@ class Node:
             self._state_machine[LogTime], wall_clock, runtime.find_uptime(), lambda: self._raft.replica.last_stamp_ms
         )
         is_log_empty = not self._log.last_index
-        self.identity = load_identity(self._storage, random_bytes, is_log_empty=is_log_empty, wall_ms=wall_clock())
+        self.identity = healing.open_identity(self._storage, self._log, self._cluster_settings, runtime)
+        self._remembered: Configuration | None = None
+        """The configuration whose cluster id and members the identity has."""
         self._cluster, self._peer_listener = self._make_cluster(resources)
         self._distro = self._make_distro()
         check_log_is_there(self._storage, self.identity, is_log_empty=is_log_empty)
         if is_log_empty:
             address = "" if self._listeners is None else self.address
-            found_cluster(self._log, self.identity.node_id, address, settings, self._cluster_settings, random_bytes)
+            found_cluster(self._log, self.identity, address, settings, self._cluster_settings, random_bytes)
         self._stalls = Stalls(runtime.cpu_seconds, warns=self._cluster is not None)
         self._raft = RaftDriver(
             replica=self._make_replica(),
@@ -410,6 +346,10 @@ class Node:
             await self._cluster.wait_for_vote()
         if isinstance(self._storage, Folder):
             start("reserve", self._storage.renew_reserve)
+            if self._storage.is_lasting:
+                scrubber = Scrubber(self._host, self._remember)
+                self._standing.sources.append(scrubber.troubles)
+                start("scrub", scrubber.run)
         start("budgets", partial(log_excesses, self._hub))
         start(
             "detection",
@@ -422,6 +362,17 @@ class Node:
         await self._standing.settle()
         self._standing.open()
         self._process_events()
+
+    async def _wait_for_majority(self, damage: healing.Damage) -> tuple[str, ...]:
+        """Stand in for a damaged member, in place of ``_start``. Return the other members once it may heal."""
+        assert self._cluster is not None, "only a member heals"
+        assert self._peer_listener is not None, "only a member heals"
+        self._peer_listener.close()  # for the others, this member is down
+        self._standing.sources.append(lambda: [healing.FOLDER_DAMAGED])
+        self._cluster.attach(self._raft, self._process_events)
+        if self._reactor is not None:
+            self._host.keep_running("clients", self._pump)
+        return await self._cluster.wait_for_majority(damage.node_id, damage.cluster_id)
 
     async def _run_raft(self) -> None:
         if self._cluster is not None:
@@ -525,19 +476,23 @@ class Node:
             self._reactor.flush(self._wall_clock())
 
     def _remember_cluster(self) -> None:
-        """Persist the cluster id once the log is durable, and before any message that depends on it is sent.
+        """Persist cluster id and members once the log is durable, and before any message that depends on it is sent.
 
-        A node that has a cluster id but no log has lost data and refuses to start.
+        A node that has a cluster id but no log has lost data, and must not go on under its id.
         """
         state = self._raft.replica.machine.state
         configuration = state.configuration
-        if configuration is None or configuration.cluster_id == self.identity.cluster_id:
+        if configuration is None or configuration is self._remembered:
             return
         if state.configuration_index <= self._log.synced_index:
+            own = configuration.find(self.identity.node_id)
+            peers = configuration.list_others("" if own is None else own.address)
             try:
-                self._remember(cluster_id=configuration.cluster_id)
+                if (configuration.cluster_id, peers) != (self.identity.cluster_id, self.identity.peers):
+                    self._remember(cluster_id=configuration.cluster_id, peers=peers)
+                self._remembered = configuration
             except OSError as error:  # retried after the next sync
-                _logger.warning("cannot store the cluster id yet: %s", error)
+                _logger.warning("cannot store the cluster id and the members yet: %s", error)
 
     def _withdraw(self) -> None:
         """Refuse clients at once, and also after a restart without a leader."""

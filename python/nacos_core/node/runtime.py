@@ -12,6 +12,7 @@ from nacos_core.node.features import FEATURES
 from nacos_core.replication.proposals import Confirm
 from nacos_core.server.feature import Feature
 from nacos_core.server.writes import Step
+from nacos_core.system import damage
 from nacos_core.system.clock import WallClock, process_cpu_seconds, system_uptime, system_wall_clock
 from nacos_core.system.services import Dial, OpenProcess, RandomBytes, ThreadRunner
 from nacos_core.system.uptime import Uptime
@@ -43,6 +44,8 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
 
     storage: "Storage | None" = None
     """None: the folder from the settings."""
+    set_aside: "Callable[[Storage], None]" = damage.set_aside
+    """Removes the log from the storage of a member that heals itself."""
     network: "Network | None" = None
     """Connects this node with its peers; None: TCP."""
     wall_clock: WallClock = system_wall_clock

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import msgspec
 
-from nacos_core._core import Hub, Log, LogError, LogLocked
+from nacos_core._core import Hub, Log, LogCorrupt, LogError, LogLocked
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.snapshots import Snapshot
@@ -36,6 +36,8 @@ class Survivor(msgspec.Struct, frozen=True):
     """Number of last entries of which this member does not know whether a majority had them."""
     shift_ms: int = 0
     """See ``LogTime``."""
+    loss: str = ""
+    """The damage at which the log ends, if later entries are lost."""
 
     @property
     def changed(self) -> datetime | None:
@@ -83,10 +85,9 @@ def read_survivor(folder: Path, keyring: Keyring | None = None) -> Survivor:
     except DECODING_ERRORS as error:
         raise SurvivorRefused(f"{folder / IDENTITY_FILE} is damaged: {error}") from None
     try:
-        stored = Log.stored_keys(folder / LOG_FOLDER)
-        check_keys(folder, stored, keyring)
-        is_encrypted = any(key_id for _, key_id in stored)
-        log = Log.open(str(folder / LOG_FOLDER), keys=keyring.keys if keyring and is_encrypted else None)
+        with suppress(LogCorrupt):  # the survey of the log judges it
+            check_keys(folder, Log.stored_keys(folder / LOG_FOLDER), keyring)
+        log = Log.salvage(folder / LOG_FOLDER, keys=keyring.keys if keyring else None)
     except StartError as error:
         raise SurvivorRefused(str(error)) from None
     except LogLocked:
@@ -127,4 +128,5 @@ def _apply_all(log: Log, identity: Identity) -> Survivor:
         index=frozen.index,
         unconfirmed_count=frozen.index - known_index,
         shift_ms=state[LogTime].shift_ms,
+        loss=log.damage or "",
     )

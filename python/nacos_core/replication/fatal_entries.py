@@ -4,16 +4,19 @@ The entry is still in the log after a restart, so it could stop every member aga
 once more, apart from its neighbours. If that stops the node too, the next start treats it as a failed command.
 """
 
+import logging
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
 from nacos_core._core import __version__
-from nacos_core.errors import DECODING_ERRORS, StartError
+from nacos_core.errors import DECODING_ERRORS
 
 if TYPE_CHECKING:
     from nacos_core.system.storage import Storage
+
+_logger = logging.getLogger(__name__)
 
 FATAL_ENTRIES_FILE: Final = "fatal-entries.json"
 
@@ -49,13 +52,14 @@ class FatalEntries:
 
 
 def load_fatal_entries(storage: "Storage") -> FatalEntries:
-    """Return the record in the storage of a node. Raise ``StartError`` if it cannot be read."""
+    """Return the record in the storage of a node."""
     try:
         record = msgspec.json.decode(storage.read(FATAL_ENTRIES_FILE), type=FatalRecord)
     except FileNotFoundError:
         record = FatalRecord()
     except (OSError, *DECODING_ERRORS) as error:
-        raise StartError(f"cannot read {storage.place / FATAL_ENTRIES_FILE}: {error}. Remove it") from None
+        _logger.warning("ignoring %s, so all entries are tried again: %s", storage.place / FATAL_ENTRIES_FILE, error)
+        record = FatalRecord()
     return FatalEntries(
         record if record.program == __version__ else FatalRecord(__version__),
         lambda changed: storage.replace(FATAL_ENTRIES_FILE, msgspec.json.encode(changed)),

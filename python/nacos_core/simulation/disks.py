@@ -9,6 +9,8 @@ from nacos_core._core import Log, SimulatedDisk
 SEGMENT_BYTES: Final = 16 * 1024
 """Small, so that logs of a few minutes have many segments."""
 CACHE_BYTES: Final = 64 * 1024
+BLOCK_BYTES: Final = 4096
+DAMAGES: Final = ("flipped bit", "zeroed block", "zeroed end", "shortened", "missing", "unreadable")
 SLOW_SYNC_SHARE: Final = 0.002
 SYNC_SECONDS_MAX: Final = 3.0
 """Longer pauses count as a failed disk: see the time limits in healing.py."""
@@ -32,10 +34,19 @@ class Disk:
         self._profile = profile
         self._files = SimulatedDisk(rng.getrandbits(64))
         self._salt = rng.getrandbits(64)
+        self._has_witness = False
 
-    def open_log(self) -> Log:
-        """Open the log. Raise LogError if it is damaged."""
-        return Log.open_simulated(self._files, segment_bytes=SEGMENT_BYTES, cache_bytes=CACHE_BYTES, salt=self._salt)
+    def open_log(self, *, needs_witness: bool | None = None) -> Log:
+        """Open the log. Raise LogError if it is damaged. By default it needs a witness after its first use."""
+        log = Log.open_simulated(
+            self._files,
+            segment_bytes=SEGMENT_BYTES,
+            cache_bytes=CACHE_BYTES,
+            salt=self._salt,
+            needs_witness=self._has_witness if needs_witness is None else needs_witness,
+        )
+        self._has_witness = True
+        return log
 
     @property
     def used_bytes(self) -> int:
@@ -93,10 +104,28 @@ class Disk:
         else:
             self._files.kill_process()
 
-    def damage(self, name_part: str = "") -> str:
-        """Flip a random bit in a file whose name contains ``name_part``. Return its position as text."""
+    def damage(self, name_part: str = "", kind: str = "flipped bit") -> str:
+        """Damage a random file whose name contains ``name_part`` in a way of ``DAMAGES``. Return a description."""
         files = [(name, length) for name, length in self._files.files() if length and name_part in name]
+        if not files:
+            return "no file is left to damage"
         name, length = self._rng.choice(files)
-        byte, bit = self._rng.randrange(length), self._rng.randrange(8)
-        self._files.flip_bit(name, byte, bit)
-        return f"bit {bit} of byte {byte} in {name}"
+        byte = self._rng.randrange(length)
+        match kind:
+            case "flipped bit":
+                self._files.flip_bit(name, byte, self._rng.randrange(8))
+            case "zeroed block":
+                self._files.zero(name, byte - byte % BLOCK_BYTES, byte - byte % BLOCK_BYTES + BLOCK_BYTES)
+            case "zeroed end":
+                self._files.zero(name, byte, length)
+            case "shortened":
+                self._files.shorten(name, byte)
+            case "missing":
+                self._files.lose(name)
+            case _:
+                self._files.make_unreadable(name)
+        return f"{name} at byte {byte}: {kind}"
+
+    def lose_newest_segment(self) -> None:
+        """Let the newest segment vanish. The others look like a whole log."""
+        self._files.lose(max(name for name, _ in self._files.files() if name.startswith("segment")))

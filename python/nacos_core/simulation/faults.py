@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, cast
 
 from nacos_core.simulation.cuts import Link
+from nacos_core.simulation.disks import DAMAGES
 from nacos_core.simulation.interfaces import Cluster, Host
 from nacos_core.simulation.invariants import NOTICE_SECONDS
 from nacos_core.simulation.schedule import Schedule
@@ -52,6 +53,7 @@ class Faults(Schedule[Host]):
             "full disk": (2, self._fill_disk),
             "lost disk": (3, self._lose_disk),
             "flipped bits": (3, self._flip_bits),
+            "damaged files": (4, self._damage_files),
             "old folder": (4, self._copy_folder),
             "new node": (3, self._grow),
             "removed node": (3, self._shrink),
@@ -211,6 +213,19 @@ class Faults(Schedule[Host]):
         host.crash(is_power_cut=self._rng.random() < 0.5)
         for _ in range(self._rng.randrange(1, 4)):
             self._timeline.note(host.node_id, host.disk.damage())
+        self._cluster.restart_later(host, self._seconds(0.1))
+        return True
+
+    def _damage_files(self, host: Host) -> bool:
+        """Damage files in any way. Just after a power cut, the witness could not tell a lost end from a torn one."""
+        if host.process is None or not self._cluster.may_lose(host.node_id):
+            return False
+        self._cluster.lost_ids.add(host.node_id)
+        host.disk.mend()
+        host.process.log.sync_witness()
+        host.crash(is_power_cut=self._rng.random() < 0.5)
+        for _ in range(self._rng.randrange(1, 3)):
+            self._timeline.note(host.node_id, host.disk.damage(kind=self._rng.choice(DAMAGES)))
         self._cluster.restart_later(host, self._seconds(0.1))
         return True
 

@@ -1,35 +1,32 @@
 """Keys of the node, created at the first start and stored in its data folder."""
 
+import logging
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.errors import StartError
 from nacos_core.system.secret import digest_key
 
 if TYPE_CHECKING:
     from nacos_core.system.storage import Storage
+
+_logger = logging.getLogger(__name__)
 
 _DIGEST_KEY_FILE: Final = "digest.key"
 _DIGEST_KEY_BYTES: Final = 16
 
 
 def load_or_create(storage: "Storage", name: str, bytes_count: int, random_bytes: Callable[[int], bytes]) -> bytes:
-    """Load a key from a file, or create it. It is durable when this returns.
-
-    Raises:
-        StartError: the file exists but is not a key of this length.
-    """
+    """Load a key from a file, or create it. It is durable when this returns. No stored data may depend on the key."""
     try:
-        key = storage.read(name)
+        if len(key := storage.read(name)) == bytes_count:
+            return key
+        _logger.warning("%s has a wrong length, and gets a new key", storage.place / name)
     except FileNotFoundError:
-        key = random_bytes(bytes_count)
-        storage.replace(name, key)
-        return key
-    if len(key) != bytes_count:
-        raise StartError(
-            f"{storage.place / name} has {len(key)} bytes instead of {bytes_count}: restore it, or remove it for a new "
-            "key"
-        )
+        pass
+    except OSError as error:
+        _logger.warning("%s cannot be read, and gets a new key: %s", storage.place / name, error.strerror)
+    key = random_bytes(bytes_count)
+    storage.replace(name, key)
     return key
 
 

@@ -66,8 +66,8 @@ class Storage(Protocol):
     def place(self) -> Path:
         """The location, for messages."""
 
-    def open_log(self) -> tuple[Log, LogSync]:
-        """Open or create the log. Raise LogError if it is damaged or in use by another process."""
+    def open_log(self, *, needs_witness: bool = False) -> tuple[Log, LogSync]:
+        """Open or create the log. Raise LogError if it is damaged or in use by another process; see ``Log.open``."""
 
     def read(self, name: str) -> bytes:
         """Return a small file. Raise FileNotFoundError if it is missing, or OSError if it cannot be read."""
@@ -82,7 +82,7 @@ class Storage(Protocol):
         """Append to a file, and create it if necessary. A power failure may undo this. Raise OSError on failure."""
 
     def rename(self, name: str, new_name: str) -> None:
-        """Rename a file, replacing an existing one. Raise OSError on failure."""
+        """Rename a file, replacing an existing one. Its content is durable first. Raise OSError on failure."""
 
     def remove(self, name: str) -> None:
         """Remove a file if it exists. Raise OSError on failure."""
@@ -104,24 +104,25 @@ class Folder:
         """See ``Storage.keyring``."""
         self.place = place
         """See ``Storage.place``."""
-        self._is_lasting = is_lasting
+        self.is_lasting = is_lasting
         missing = [folder for folder in (place, *place.parents) if not folder.exists()]
         try:
             place.mkdir(mode=0o700, parents=True, exist_ok=True)
             for folder in missing:  # otherwise a power failure could remove the folder with its synced log
-                self._sync_folder(folder.parent)
+                self._sync_path(folder.parent)
         except OSError as error:
             raise StartError(f"cannot make the data folder {place}: {error.strerror}") from None
         if is_lasting:
             self._set_reserve()
 
-    def open_log(self) -> tuple[Log, LogSync]:
+    def open_log(self, *, needs_witness: bool = False) -> tuple[Log, LogSync]:
         """See ``Storage.open_log``."""
         keys = None
         if self.keyring is not None:
             keys = self.keyring.keys
             make_durable(self.keyring.file)
-        log = Log.open(str(self.place / LOG_FOLDER), unsafe_no_sync=not self._is_lasting, keys=keys)
+        folder = self.place / LOG_FOLDER
+        log = Log.open(folder, unsafe_no_sync=not self.is_lasting, keys=keys, needs_witness=needs_witness)
         if keys is not None:
             log.change_keys(keys)  # ends the last segment now, even if nothing is written
         return log, DescriptorSync(log)
@@ -145,7 +146,7 @@ class Folder:
         except BaseException:
             beside.unlink(missing_ok=True)
             raise
-        self._sync_folder(self.place)
+        self._sync_path(self.place)
 
     def _set_reserve(self) -> None:
         """Reserve disk space for the next start, or free the reserve if it is needed now.
@@ -160,7 +161,7 @@ class Folder:
 
     async def renew_reserve(self) -> None:
         """Get back the reserve that the start has used, as space becomes free. Return when it is complete."""
-        while self._is_lasting and self._grow_reserve():  # noqa: ASYNC110 - free space has no event
+        while self.is_lasting and self._grow_reserve():  # noqa: ASYNC110 - free space has no event
             await trio.sleep(RESERVE_RENEWAL_SECONDS)
 
     def _grow_reserve(self) -> bool:
@@ -182,8 +183,8 @@ class Folder:
         found = os.statvfs(self.place)
         return found.f_bavail * found.f_frsize
 
-    def _sync_folder(self, folder: Path) -> None:
-        descriptor = os.open(folder, os.O_RDONLY)
+    def _sync_path(self, path: Path) -> None:
+        descriptor = os.open(path, os.O_RDONLY)
         try:
             self._sync(descriptor)
         finally:
@@ -201,6 +202,7 @@ class Folder:
 
     def rename(self, name: str, new_name: str) -> None:
         """See ``Storage.rename``."""
+        self._sync_path(self.place / name)
         (self.place / name).replace(self.place / new_name)
 
     def remove(self, name: str) -> None:
@@ -208,7 +210,7 @@ class Folder:
         (self.place / name).unlink(missing_ok=True)
 
     def _sync(self, descriptor: int) -> None:
-        if self._is_lasting:
+        if self.is_lasting:
             os.fsync(descriptor)
 
 

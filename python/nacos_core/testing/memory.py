@@ -23,7 +23,7 @@ class MemoryStorage(MemoryFiles):
         """See ``Storage.place``."""
         self._log: Log | None = None
 
-    def open_log(self) -> tuple[Log, LogSync]:
+    def open_log(self, *, needs_witness: bool = False) -> tuple[Log, LogSync]:
         """See ``Storage.open_log``."""
         log = self._log = self._log or Log.in_memory()
         return log, DescriptorSync(log)

@@ -10,13 +10,14 @@ from pathlib import Path
 from typing import Final
 
 from nacos_core.errors import NacosCoreError
+from nacos_core.system.damage import DAMAGE_FILE, DAMAGED_FOLDER
 from nacos_core.system.data_keys import make_durable
 from nacos_core.system.identity import IDENTITY_FILE
 from nacos_core.system.storage import LOG_FOLDER
 
 FILES_OF_NODE: Final = (
     *(LOG_FOLDER, "instances.log*", "fatal-entries.json", "digest.key", "clock.json", "audit*.jsonl", "reserve"),
-    *("addresses.json", "memory-limits.json", IDENTITY_FILE, "left-cluster"),
+    *("addresses.json", "memory-limits.json", DAMAGE_FILE, DAMAGED_FOLDER, IDENTITY_FILE, "left-cluster"),
 )
 """Other files, such as backups, stay in place. The identity moves late, because a node refuses it without its log.
 The mark of a pod that has left moves last, so that its next start finishes an interrupted move."""

@@ -33,6 +33,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     replace = "with --data: move the files in DIR into a subfolder first; DIR may be FOLDER"
     parser.add_argument("--replace", action="store_true", help=replace)
     parser.add_argument("--force", action="store_true", help="make a second cluster even if the first one still runs")
+    accept = "with --data: if the log is damaged, use the changes before the damage"
+    parser.add_argument("--accept-loss", action="store_true", help=accept)
     key_options.add(parser)
     parser.add_argument("--json", action="store_true", help="print JSON")
 
@@ -51,6 +53,9 @@ def recover(args: argparse.Namespace) -> int:
             check_folder(args.data)
         keyring = open_keyring(args.data_key_file)
         survivor = read_survivor(args.survivor, keyring)
+        if survivor.loss and not (survivor.index and (args.data is None or args.accept_loss)):
+            remedy = "Give --accept-loss to go on without the later changes" if survivor.index else "Restore a backup"
+            raise NacosCoreError(f"{survivor.loss}. {remedy}, or use the folder of another member")
         if not survivor.index:
             raise NacosCoreError(
                 f"the node of {args.survivor} has never received data: use the folder of another member"
@@ -85,6 +90,8 @@ def recover(args: argparse.Namespace) -> int:
         print_line(
             f"{args.data}: first member of the new cluster {cluster_id}. Run `cluster set-aside` in all other pods"
         )
+    elif cluster_id and survivor.loss and not survivor.others:
+        print_line(f"{args.data}: start the node as before")
     elif cluster_id:
         print_line(
             f"{args.data}: first member of the new cluster {cluster_id}. Start it with --advertise HOST:PORT, and"
@@ -139,7 +146,7 @@ def _serves(address: str) -> bool:
 
 def _warnings(survivor: "Survivor") -> list[str]:
     """Describe the differences between the new cluster and the confirmed changes of the old one."""
-    found = []
+    found = [f"missing: all later changes, because {survivor.loss}"] if survivor.loss else []
     if survivor.was_removed:
         found.append("this member had been removed from its cluster: all later changes are missing")
     if survivor.others:

@@ -58,9 +58,12 @@ async def test_older_identity_file_is_corrected_if_the_clock_does_not_help(
 
 
 @on_machine
-async def test_damaged_node_id_is_named_with_the_right_one(machine: Machine, tmp_path: Path) -> None:
+async def test_damaged_node_id_of_an_earlier_version_is_named_with_the_right_one(
+    machine: Machine, tmp_path: Path
+) -> None:
     await publish(machine, tmp_path, "1")
     identity = json.loads((tmp_path / "node.json").read_text())
+    del identity["checksum"]
     (tmp_path / "node.json").write_text(json.dumps(identity | {"node_id": "damaged"}))
     with pytest.raises(StartError, match=f"names node damaged.*Set node_id in it to {identity['node_id']}"):
         await publish(machine, tmp_path, "2")

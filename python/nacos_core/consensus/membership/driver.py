@@ -111,6 +111,7 @@ class ClusterDriver(Listener):
         new_cluster_id: Callable[[], str],
         supervisor: "Supervisor",
         addresses: AddressKeeper | None = None,
+        former: tuple[ListedMember, ...] = (),
     ) -> None:
         self._addresses = addresses
         self._supervisor = supervisor
@@ -129,6 +130,7 @@ class ClusterDriver(Listener):
             joined=joined,
             new_cluster_id=new_cluster_id,
             change_members=self.change_members,
+            former=former,
         )
         self._raft: RaftDriver | None = None
         self._distro: DistroPeer | None = None
@@ -264,6 +266,10 @@ class ClusterDriver(Listener):
     async def wait_for_vote(self) -> None:
         """Wait until a node that is joining has its vote."""
         await self._enrolment.wait_for_vote()
+
+    async def wait_for_majority(self, node_id: str, cluster_id: str) -> tuple[str, ...]:
+        """Wait until a majority of the cluster of a damaged member runs without it. Return the other members."""
+        return (await self._enrolment.wait_for_majority(node_id, cluster_id)).list_others(self._own.name)
 
     async def drain(self) -> None:
         """Wait up to ``LEAVE_SECONDS`` until all messages queued for members were passed to the network."""
@@ -504,6 +510,7 @@ def make_driver(
         peers=peers,
         guest=make_peers(identity=lambda: PeerIdentity(f"guest-{identity.node_id}", own.name, "", VERSION, ip)),
         addresses=AddressKeeper(peers, storage, wall_clock, run_in_thread),
+        former=() if identity.has_joined else tuple(map(parse_member, identity.peers)),
         has_joined=identity.has_joined,
         joined=joined,
         supervisor=supervisor,

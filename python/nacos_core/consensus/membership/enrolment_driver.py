@@ -9,7 +9,15 @@ import msgspec
 import trio
 
 from nacos_core.consensus.membership import member_list, rivals
-from nacos_core.consensus.membership.formation import Adopt, AskToJoin, Decision, Follow, Wait, decide
+from nacos_core.consensus.membership.formation import (
+    Adopt,
+    AskToJoin,
+    Decision,
+    Follow,
+    Wait,
+    decide,
+    find_former_cluster,
+)
 from nacos_core.consensus.membership.holdings import Holdings
 from nacos_core.consensus.membership.lookout_driver import Lookout
 from nacos_core.consensus.membership.requests import (
@@ -63,6 +71,7 @@ class Enrolment:
         own: address and ports of this node.
         listed: the members of ``--cluster`` in canonical order; empty without this option.
         join: the address given by ``--join``.
+        former: the members of the cluster that this node belonged to before its data was damaged.
         guest: see ``Lookout``.
         has_joined: whether this node is known to be or to have been a member. It then does not ask to join, unless it
             has lost its log.
@@ -84,11 +93,12 @@ class Enrolment:
         joined: Callable[[], None],
         new_cluster_id: Callable[[], str],
         change_members: Callable[[Change], Awaitable[Configuration]],
+        former: tuple[ListedMember, ...] = (),
     ) -> None:
         self._node_id = node_id
         self._own = own
         self._listed = listed
-        contacts = listed or ((join,) if join is not None else ())
+        contacts = tuple(dict.fromkeys((*listed, *([] if join is None else [join]), *former)))
         self._contacts = tuple(member.name for member in contacts)
         self._listed_names = tuple(member.name for member in listed)
         self._peers = peers
@@ -207,6 +217,16 @@ class Enrolment:
         await self.wait_admitted()
         while self._is_joining or (self._lacks_vote() and self._hears_leader()):  # noqa: ASYNC110 - also by silence
             await trio.sleep(_VOTE_POLL_SECONDS)
+
+    async def wait_for_majority(self, node_id: str, cluster_id: str) -> Configuration:
+        """Wait until a majority of the cluster of a damaged member runs without it; see ``find_former_cluster``."""
+        while True:
+            found = await self._lookout.ask_all()
+            if (configuration := find_former_cluster(self._own.name, node_id, cluster_id, found)) is not None:
+                if rivals.has_majority(configuration, found):
+                    return configuration
+                self._lookout.remember(configuration)
+            await trio.sleep(_WATCH_SECONDS)
 
     async def run(self, supervisor: "Supervisor") -> str:
         """Run until cancelled, or until this node must stop because a rival goes on. Return the reason then."""

@@ -105,6 +105,19 @@ def decide(
     return Adopt(Configuration.make(new_cluster_id(), members, min(node.version for node in nodes)))
 
 
+def find_former_cluster(
+    address: str, node_id: str, cluster_id: str, introductions: Mapping[str, Introduction]
+) -> Configuration | None:
+    """Return the newest configuration of the cluster of a damaged member, if that member is still in it.
+
+    ``node_id`` and ``cluster_id`` are empty if the damage has hit them.
+    """
+    known = [(each.configuration_index, each.configuration) for each in introductions.values() if each.configuration]
+    own = [each for each in known if (each[1].cluster_id == cluster_id if cluster_id else each[1].at(address))]
+    newest = max(own, key=lambda each: each[0], default=(0, None))[1]
+    return newest if newest is not None and (newest.find(node_id) or newest.at(address)) else None
+
+
 def _wait_for_copies(one: Introduction, other: Introduction) -> Wait:
     return Wait(
         f"{one.address} and {other.address} are both node {one.node_id}: list each node once, and move copies of a "

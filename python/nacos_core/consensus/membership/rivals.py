@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from nacos_core.consensus.membership.formation import Wait
 from nacos_core.consensus.membership.holdings import Worth, describe
 from nacos_core.consensus.membership.requests import Introduction
+from nacos_core.consensus.raft.configuration import Configuration
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +97,7 @@ def _list_each_other(own: Introduction, name: str, contacts: Sequence[str], foun
     """
     other = found[name]
     is_listed = own.address in (each.partition("@")[0] for each in other.listed.split(","))
-    return name in contacts and is_listed and _has_majority(other, found)
+    return name in contacts and is_listed and has_majority(other.configuration, found)
 
 
 def _compare_data(own: Introduction, other: Introduction, found: Mapping[str, Introduction]) -> int:
@@ -141,11 +142,11 @@ def _is_rival(own: Introduction, other: Introduction, *, is_meant: bool) -> bool
     return other.node_id == own.node_id or (_is_single(own) and newest_index > own.configuration_index)
 
 
-def _has_majority(node: Introduction, found: Mapping[str, Introduction]) -> bool:
-    """Return whether a majority of the voters of this node's cluster answers."""
-    if node.configuration is None:
+def has_majority(configuration: Configuration | None, found: Mapping[str, Introduction]) -> bool:
+    """Return whether a majority of the voters of a cluster answers, each with its data."""
+    if configuration is None:
         return False
-    cluster_id, voters = node.configuration.cluster_id, node.configuration.voters
+    cluster_id, voters = configuration.cluster_id, configuration.voters
     members = (each for each in found.values() if each.configuration and each.configuration.cluster_id == cluster_id)
     return 2 * len({each.node_id for each in members}.intersection(voters)) > len(voters)
 

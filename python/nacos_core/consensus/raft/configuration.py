@@ -102,6 +102,11 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         """Return the member with this id."""
         return next((member for member in self.members if member.node_id == node_id), None)
 
+    def list_others(self, own_address: str) -> tuple[str, ...]:
+        """Return the members at other addresses, in the format of ``--cluster``."""
+        others = (each for each in self.members if each.address != own_address and each.peer_port)
+        return tuple(f"{each.address}@{each.peer_port}" for each in others)
+
     def has_at(self, node_id: str, address: str, peer_port: int) -> bool:
         """Return whether this node is a member and its peers know this address and port."""
         member = self.find(node_id)

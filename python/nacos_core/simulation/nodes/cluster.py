@@ -120,7 +120,8 @@ class NodesCluster(Members[Process]):
     def on_failed(self, machine: Machine, error: Exception) -> None:
         """Implement ``Owner.on_failed``: replace a lost disk, and restart after a failed write."""
         self.timeline.note(machine.node_id, f"stops: {error}")
-        self.failures.append(f"{machine.node_id} has stopped: {error}")
+        if not machine.has_set_aside:
+            self.failures.append(f"{machine.node_id} has stopped: {error}")
         if machine.process is not None:
             machine.crash(is_power_cut=True)
             self.restart_later(machine, REPAIR_SECONDS)

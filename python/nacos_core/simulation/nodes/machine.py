@@ -81,6 +81,9 @@ class Machine:
         self.process: Process | None = None
         self.is_damaged = False
         """The disk is lost, and the machine never starts again."""
+        self.heals_itself = False
+        """False: a damaged node exits, and the operator replaces it."""
+        self.has_set_aside = False
         self.is_starting = False
         self.wall_offset_ms = 0
         self.incarnation = 0
@@ -224,6 +227,7 @@ class Machine:
             cluster=self.cluster,
             join=self._join,
             cluster_secret=SECRET,
+            self_heal=self.heals_itself,
             config_quota=self._profile.has_quotas,
             snapshot_log_bytes=self._profile.snapshot_log_bytes,
             trailing_entries_count=self._profile.trailing_entries_count,
@@ -233,6 +237,7 @@ class Machine:
     def _runtime(self, show: "Callable[[StateMachine], StateMachine]") -> Runtime:
         return Runtime(
             storage=self._storage,
+            set_aside=self._set_aside,
             network=SimulatedNetwork(self.wiring, self.node_id),
             wall_clock=self.wall_ms,
             random_bytes=self.rng.randbytes,
@@ -241,6 +246,11 @@ class Machine:
             is_strict=True,
             shown=show,
         )
+
+    def _set_aside(self, storage: object) -> None:
+        """End the start. A machine has one node id, so the owner continues with an empty one."""
+        self.has_set_aside = True
+        raise OSError("an empty machine takes over")
 
     async def _run_in_thread(
         self, call: Callable[[*Arguments], Result], /, *arguments: *Arguments, abandon_on_cancel: bool = False

@@ -61,9 +61,9 @@ class SimulatedStorage(MemoryFiles):
         self.disk = disk
         self._failed = failed
 
-    def open_log(self) -> tuple[Log, LogSync]:
+    def open_log(self, *, needs_witness: bool = False) -> tuple[Log, LogSync]:
         """Implement ``Storage.open_log``."""
-        self.log = self.disk.open_log()
+        self.log = self.disk.open_log(needs_witness=needs_witness)
         self.sync = SimulatedSync(self.log, self.disk, self._failed)
         return self.log, self.sync
 

@@ -17,7 +17,7 @@ from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.limits import DISTRO_LOAD_SECONDS
 from nacos_core.replication.commands import Command, RawOutcome
 from nacos_core.simulation import cuts
-from nacos_core.simulation.disks import SEGMENT_BYTES
+from nacos_core.simulation.disks import DAMAGES, SEGMENT_BYTES
 from nacos_core.simulation.invariants import NOTICE_SECONDS, Violation
 from nacos_core.simulation.node import NodeProfile
 from nacos_core.simulation.nodes.applications import open_application
@@ -362,6 +362,43 @@ async def damage_snapshot(day: Day) -> None:
     await day.expect_ready(day.cluster.wipe(day.follower()))
 
 
+async def damage_folder(day: Day) -> None:
+    """Damage one of the members that have the last writes, and start it first, together with those that lack them.
+
+    It must neither help to elect one of these nor give up its files. It heals itself when the others return.
+    """
+    cluster, leader = day.cluster, day.leader()
+    others = day.others(leader)
+    behind, (host, *holders) = others[: len(others) // 2], others[len(others) // 2 :]
+    for each in behind:
+        day.kill(each)
+    for number in range(day.rng.randrange(1, 4)):
+        await day.expect_published(f"last{number}", KIB)
+    day.users.avoided_ids = set(cluster.hosts)
+    await trio.sleep(0.2)
+    day.process_of(host).log.sync_witness()
+    for each in (leader, host, *holders):
+        day.kill(each)
+    cluster.lost_ids.add(host.node_id)
+    host.heals_itself = True
+    if day.rng.random() < 0.5:
+        host.disk.lose_newest_segment()
+    else:
+        day.note(host.disk.damage(kind=day.rng.choice(DAMAGES)))
+    for each in (host, *behind):
+        cluster.restart(each)
+    await trio.sleep(day.rng.uniform(3, 8))
+    if host.is_damaged:
+        raise Violation("Heals Itself", f"{host.node_id} has exited or given up its files without a majority")
+    for each in (leader, *holders):
+        cluster.restart(each)
+
+    def is_healed() -> bool:
+        return (host.has_set_aside or host.process is not None) and not cluster.tasks
+
+    await day.expect("Heals Itself", f"{host.node_id} has its data and its vote", RECOVERY_SECONDS, is_healed)
+
+
 async def overwrite_often(day: Day) -> None:
     """Overwrite one persistent instance again and again. The data does not grow, so the folders must not either."""
     fields = {"serviceName": "database", "ip": "10.4.0.1", "port": "80", "ephemeral": "false"}
@@ -556,4 +593,5 @@ EPISODES: Final = {
     "cached-names": Episode(restarts.restart_with_cached_names),
     "late-link": Episode(restarts.restart_with_late_link),
     "moved-together": Episode(restarts.move_together),
+    "damaged-folder": Episode(damage_folder),
 }
