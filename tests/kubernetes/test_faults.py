@@ -1,6 +1,7 @@
 """Silent members, lost volumes, too much data, a wrong clock and costly requests, in real pods."""
 
 import json
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
@@ -188,3 +189,39 @@ def test_costly_requests_disturb_no_application(release):
     print(observed)
     assert (observed.failures, observed.short_lists) == ([], [])
     assert (leader(release), restarts(release)) == (first, [0, 0, 0])
+
+
+def test_pod_with_a_damaged_volume_heals_itself(release):
+    release.install()
+    release.tool(0, "config", "set", "kept", "before the damage")
+    before = release.pod_ids()
+    release.type("kubectl exec nacos-core-1 -- sh -c 'truncate --size 600 data/log/segment-*'")
+    release.type("kubectl delete pod --wait=false nacos-core-1")
+    release.wait(lambda: release.pod_ids() - before, "a new pod")
+    release.settle()
+    assert "segment-" in release.type("kubectl exec nacos-core-1 -- ls data/damaged/log")
+    assert release.tool(1, "config", "get", "kept").strip() == "before the damage"
+    members = json.loads(release.tool(1, "cluster", "list", "--json"))["members"]
+    assert ([member["extendInfo"]["part"] for member in members], restarts(release)) == (["voter"] * 3, [0] * 3)
+
+
+def test_upgrade_is_refused_while_a_pod_is_down(release):
+    release.install()
+    upgrade = f"helm upgrade nacos-core {CHART} --reuse-values --set settings.self-heal"
+    release.type(f"{upgrade}=off")
+    release.settle()
+    release.type("kubectl exec nacos-core-0 -- sh -c 'truncate --size 600 data/log/segment-*'")
+    release.type("kubectl delete pod --wait=false nacos-core-0")
+    release.wait(lambda: "set-aside" in release.attempt("kubectl logs nacos-core-0").stdout, "a pod that exits")
+
+    before = release.pod_ids()
+    refused = release.attempt(f"{upgrade}=on")
+    assert refused.returncode != 0
+    assert "repair nacos-core-0 first" in refused.stderr
+    release.tool(2, "config", "set", "kept", "the other two still write")
+    assert release.pod_ids() == before
+
+    (force,) = re.findall(r"--set forceRevision=\d+", refused.stderr)
+    release.type(f"{upgrade}=on {force}")
+    release.settle()
+    assert release.tool(0, "config", "get", "kept").strip() == "the other two still write"
