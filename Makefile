@@ -100,7 +100,6 @@ PLAIN := -m "not (slow or external or upgrade)" --ignore=tests/sdk --ignore=test
 # How much of each sweep over routes, seeds, platforms or repetitions runs: `part` or `whole`.
 SWEEPS ?= part
 check test: export NACOS_TEST_SWEEPS = $(SWEEPS)
-test-all: SWEEPS = whole
 FAST := tests/unit tests/property tests/raft
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
@@ -110,16 +109,21 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
 	exit $$status
 
-.PHONY: check test test-external test-nacos test-kubernetes test-windows test-upgrade
-.PHONY: test-all chaos previous-version macos-check rust-tests races fuzz python-tests
+.PHONY: check test test-external test-nacos test-kubernetes test-durability test-windows test-upgrade
+.PHONY: test-ci test-all chaos previous-version macos-check rust-tests races fuzz python-tests
 
 ## check: linters, type checks and tests without servers
 check: verify
 	$(PYTEST) $(PLAIN) $(FAST)
 
 ## test: the Rust tests, and the Python tests that need no other program; SWEEPS=whole runs all of each sweep
+TESTS ?= $(PLAIN)
 test: test-build
-	@$(call test_both,,$(PLAIN))
+	@$(call test_both,,$(TESTS))
+
+## test-ci: `test` with whole sweeps, `test-external` and `test-upgrade` in one run, which keeps all workers busy
+test-ci: previous-version
+	$(OTHER_MAKE) test SWEEPS=whole TESTS='-m "not slow"'
 
 ## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run` installs them
 test-external: test-build .venv/.tests
@@ -134,6 +138,10 @@ test-nacos: test-build .venv/.test-tools
 test-kubernetes: test-build .venv/.test-tools
 	$(BIN)/python -m pytest tests/kubernetes --verbose -raP $(ARGS)
 
+## test-durability: power losses, damaged folders and a history for Porcupine, with real processes; needs root and Go
+test-durability: test-build .venv/.test-tools
+	NACOS_TEST_DURABILITY=long $(BIN)/python -m pytest tests/durability --numprocesses=2 --verbose -raP $(ARGS)
+
 ## test-windows: the client and the commands with CPython for Windows, against a node of this machine; needs wine, micromamba
 test-windows:
 	@for tool in wine micromamba; do command -v $$tool >/dev/null \
@@ -145,9 +153,9 @@ test-windows:
 RELEASE_0_1 := $(TARGET)/release-ec5e1eb
 RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
 RELEASE_0_3 := $(TARGET)/release-48fd8a68
-test-upgrade test-all python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
-test-upgrade test-all python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
-test-upgrade test-all python-tests: export NACOS_CORE_RELEASED_0_3 ?= $(RELEASE_0_3)/bin/python
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_3 ?= $(RELEASE_0_3)/bin/python
 
 previous-version: $(RELEASE_0_3)/installed $(RELEASE_0_2)/installed $(RELEASE_0_1)/installed
 
@@ -165,7 +173,7 @@ test-upgrade: test-build .venv/.tests previous-version
 	$(PYTEST) -m "upgrade and not slow"
 
 ## test-all: linters and all tests; the slow ones cover old SDKs and releases, frameworks, packages, mutants, the whole API
-test-all: verify test test-external test-upgrade
+test-all: verify test-ci
 	@$(call test_both,--ignored mutants,-m slow)
 
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go

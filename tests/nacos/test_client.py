@@ -66,6 +66,7 @@ def test_own_publications_are_read_at_once(client: Any) -> None:
     assert client.config.get("a") is None
 
 
+@pytest.mark.sweep(1)
 def test_own_instances_are_selected_at_once(client: Any) -> None:
     client.naming.register("web", "127.0.0.1", 1)
     assert client.naming.select_one("web").port == 1
@@ -145,7 +146,7 @@ def test_subscription_and_watch_follow_another_client(nacos: Nacos, client: Any)
         wait_for(services, lambda service: not service.hosts)
 
 
-@pytest.mark.sweep(2)
+@pytest.mark.sweep(1)
 @pytest.mark.live
 @pytest.mark.parametrize(
     ("command", "shown"),

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from nacos_core.tools import config_apply
 from support.folders import delete_config
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-    import pytest
 
     from support.nacos_target import Nacos
 
@@ -29,6 +29,7 @@ def read_all(nacos: Nacos, namespace: str) -> dict[str, str]:
     return {key["dataId"]: nacos.call("GET", "v3/admin/cs/config", **key)["content"] for key in keys}
 
 
+@pytest.mark.sweep(1)
 def test_nacos_is_changed_one_by_one(nacos: Nacos, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     folder, new = tmp_path / "folder", nacos.unique("dev")
     configs = folder / "namespaces" / nacos.namespace / "configs"

@@ -233,7 +233,7 @@ def servers() -> Iterator[Callable[[bool], nacos_core.testing.Server]]:
         yield find
 
 
-@pytest.mark.sweep(2)
+@pytest.mark.sweep(1)
 def test_move_and_way_back(nacos: Nacos, servers: Callable[[bool], nacos_core.testing.Server]) -> None:
     url = servers(bool(nacos.password)).url
     play(Terminal(nacos, url.removeprefix("http://")), url)

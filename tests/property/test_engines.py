@@ -4,6 +4,7 @@ error.
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -30,6 +31,7 @@ def grpc_bytes(sent: list[tuple[str, bytes]]) -> tuple[GrpcClient, bytes]:
     return client, client.sent()
 
 
+@pytest.mark.sweep
 @given(requests, cuts)
 def test_http_responses_do_not_depend_on_splitting(sent: list[bytes], positions: list[int]) -> None:
     data = b"".join(sent)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -42,6 +43,7 @@ def read(parts: list[bytes], bytes_max: int = 10_000) -> tuple[list[Any], str]:
     return found, ""
 
 
+@pytest.mark.sweep
 @given(st.lists(frames, max_size=20), cuts)
 def test_frames_do_not_depend_on_splitting(sent: list[Any], positions: list[int]) -> None:
     data = b"".join(map(encode, sent))

@@ -55,6 +55,7 @@ def test_this_run_uses_the_plugin(pytestconfig: pytest.Config) -> None:
     assert pytestconfig.pluginmanager.has_plugin("support.skips")
 
 
+@pytest.mark.sweep(1)
 @WORKERS
 def test_run_ends_with_the_skipped_groups(tmp_path: Path, options: tuple[str, ...]) -> None:
     done = run(tmp_path, options, ci="")
@@ -70,6 +71,7 @@ def test_run_ends_with_the_skipped_groups(tmp_path: Path, options: tuple[str, ..
     ]
 
 
+@pytest.mark.sweep(1)
 @WORKERS
 def test_every_skip_fails_in_ci(tmp_path: Path, options: tuple[str, ...]) -> None:
     done = run(tmp_path, options, ci="true")

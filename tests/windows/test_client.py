@@ -47,6 +47,7 @@ def connect_to(address: str, **options: Any) -> nacos_core.BlockingClient:
     return nacos_core.connect(address, grpc_port_offset=0, **options)
 
 
+@pytest.mark.sweep
 def test_blocking_client_reads_watches_and_locks(client: nacos_core.BlockingClient) -> None:
     with client.config.watch("a.yaml") as changes:
         assert changes.next(PATIENCE_S) is None
@@ -212,6 +213,7 @@ except KeyboardInterrupt:
 """
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("source", [WAITING, WAITING_IN_ASYNCIO], ids=["blocking", "asyncio"])
 def test_ctrl_c_ends_a_waiting_call(
     client: nacos_core.BlockingClient, start: Callable[..., Program], source: str

@@ -406,6 +406,7 @@ def token_key(node: NodeProcess) -> bytes:
     return key
 
 
+@pytest.mark.sweep
 def test_expired_and_unusual_tokens_are_refused(start_node: StartNode) -> None:
     """The tokens are signed with the key from the data folder, so only their claims and algorithms are wrong."""
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD})

@@ -57,6 +57,7 @@ def test_leader_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluster, cou
     check_consistency(cluster, writers)
 
 
+@pytest.mark.sweep
 def test_follower_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -88,6 +89,7 @@ def test_simultaneous_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluste
     check_consistency(cluster, writers)
 
 
+@pytest.mark.sweep
 def test_halted_leader_acknowledges_no_lost_write(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -114,6 +116,7 @@ def test_halted_leader_acknowledges_no_lost_write(cluster_of: MakeCluster) -> No
     check_consistency(cluster, writers)
 
 
+@pytest.mark.sweep
 def test_rolling_restart_hands_over_leadership(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()

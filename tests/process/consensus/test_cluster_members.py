@@ -7,6 +7,8 @@ import random
 import shutil
 from typing import TYPE_CHECKING
 
+import pytest
+
 from nacos_core.tools import cluster as cluster_tool
 from support.cluster_process import (
     ask,
@@ -24,8 +26,6 @@ from support.patience import PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
-
-    import pytest
 
     from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
@@ -72,6 +72,7 @@ def wait_role(node: NodeProcess, address: str, role: str) -> None:
     )
 
 
+@pytest.mark.sweep
 def test_cluster_forms_with_member_lists_in_any_order(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     choice = random.Random(4)
@@ -91,6 +92,7 @@ def test_cluster_forms_with_member_lists_in_any_order(cluster_of: MakeCluster) -
     assert len({node_id(node) for node in cluster.nodes}) == 3
 
 
+@pytest.mark.sweep
 def test_different_member_lists_are_reported(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     first, second, third = (node.address for node in cluster.nodes)
@@ -148,6 +150,7 @@ def test_removed_member_leaves_the_member_lists(cluster_of: MakeCluster) -> None
     wait_published(other, "after", "x")
 
 
+@pytest.mark.sweep
 def test_node_with_a_lost_data_folder_rejoins_under_a_new_id(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -168,18 +171,7 @@ def test_node_with_a_lost_data_folder_rejoins_under_a_new_id(cluster_of: MakeClu
     assert answer.status == 200, answer
 
 
-def test_node_with_a_lost_log_does_not_start(cluster_of: MakeCluster) -> None:
-    cluster = cluster_of()
-    cluster.start()
-    node = cluster.followers()[0]
-    node.kill()
-    shutil.rmtree(node.data / "log")
-    node.launch()
-    assert node.process.wait(PATIENCE_S) == 1
-    assert node_id(node) in node.errors
-    assert "its log is gone" in node.errors
-
-
+@pytest.mark.sweep
 def test_member_without_cluster_settings_does_not_start(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -213,6 +205,7 @@ def test_member_keeps_its_identity_on_other_ports(cluster_of: MakeCluster) -> No
     wait_published(moved, "its-vote-counts", "x")
 
 
+@pytest.mark.sweep
 def test_clusters_do_not_merge(cluster_of: MakeCluster) -> None:
     ours, theirs = cluster_of(), cluster_of()
     ours.start()

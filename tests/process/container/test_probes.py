@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from nacos_core.container import health
 from support.cluster_process import ask, wait_until
 from support.node_process import NodeProcess
@@ -14,9 +16,8 @@ from wire.client import call_http
 if TYPE_CHECKING:
     from pathlib import Path
 
-    import pytest
 
-
+@pytest.mark.sweep
 def test_waiting_member_is_alive_and_names_the_reason(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     ports = free_ports(2)
     members = ",".join(f"127.0.0.1:{port}" for port in ports)

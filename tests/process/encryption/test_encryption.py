@@ -109,6 +109,7 @@ def test_existing_node_turns_it_on_and_rotates(start_node: StartNode, key_file: 
     assert "Traceback" not in node.errors
 
 
+@pytest.mark.sweep
 def test_wrong_or_missing_key_changes_nothing(start_node: StartNode, key_file: Path, tmp_path: Path) -> None:
     node = start_node("--data-key-file", str(key_file))
     wait_published(node, "db", SECRET)
@@ -206,6 +207,7 @@ def test_released_version_refuses_an_encrypted_folder_unharmed(key_file: Path, t
     assert files(node.data) | {lock: b""} == before | {lock: b""}
 
 
+@pytest.mark.sweep
 def test_rotation_is_incomplete_until_every_member_has_the_file(
     cluster_of: Callable[..., ClusterProcess], key_file: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -6,6 +6,8 @@ import json
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import pytest
+
 from support.forks import run_command
 from support.node_process import clean_environment
 from support.patience import PATIENCE_S
@@ -20,6 +22,7 @@ def key(*arguments: object, stdin: str = "") -> subprocess.CompletedProcess[str]
     return run_command(["key", *map(str, arguments)], Path.cwd(), clean_environment(), stdin)
 
 
+@pytest.mark.sweep
 def test_status_waits_for_the_expected_key(start_node: StartNode, tmp_path: Path) -> None:
     mounted, copy = tmp_path / "mounted.key", tmp_path / "copy.key"
     first = key("new", "-").stdout

@@ -61,6 +61,7 @@ def test_idle_node_uses_little_memory(start_node: StartNode) -> None:
     assert used < IDLE_BYTES_MAX
 
 
+@pytest.mark.sweep
 def test_idle_connection_uses_little_memory(start_node: StartNode) -> None:
     """Each connection is set up like that of an SDK, with one subscription and one listener."""
     node = start_node(command=COMMAND)

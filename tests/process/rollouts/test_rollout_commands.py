@@ -101,6 +101,7 @@ def server() -> Iterator[nacos_core.testing.Server]:
         yield running
 
 
+@pytest.mark.sweep
 def test_person_continues_pauses_and_aborts(server: nacos_core.testing.Server, capsys: pytest.CaptureFixture) -> None:
     def run(*arguments: str) -> tuple[int, str]:
         return rollout.main([*arguments, "--server", server.url, "--timeout", "60"]), "".join(capsys.readouterr())
@@ -163,6 +164,7 @@ def test_start_is_checked_like_a_publication(
     assert send(accounts, "GET", "cs/rollout/list", dataId=name).json["data"] == []
 
 
+@pytest.mark.sweep
 def test_rights_audit_and_encrypted_content(accounts: Accounts) -> None:
     writer, reader = accounts.add("writer", public="rw"), accounts.add("reader", public="r")
     stranger = accounts.add("stranger", other="rw")

@@ -326,6 +326,7 @@ def test_registration_lasts_until_ctrl_c(tool: Tool) -> None:
     assert interrupt(watch) == (0, "")
 
 
+@pytest.mark.sweep
 def test_naming_watch_prints_added_and_removed_services(tool: Tool) -> None:
     watch = tool.start("naming", "watch", "order*", "--json")
     everything = tool.start("naming", "watch")

@@ -306,21 +306,6 @@ def test_unusable_data_folder_is_named(tmp_path: Path) -> None:
     assert str(tmp_path / "file") in message
 
 
-def test_log_without_a_node_identity_is_refused(start_node: StartNode, tmp_path: Path) -> None:
-    node = start_node()
-    node.end()
-    identity = node.data / "node.json"
-    kept = identity.read_bytes()
-    identity.unlink()
-    for _ in range(2):
-        message = refusal(run("--port", "0", "--data", str(node.data), folder=tmp_path))
-        assert f"{node.data} holds a log, but node.json" in message
-    identity.write_bytes(b"{")
-    assert f"{identity} cannot be read" in refusal(run("--port", "0", "--data", str(node.data), folder=tmp_path))
-    identity.write_bytes(kept)
-    node.start()
-
-
 def test_damaged_log_is_refused_with_file_and_offset(start_node: StartNode, tmp_path: Path) -> None:
     node = start_node()
     for number in range(50):

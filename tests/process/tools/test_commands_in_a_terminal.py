@@ -8,6 +8,8 @@ import pty
 import subprocess
 from typing import TYPE_CHECKING
 
+import pytest
+
 from process.tools.test_client_commands import COMMAND, Tool
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
@@ -43,6 +45,7 @@ def run_in_terminal(tool: Tool, *arguments: str, typed: bytes = b"", prompt: byt
     return shown.decode().replace("\r\n", "\n")
 
 
+@pytest.mark.sweep
 def test_terminals_get_sentences_and_scripts_get_values(start_thread, tmp_path: Path) -> None:
     tool = Tool(start_thread(), tmp_path)
     md5 = hashlib.md5(b"hello").hexdigest()

@@ -128,6 +128,7 @@ def test_dev_stops_when_its_input_is_closed(dev: Callable[..., Dev]) -> None:
     assert node.process.wait(PATIENCE_S) == 0
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("how", ["pipe", "no input"])
 def test_dev_stops_when_its_parent_is_killed(tmp_path: Path, how: str) -> None:
     stdin = "subprocess.PIPE" if how == "pipe" else "subprocess.DEVNULL"
@@ -218,6 +219,7 @@ def test_dev_follows_its_seed_folder(dev: Callable[..., Dev], tmp_path: Path) ->
     assert node.lines[1:] == [*("published app.yaml", "removed app.yaml", "deregistered 10.0.0.7:8080 from orders")]
 
 
+@pytest.mark.sweep
 def test_dev_continues_when_its_output_is_not_read(dev: Callable[..., Dev], tmp_path: Path) -> None:
     folder = tmp_path / "seed" / "configs"
     folder.mkdir(parents=True)
@@ -358,6 +360,7 @@ def test_control_lists_its_operations(controlled: Dev) -> None:
     assert control(controlled, "GET", "", headers={"Host": "[::1]:8848"})
 
 
+@pytest.mark.sweep
 def test_dev_that_follows_a_folder_uses_little_processor_time(dev: Callable[..., Dev], tmp_path: Path) -> None:
     folder = tmp_path / "seed" / "configs"
     folder.mkdir(parents=True)

@@ -102,6 +102,7 @@ def test_one_file_serves_namespaces_once_their_secrets_exist(new: Team) -> None:
     assert (new.read("prod")["pool"], new.is_in_step()) == (50, True)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("options", [(), ("--one-by-one",)])
 def test_values_and_templates_change_together(team: Team, options: tuple[str, ...]) -> None:
     team.write(

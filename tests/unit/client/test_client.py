@@ -271,6 +271,7 @@ def test_select_one_uses_weights_of_usable_instances(node: NodeThread) -> None:
 # --- cache
 
 
+@pytest.mark.sweep(1)
 def test_cache_is_used_while_no_server_answers(backend: str, node: NodeThread, tmp_path: Path) -> None:
     cache = tmp_path / "cache"
 

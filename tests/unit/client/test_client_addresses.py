@@ -144,6 +144,7 @@ def test_login_in_an_address_is_reported_without_its_text(login: str, caplog: py
     assert caplog.messages == ["ignoring the login in the address of a: give name and password separately"]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("prefix", ["/registry", ""])
 def test_commands_work_through_an_http_proxy(server: Server, command: Command, tmp_path: Path, prefix: str) -> None:
     with http_proxy(server, prefix) as port:

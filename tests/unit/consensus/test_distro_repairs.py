@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import msgspec
+import pytest
 
 from nacos_core import limits
 from nacos_core.consensus.distro.events import Received
@@ -27,8 +28,6 @@ from support.distro_cluster import Cluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-    import pytest
 
 VERIFY = limits.DISTRO_VERIFY_SECONDS
 
@@ -57,6 +56,7 @@ def repairs(cluster: Cluster, node: str, owner: str) -> tuple[int, int]:
     return view.repairs, view.repaired_records
 
 
+@pytest.mark.sweep
 def test_equal_nodes_exchange_only_summaries() -> None:
     cluster = full_cluster()
     before = len(cluster.sent)
@@ -202,6 +202,7 @@ def test_many_differences_are_compared_in_parts(monkeypatch: pytest.MonkeyPatch)
     assert repairs(cluster, "b", "a") == (1, 50)
 
 
+@pytest.mark.sweep
 def test_large_records_are_compared_in_smaller_parts() -> None:
     cluster = Cluster(3)
     cluster.run(4.3)

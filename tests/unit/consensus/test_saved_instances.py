@@ -7,6 +7,7 @@ from functools import partial
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
+import pytest
 import trio
 import trio.testing
 
@@ -23,8 +24,6 @@ from nacos_core.system.storage import Folder
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
     from pathlib import Path
-
-    import pytest
 
 KEY = ("public", "DEFAULT_GROUP", "orders")
 GRACE_SECONDS = limits.DISTRO_ADDRESS_GRACE_SECONDS
@@ -174,6 +173,7 @@ def test_damaged_file_is_reported_and_ignored(tmp_path: Path, caplog: pytest.Log
     run_in_virtual_time(main)
 
 
+@pytest.mark.sweep
 def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.consensus.distro.saved_instances.SAVED_INSTANCES_BYTES_MIN", 4_000)
     monkeypatch.setattr("nacos_core.consensus.distro.saved_instances.SAVED_INSTANCES_PAGE_BYTES", 500)

@@ -196,6 +196,7 @@ def test_migrate_never_overwrites_changes_on_the_target(node: Node, old: Side, n
     assert new.text("a") == "second"
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("version", [1, 3])
 def test_migrate_copies_back_to_nacos(
     node: Node, old: Side, new: Side, monkeypatch: pytest.MonkeyPatch, version: int

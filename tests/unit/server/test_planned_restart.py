@@ -85,6 +85,7 @@ def test_troubles_of_a_restart_are_expected_for_five_minutes() -> None:
     assert unexpected(stopped, 303) == []
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("is_mended", [True, False])
 def test_member_without_a_link_serves_but_is_not_ready(is_mended: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(driver, "SETTLE_SECONDS_MAX", 12.0)

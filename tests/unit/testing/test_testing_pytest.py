@@ -134,6 +134,7 @@ def test_own(nacos_server):
 """
 
 
+@pytest.mark.sweep
 def test_fixtures_work_in_plain_unittest_and_asynchronous_tests(tmp_path: Path) -> None:
     """Run all kinds in one project, because each start of pytest takes long."""
     output = run_pytest(tmp_path, test_plain=PLAIN, test_cases=UNITTEST, test_anyio=ASYNCHRONOUS, test_own=REPLACED)
@@ -166,6 +167,7 @@ def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
     assert done.stdout.split() == ["nacos_core", "nacos_core.pytest_plugin"]
 
 
+@pytest.mark.sweep
 def test_documented_examples_pass(tmp_path: Path) -> None:
     text = (Path(__file__).parents[3] / "docs" / "testing.md").read_text()
     files = {}
@@ -250,6 +252,7 @@ def test_namespace(nacos_server):
 """
 
 
+@pytest.mark.sweep
 def test_server_starts_early_only_with_the_option(tmp_path: Path) -> None:
     assert "1 passed" in run_pytest(tmp_path, "-k", "no_server", test_options=OPTIONS)
     assert "1 passed" in run_pytest(tmp_path, "-k", "namespace", "-onacos_environment=true", "-onacos_namespace=dev")

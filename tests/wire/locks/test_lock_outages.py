@@ -51,6 +51,7 @@ def test_lease_that_ends_long_after_a_start_is_not_prolonged() -> None:
         assert b.ask("ACQUIRE")["result"]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("seconds", [0, 40])
 def test_node_renews_for_a_java_client_whose_renewal_has_failed(seconds: int) -> None:
     """That client never renews again. With 40 s, the lease ends while there is no leader."""

@@ -59,6 +59,7 @@ def turn_on_and_rotate(disk: SimulatedDisk, acknowledged: list[int]) -> None:
         rewrite(log, BOTH)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("is_power_cut", [True, False])
 def test_crash_at_any_operation_keeps_acknowledged_entries(is_power_cut: bool) -> None:
     whole = SimulatedDisk(0)
@@ -128,7 +129,7 @@ def test_copied_folders_encrypt_the_same_record_differently(tmp_path: Path) -> N
     texts = []
     for name in "ab":
         write(tmp_path / name, OLD, bytes(64), bytes(64))
-        records = max(contents(tmp_path / name).items())[1][HEADER_BYTES:]
+        records = max((tmp_path / name).glob("segment-*")).read_bytes()[HEADER_BYTES:]
         texts += [records[24:88], records[128:192]]
     assert len({*texts, bytes(64)}) == 5
 

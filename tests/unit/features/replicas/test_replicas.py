@@ -115,6 +115,7 @@ def test_member_that_fails_a_command_stops_serving_and_repairs_itself(
     play(story)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("at", [0, 1])
 def test_silent_difference_is_repaired_under_load_and_stays_repaired(at: int) -> None:
     async def story(nodes: Nodes) -> None:

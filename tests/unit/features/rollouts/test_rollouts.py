@@ -12,6 +12,7 @@ from support.rollout_fleet import OLD, Fleet, story
 from support.slow import slow_after
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize("offset_ms", slow_after(1, [7_200_000, -7_200_000]))
 @story
 async def test_pause_counts_elapsed_time_while_all_clocks_jump(fleet: Fleet, offset_ms: int) -> None:
@@ -150,6 +151,7 @@ async def test_delivery_reminds_a_client_that_reports_only_when_notified(fleet: 
         assert behind == [True, False]
 
 
+@pytest.mark.sweep
 @pytest.mark.parametrize("has_new_addresses", slow_after(1, [False, True]))
 @story
 async def test_deployment_of_both_groups_repeats_the_step(fleet: Fleet, has_new_addresses: bool) -> None:
@@ -165,7 +167,7 @@ async def test_deployment_of_both_groups_repeats_the_step(fleet: Fleet, has_new_
     assert (await fleet.until())["state"] == "finished"
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.sweep
 @pytest.mark.parametrize(("steps", "state"), [("25,100", "finished"), ("100", "taken-back")])
 @story
 async def test_replaced_client_in_the_last_step_needs_an_earlier_step(fleet: Fleet, steps: str, state: str) -> None:
