@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 from nacos_core.consensus.membership.settings import check_common_password
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.machine import bootstrap
-from nacos_core.errors import StartError
+from nacos_core.errors import FolderDamaged, StartError
 from nacos_core.replication.versions import VERSION
 from nacos_core.system.identity import IDENTITY_FILE, remember
 
@@ -51,6 +51,18 @@ def check_single_node_id(storage: "Storage", identity: "Identity", configuration
         raise StartError(
             f"{storage.place / IDENTITY_FILE} names node {identity.node_id}, but the log belongs to node {own_id}: "
             f"the file is damaged or from another folder. Set node_id in it to {own_id}"
+        )
+
+
+def check_member_id(
+    storage: "Storage", identity: "Identity", address: str, configuration: Configuration | None
+) -> None:
+    """Raise FolderDamaged if the identity is that of a member which this one has replaced. It would never get ready."""
+    if configuration is None or not identity.has_joined or configuration.find(identity.node_id) is not None:
+        return
+    if (own := configuration.at(address)) is not None:
+        raise FolderDamaged(
+            f"{storage.place / IDENTITY_FILE} names node {identity.node_id}, but the log belongs to node {own.node_id}"
         )
 
 

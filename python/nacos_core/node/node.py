@@ -29,7 +29,7 @@ from nacos_core.node import healing, operations
 from nacos_core.node.declarations import Hooks, create_one, open_features
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import make_routes, make_state_machine
-from nacos_core.node.founding import check_incarnation, check_single_node_id, found_cluster
+from nacos_core.node.founding import check_incarnation, check_member_id, check_single_node_id, found_cluster
 from nacos_core.node.holdings import count_holdings
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.scrubbing import Scrubber
@@ -153,9 +153,12 @@ class Node:
             has_listeners=lambda: self._pushes.has_listeners(),
             admit_forwarded=lambda entry, decided: self._writes.admit_forwarded(entry, decided),
         )
-        if self._cluster is None:
-            check_single_node_log(self._raft.replica.machine.state.configuration, self.data)
-            check_single_node_id(self._storage, self.identity, self._raft.replica.machine.state.configuration)
+        configuration = self._raft.replica.machine.state.configuration
+        if self._cluster_settings is None:
+            check_single_node_log(configuration, self.data)
+            check_single_node_id(self._storage, self.identity, configuration)
+        else:
+            check_member_id(self._storage, self.identity, self._cluster_settings.own.name, configuration)
         self._pushes = Pushes(
             hub=self._hub,
             state_machine=self._state_machine,

@@ -91,6 +91,20 @@ def test_founder_without_a_list_rejoins_instead_of_founding_again(tmp_path: Path
 
 
 @pytest.mark.sweep
+def test_identity_from_before_a_healing_is_damage_too(tmp_path: Path) -> None:
+    with ClusterProcess(tmp_path) as cluster:
+        cluster.start()
+        member = cluster.followers()[0]
+        older = (member.data / "node.json").read_bytes()
+        for content in (b"", older):
+            member.stop()
+            (member.data / "node.json").write_bytes(content)
+            member.start()
+            wait_published(member, "key", "x")
+        wait_for_trouble(member, "replace the disk")
+
+
+@pytest.mark.sweep
 def test_member_exits_with_the_remedy_if_healing_is_off(tmp_path: Path) -> None:
     with ClusterProcess(tmp_path, "--self-heal", "off") as cluster:
         cluster.start()

@@ -75,6 +75,8 @@ impl Survey {
             segment.allocated = end;
             // Sync the truncation first. Otherwise the old tail could reappear after the records that are written next.
             segment.sync()?;
+        }
+        if cut_bytes > 0 && self.replay.damage.is_none() {
             self.report = Some(format!(
                 "{}: removed an incomplete write of {cut_bytes} bytes at offset {end}; the log ends with entry {}",
                 segment.path,
