@@ -66,7 +66,8 @@ def test_control_without_a_witness_loses_writes(tmp_path: Path) -> None:
         identity = json.loads((data / "node.json").read_bytes())
         del identity["checksum"]
         (data / "node.json").write_text(json.dumps(identity))
-        (data / "log/witness").unlink()
+        for each in data.glob("log/witness*"):
+            each.unlink()
         for _ in range(3):
             DAMAGES["end of the log, shortened"].do(data)
 

@@ -363,6 +363,7 @@ def open_without_witness(patch: pytest.MonkeyPatch) -> None:
     def open_blindly(disk: Disk, *, needs_witness: bool | None = None) -> object:
         with suppress(ValueError):
             disk._files.lose("witness")
+            disk._files.lose("witness-synced")
         return open_log(disk, needs_witness=False)
 
     patch.setattr(Disk, "open_log", open_blindly)

@@ -13,7 +13,7 @@ from nacos_core.node.node import Node
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
-from nacos_core.system.storage import open_folder
+from nacos_core.system.storage import lock_log, open_folder
 from nacos_core.system.supervision import only_error
 
 
@@ -79,6 +79,7 @@ async def _heal(error: LogCorrupt | FolderDamaged, settings: Settings, runtime: 
     with ExitStack() as resources:
         storage = runtime.storage or open_folder(settings.data, resources, open_keyring(settings.data_key_file))
         damage = healing.judge_damage(error, storage, settings)
+        resources.enter_context(lock_log(storage.place))  # no command may change the folder meanwhile
         async with _assemble(settings, healing.stand_in(runtime, storage.place, damage)) as node:
             peers = await node._wait_for_majority(damage)
         healing.heal(storage, runtime, peers)

@@ -28,6 +28,11 @@ DISK_UNRELIABLE: Final = Trouble(
     "the disk of this node has damaged its data more than once within a week. The node has repaired the data, but may "
     "not always be able to: replace the disk",
 )
+FOLDER_UNMENDED: Final = Trouble(
+    "folder_unmended",
+    "this node cannot check or repair its data folder, so its next start may fail: take a backup now, and find the "
+    "cause in its log",
+)
 
 
 class Scrubber:
@@ -41,10 +46,12 @@ class Scrubber:
         self._unmended = self._log.damage
         """Damage that is still on the disk. It counts once, however many attempts it needs."""
         self._is_counted = False
+        self._has_failed = False
 
     def troubles(self) -> list[Trouble]:
-        """Return the trouble of a disk that damages data again and again."""
-        return [DISK_UNRELIABLE] if self._count_recent_damage() > 1 else []
+        """Return the troubles of a pass that has failed, and of a disk that damages data again and again."""
+        found = {FOLDER_UNMENDED: self._has_failed, DISK_UNRELIABLE: self._count_recent_damage() > 1}
+        return [trouble for trouble, is_present in found.items() if is_present]
 
     async def run(self) -> None:
         """Make one pass after the other, until cancelled."""
@@ -63,6 +70,9 @@ class Scrubber:
                 raise
             except (OSError, LogError, NacosCoreError) as error:
                 _logger.warning("cannot check or mend the data folder now: %s", error)
+                self._has_failed = True
+            else:
+                self._has_failed = False
             pause_seconds = max(PAUSE_SECONDS_MIN, PAUSE_FACTOR * steps_count * STEP_SECONDS)
 
     async def _check_log(self) -> int:
@@ -94,10 +104,11 @@ class Scrubber:
         try:
             if await self._host.run_in_thread(read_identity, storage, abandon_on_cancel=True) is not None:
                 return
-            await self._report(f"{storage.place / IDENTITY_FILE} is missing")
+            damage = f"{storage.place / IDENTITY_FILE} is missing"
         except FolderDamaged as error:
-            await self._report(str(error))
+            damage = str(error)
         self._store_identity()
+        await self._report(damage)
 
     async def _report(self, damage: str) -> None:
         _logger.error("%s. Nothing is lost, and the node writes the data again; check the disk", damage)

@@ -11,7 +11,7 @@ import msgspec
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.system.data_keys import make_durable
 from nacos_core.system.identity import IDENTITY_FILE
-from nacos_core.system.storage import LOG_FOLDER, RESERVE_NEEDED_BYTES, Storage
+from nacos_core.system.storage import LOCK_FILE, LOG_FOLDER, RESERVE_NEEDED_BYTES, Storage
 
 _logger = logging.getLogger(__name__)
 
@@ -46,7 +46,7 @@ def set_aside(storage: Storage) -> None:
     The identity stays until the caller replaces it, so a start after a crash in between finds the damage again.
     """
     log, copy = storage.place / LOG_FOLDER, storage.place / DAMAGED_FOLDER
-    if any(each.name != "lock" for each in log.glob("*")):
+    if any(each.name != LOCK_FILE for each in log.glob("*")):
         shutil.rmtree(copy, ignore_errors=True)
         copy.mkdir(mode=0o700, exist_ok=True)
         with suppress(OSError):

@@ -1,17 +1,18 @@
 """Durable storage of a node: its log and some small files."""
 
 import errno
+import fcntl
 import logging
 import os
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Final, Protocol
 
 import trio
 
 from nacos_core._core import Log, LogError
-from nacos_core.errors import StartError
+from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.system.data_keys import Keyring, check_keys, make_durable
 from nacos_core.system.descriptors import serve_readable
 
@@ -26,6 +27,7 @@ RESERVE_RENEWAL_SECONDS: Final = 1.0
 _logger = logging.getLogger(__name__)
 
 LOG_FOLDER: Final = "log"
+LOCK_FILE: Final = "lock"
 RESERVE_FILE: Final = "reserve"
 
 
@@ -248,6 +250,22 @@ class MemoryFiles:
 
 def _open_private(path: str, flags: int) -> int:
     return os.open(path, flags, 0o600)
+
+
+@contextmanager
+def lock_log(folder: Path) -> Iterator[None]:
+    """Hold the lock of the log, as a node does. Raise NacosCoreError if a node has it."""
+    with ExitStack() as resources:
+        if (folder / LOG_FOLDER / LOCK_FILE).exists():
+            file = resources.enter_context(open(folder / LOG_FOLDER / LOCK_FILE, "r+b"))
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                raise NacosCoreError(
+                    f"a node is running with {folder}: stop it first. In Kubernetes, set maintenance=true "
+                    "(docs/kubernetes.md)"
+                ) from None
+        yield
 
 
 def open_folder(place: Path | None, resources: ExitStack, keyring: Keyring | None = None) -> Folder:

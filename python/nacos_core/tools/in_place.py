@@ -1,10 +1,9 @@
 """Replace the content of a data folder, for volumes that have no room beside them. Old files move into a subfolder."""
 
-import fcntl
 import shutil
 import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
@@ -13,7 +12,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.system.damage import DAMAGE_FILE, DAMAGED_FOLDER
 from nacos_core.system.data_keys import make_durable
 from nacos_core.system.identity import IDENTITY_FILE
-from nacos_core.system.storage import LOG_FOLDER
+from nacos_core.system.storage import LOG_FOLDER, lock_log
 
 FILES_OF_NODE: Final = (
     *(LOG_FOLDER, "instances.log*", "fatal-entries.json", "digest.key", "clock.json", "audit*.jsonl", "reserve"),
@@ -21,7 +20,6 @@ FILES_OF_NODE: Final = (
 )
 """Other files, such as backups, stay in place. The identity moves late, because a node refuses it without its log.
 The mark of a pod that has left moves last, so that its next start finishes an interrupted move."""
-_LOCK_FILE: Final = "lock"
 
 
 class Replacement:
@@ -48,7 +46,7 @@ def write_folder(folder: Path, *, is_replacing: bool) -> Iterator[Replacement]:
         yield Replacement(folder)
         return
     try:
-        with _lock(folder):
+        with lock_log(folder):
             replacement = Replacement(Path(tempfile.mkdtemp(prefix=".new-", dir=folder)))
             try:
                 yield replacement
@@ -65,22 +63,6 @@ def write_folder(folder: Path, *, is_replacing: bool) -> Iterator[Replacement]:
 def describe_old(folder: Path, old: Path | None) -> str:
     """Return a line that tells where the old files of a data folder are."""
     return f"{folder}: had no files of a node" if old is None else f"{folder}: moved the old files to {old}"
-
-
-@contextmanager
-def _lock(folder: Path) -> Iterator[None]:
-    """Hold the lock of the log, as a node does."""
-    with ExitStack() as resources:
-        if (folder / LOG_FOLDER / _LOCK_FILE).exists():
-            file = resources.enter_context(open(folder / LOG_FOLDER / _LOCK_FILE, "r+b"))
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                raise NacosCoreError(
-                    f"a node is running with {folder}: stop it first. In Kubernetes, set maintenance=true "
-                    "(docs/kubernetes.md)"
-                ) from None
-        yield
 
 
 def _move_aside(folder: Path, new_names: list[str]) -> Path | None:

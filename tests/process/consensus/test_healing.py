@@ -17,6 +17,7 @@ from support.cluster_process import (
     wait_ready,
     wait_until,
 )
+from support.commands import run_here
 from support.damages import DAMAGES
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
@@ -57,6 +58,7 @@ def test_damaged_member_elects_nobody_and_heals_when_the_holder_returns(tmp_path
         wait_for_trouble(damaged, "the data folder of this member is damaged")
         assert ask(damaged, "GET", "/nacos/v3/admin/core/state/liveness").status == 200, "a pod must not be killed"
         assert not is_published(publish(damaged, "early", "x"))
+        assert "a node is running" in run_here(["cluster", "set-aside", str(damaged.data)], tmp_path, {}).stderr
         assert (node_id(damaged), (damaged.data / "damaged").exists()) == (old_id, False)
 
         holder.launch()

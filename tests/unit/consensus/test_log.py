@@ -219,7 +219,7 @@ def test_files_are_readable_only_by_owner(tmp_path: Path) -> None:
     log.save_snapshot(1, 1, b"state")
     log.close()
     modes = {path.name: path.stat().st_mode & 0o777 for path in tmp_path.iterdir()}
-    assert len(modes) == 4
+    assert len(modes) == 5
     assert set(modes.values()) == {0o600}
 
 
@@ -313,7 +313,7 @@ def test_torn_tail_is_cut_and_reported(tmp_path: Path) -> None:
     [path] = segments(tmp_path)
     content = path.read_bytes()
     end = len(content.rstrip(b"\0"))
-    path.write_bytes(content[:end].ljust(-(-end // 8) * 8, b"\0") + b"an incomplete record, cut by a crash")
+    path.write_bytes(content[: end + 64] + b"an incomplete record, cut by a crash")
     log = Log.open(str(tmp_path))
     assert read_all(log) == [(1, 1, b"kept")]
     assert log.recovery_report is not None

@@ -187,12 +187,12 @@ def test_snapshot_and_compaction_survive_power_failure() -> None:
         log.append(1, [b"%d" % number * 400])
         sync(log)
         log.commit(log.last_index)
-    assert len(disk.files()) > 5
+    assert len(disk.files()) > 7
     log.save_snapshot(18, 1, b"the state")
     log.compact(18)
     assert log.has_work, "segments are removed with the next group"
     sync(log)
-    assert len(disk.files()) < 5
+    assert len(disk.files()) < 6
     disk.cut_power()
     log = open_log(disk, segment_bytes=2048)
     assert log.load_snapshot() == (18, 1, b"the state")
@@ -206,7 +206,7 @@ def test_flipped_bit_is_refused() -> None:
     log = open_log(disk)
     log.append(1, [b"a" * 100])
     sync(log)
-    (name, length), _witness = disk.files()
+    (name, length), *_witness = disk.files()
     assert length > SECTOR_BYTES
     disk.kill_process()
     disk.flip_bit(name, SECTOR_BYTES + 50, 3)

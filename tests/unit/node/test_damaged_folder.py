@@ -139,7 +139,7 @@ async def test_repeated_damage_blames_the_disk_for_a_week(machine: Machine, tmp_
     async with machine.run(tmp_path) as node:
         await machine.skip_until(lambda: node._log.first_index > 30)
         assert kinds(node) == []
-        damages.flip(damages.snapshot(tmp_path), 1000)
+        DAMAGES["node.json, deleted"].do(tmp_path)
         await machine.skip_until(lambda: kinds(node) == ["disk_unreliable"], 10)
     (tmp_path / "damaged").mkdir()
     async with machine.run(tmp_path) as node:
@@ -148,6 +148,19 @@ async def test_repeated_damage_blames_the_disk_for_a_week(machine: Machine, tmp_
     async with machine.run(tmp_path) as node:
         await machine.skip_until(lambda: not (tmp_path / "damaged").exists(), 10)
         assert "disk_unreliable" not in kinds(node)
+
+
+@on_machine
+async def test_folder_that_cannot_be_mended_is_a_trouble(machine: Machine, tmp_path: Path) -> None:
+    async with machine.run(tmp_path) as node:
+        await fill(node)
+        DAMAGES["log, deleted"].do(tmp_path)
+        await machine.skip_until(lambda: kinds(node) == ["folder_unmended"], 10)
+        assert held(node) == NAMES
+        (tmp_path / "log").mkdir()
+        await machine.skip_until(lambda: node._log.first_index > 30 and not kinds(node), 10)
+    async with machine.run(tmp_path) as node:
+        assert held(node) == NAMES
 
 
 def test_only_one_copy_is_set_aside_and_none_on_a_full_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,7 +11,7 @@ use crate::log::disk::Disk;
 use crate::log::error::LogError;
 use crate::log::files::snapshot_reader::SnapshotSource;
 use crate::log::files::window::Window;
-use crate::log::files::witness::{Testimony, WITNESS_NAME};
+use crate::log::files::witness::Testimony;
 use crate::log::format::keys::{Cipher, Keys};
 use crate::log::format::sealing::Sealing;
 use crate::log::format::segment::{SEGMENT_HEADER_BYTES, SegmentHeader, segment_name, segment_sequence};
@@ -77,14 +77,14 @@ impl Survey {
             salt,
             lock,
         };
-        survey.find_segments()?;
+        let silent = survey.find_segments()?;
         let mut loss = survey.replay_segments()?;
         if loss.is_some() || survey.replay.index.base_index() == 0 {
             loss = survey.check_snapshot(loss)?;
         }
-        if loss.is_none() && needs_witness && survey.witnessed.is_none() {
+        if let Some(name) = silent.filter(|_| loss.is_none() && needs_witness) {
             let what = "without this file, a missing end of the log cannot be noticed";
-            loss = Some(LogError::damaged(&survey.disk.path(WITNESS_NAME), 0, what));
+            loss = Some(LogError::damaged(&survey.disk.path(name), 0, what));
         }
         survey.loss = loss.map(|loss| survey.with_reach(loss));
         Ok(survey)
@@ -132,8 +132,8 @@ impl Survey {
         Ok(log)
     }
 
-    /// Read the headers of all segments, and the witness.
-    fn find_segments(&mut self) -> Result<(), LogError> {
+    /// Read the headers of all segments, and the witness. Return a file of the witness that says nothing.
+    fn find_segments(&mut self) -> Result<Option<&'static str>, LogError> {
         let testimony = Testimony::read(self.disk.as_ref())?;
         let mut sequences: Vec<u64> = self.names.iter().filter_map(|name| segment_sequence(name)).collect();
         sequences.sort_unstable();
@@ -146,10 +146,13 @@ impl Survey {
                 Err(error) => return Err(error),
             }
         }
-        let salt = self.found().map(|found| &found.header).chain(&testimony.end).map(|header| header.salt).next();
-        self.salt = salt.unwrap_or(self.salt);
-        self.witnessed = testimony.end.filter(|end| end.salt == self.salt);
-        Ok(())
+        let ends = || testimony.ends.iter().filter_map(|(_, end)| end.as_ref());
+        let salt = self.found().map(|found| found.header.salt).chain(ends().map(|end| end.salt)).next();
+        let salt = salt.unwrap_or(self.salt);
+        self.salt = salt;
+        self.witnessed = ends().filter(|end| end.salt == salt).max_by_key(|end| end.position).cloned();
+        let silent = testimony.ends.iter().find(|(_, end)| end.as_ref().is_none_or(|end| end.salt != salt));
+        Ok(silent.map(|(name, _)| *name))
     }
 
     /// Return None for a last segment that was never used. Its header is synced before the first record is written.

@@ -11,6 +11,7 @@ use super::operations::{Operation, operations};
 use crate::log::{Damage, Faults, Keys, LogError, Options, SharedLog, SimulatedDisk, Slice, SnapshotId};
 
 const WITNESS: &str = "witness";
+const SYNCED_WITNESS: &str = "witness-synced";
 const SNAPSHOT: &str = "snapshot-00000000000000000025-00000000000000000001.data";
 const LAST_INDEX: u64 = 38;
 
@@ -135,13 +136,15 @@ fn loss_is_refused_with_its_reach_and_changes_no_file() {
 
 #[test]
 fn missing_witness_is_damage_only_if_there_was_one() {
-    let [folder, _] = Folder::both(0);
-    folder.disk.damage(WITNESS, Damage::Missing);
-    let strict = Options { needs_witness: true, ..Options::default() };
-    let error = SharedLog::by_hand(folder.disk.attach(), strict).expect_err("the end is unproven");
-    assert!(matches!(&error, LogError::Damaged { path, .. } if path.ends_with(WITNESS)), "{error}");
-    drop(folder.assert_whole("a folder of an earlier version"));
-    SharedLog::by_hand(folder.disk.attach(), strict).expect("it has a witness again");
+    for (folder, name) in Folder::both(0).into_iter().zip([WITNESS, SYNCED_WITNESS]) {
+        folder.disk.damage(name, Damage::Missing);
+        let strict = Options { needs_witness: true, ..Options::default() };
+        let open_strictly = || SharedLog::by_hand_with_keys(folder.disk.attach(), strict, folder.keys.clone());
+        let error = open_strictly().expect_err("the end is unproven");
+        assert!(matches!(&error, LogError::Damaged { path, .. } if path.ends_with(name)), "{error}");
+        drop(folder.assert_whole("a folder of an earlier version"));
+        open_strictly().expect("it has a witness again");
+    }
 }
 
 #[test]

@@ -27,6 +27,7 @@ fn written_on(disk: SimulatedDisk) -> (SimulatedDisk, Arc<dyn DiskFile>, Vec<u8>
         log.complete_sync(writer.perform(&work));
     }
     disk.damage("witness", Damage::Missing);
+    disk.damage("witness-synced", Damage::Missing);
     let file = disk.attach().open(SEGMENT, false).expect("there");
     let mut bytes = vec![0; file.length().expect("known") as usize];
     file.read_at(&mut bytes, 0).expect("readable");
@@ -74,7 +75,7 @@ fn interrupted_repair_can_be_repeated() {
         assert_eq!(fourth % SECTOR_BYTES, 0, "the mark of the repair must fill the missing sector");
         file.write_at(&[0; SECTOR_BYTES], fourth as u64).expect("written");
         file.sync().expect("synced");
-        for stop in 5..22 {
+        for stop in 5..26 {
             disk.set_faults(Faults { stop_at_operation: Some(stop), ..Faults::default() });
             let result = open(&disk).map(|log| log.last_index());
             disk.cut_power();
