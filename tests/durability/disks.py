@@ -55,12 +55,12 @@ class Disk:
         subprocess.run(["umount", self.node.data], check=True)
 
     def _mount(self) -> None:
-        # The timer of the journal would otherwise sync what the node has forgotten to.
+        # The timer of the journal would otherwise hide a missing sync of the node.
         subprocess.run(["mount", "-o", "loop,commit=600,noauto_da_alloc", self._image, self.node.data], check=True)
 
 
 def cut_power(disks: Sequence[Disk]) -> None:
-    """End the nodes of these disks in the middle of their work. What they have not synced is lost."""
+    """End the nodes of these disks in the middle of their work. Unsynced data is lost."""
     for disk in disks:
         disk.stop_writing()
     for disk in disks:

@@ -40,7 +40,7 @@ _INCARNATION_LEAD_MS: Final = 60_000
 
 
 class Damage(msgspec.Struct, frozen=True):
-    """What a damaged member still knows of itself. The ids are empty if the damage has hit them."""
+    """The identity and the peers of a damaged member. The ids are empty if they cannot be read."""
 
     node_id: str
     cluster_id: str

@@ -1,4 +1,4 @@
-"""What a data folder keeps of its damage: when it was found, and one copy of the files that were set aside."""
+"""Records of damage in a data folder: the times at which it was found, and one copy of the damaged files."""
 
 import logging
 import shutil

@@ -41,7 +41,7 @@ class Filler:
         return value if value is not None and value.is_known_in(namespace) else None
 
     def may_change(self, reference: str) -> bool:
-        """Return whether a value gets another text. For a secret that is never told: it would confirm a guess."""
+        """Return whether a value gets another text. Never reveal this for a secret: it would confirm a guess."""
         new, old = self.changed.get(reference), self._values.get(reference)
         return new is not None and (new.is_secret or old is None or old.current.text != new.current.text)
 

@@ -2,7 +2,7 @@
 //! snapshots. With [`Keys`], segments and snapshots are encrypted.
 //!
 //! Each layer uses only those above it in this list:
-//! 1. `error`: what can go wrong.
+//! 1. `error`: the errors of all layers.
 //! 2. `format`: the bytes of records, headers and snapshots, and their encryption. No I/O.
 //! 3. `disk`: the file operations, on a [`RealDisk`] or a [`SimulatedDisk`] that loses, tears and damages writes.
 //! 4. `files`: writes and reads segments, snapshots and the witness. The [`Writer`] is here.

@@ -21,7 +21,7 @@ const SYNCED_NAME: &str = "witness-synced";
 const COPIES_COUNT: usize = 7;
 const CURRENT_BYTES: usize = (1 + COPIES_COUNT) * SECTOR_BYTES;
 
-/// What the witness in a folder says.
+/// The content of the witness files.
 #[derive(Debug)]
 pub(crate) struct Testimony {
     /// The name of each file, and the end of the log that it knows. A missing or damaged one knows none.
@@ -99,7 +99,7 @@ impl Witness {
         synced.sync(self.disk.as_ref())
     }
 
-    /// Compare the files with what was written. Write one that differs again, and return `Damaged`.
+    /// Compare the files with their copies in memory. Write one that differs again, and return `Damaged`.
     pub fn mend(&self) -> Result<(), LogError> {
         let (disk, mut result) = (self.disk.as_ref(), Ok(()));
         for kept in [&self.current, &self.synced] {

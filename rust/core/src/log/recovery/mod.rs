@@ -1,6 +1,6 @@
 //! Opens a log. A survey reads the folder and changes nothing. It has one of three results:
 //! - The log is intact, perhaps with a torn write at its end, which is cut and reported.
-//! - Damage has hit only what the snapshot or the witness also has. The log opens and names the damage.
+//! - The snapshot or the witness has all damaged data too. The log opens and names the damage.
 //! - Entries or votes are lost, or may be. Opening fails, and the folder stays as it is.
 
 mod repair;

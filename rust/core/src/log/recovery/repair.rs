@@ -50,7 +50,7 @@ impl Survey {
         Ok(current)
     }
 
-    /// Cut what follows the last record, and ensure that the records are durable.
+    /// Cut the bytes after the last record, and ensure that the records are durable.
     ///
     /// A successful read does not prove that they are: the data may come from pages that a failed sync of a killed
     /// process left in memory, marked clean. So everything after the last sync that is known to have succeeded is

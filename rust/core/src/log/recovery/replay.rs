@@ -256,7 +256,7 @@ impl Replay {
     }
 }
 
-/// What the first entry or cut after a gap means.
+/// The verdict on the first entry or cut after a gap.
 enum Bridge {
     /// The snapshot covers it, so the log begins after it.
     Covered,

@@ -1,4 +1,4 @@
-//! One segment during recovery: its header, and what follows a record that cannot be read.
+//! One segment during recovery: its header, and the bytes after a record that cannot be read.
 //!
 //! Each group of records is written and synced once and ends with a mark. The writer starts a group only after the sync
 //! of the previous one has succeeded. So beyond the end that the witness names:

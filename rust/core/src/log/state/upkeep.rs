@@ -1,4 +1,4 @@
-//! What an open log offers to keep its files in order: a change of keys, and the parts that a scrub may read.
+//! Maintenance of an open log: a change of keys, and the parts of its segments that a scrub may read.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
