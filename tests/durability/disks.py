@@ -45,8 +45,11 @@ class Disk:
             os.close(folder)
 
     def boot(self) -> None:
-        """Mount the device again, with an empty cache."""
+        """Mount a copy of the device. A mount namespace of another test may keep the stopped file system alive."""
         self.unmount()
+        stopped = self._image.rename(self._image.with_suffix(".stopped"))
+        subprocess.run(["cp", "--sparse=always", stopped, self._image], check=True)
+        stopped.unlink()
         self._mount()
 
     def unmount(self) -> None:
