@@ -45,6 +45,8 @@ class Receiver:
 
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["content-length"]))
+                if len(body) < int(self.headers["content-length"]):
+                    return  # a leader that hands over stops in the middle of a request
                 is_refused = receiver.refused_text and receiver.refused_text in body
                 status, answer = receiver.refusal if is_refused else (receiver.status, receiver.body)
                 with receiver._changed:

@@ -399,7 +399,9 @@ class Invariants:
     ) -> None:
         """Check that committed entries are durable on a majority of the current voters (5.3; QuorumLogInv)."""
         term, durable_on = node.terms.get(index, 0), list[str]()
-        for configurations in (node.configurations, configurations_before):
+        # A follower may take an offer after it has stored a later configuration, which no log without this entry has.
+        at_offer = [] if node.leading is not None else [each for each in node.configurations if each[0] <= index]
+        for configurations in (at_offer, node.configurations, configurations_before):
             if not configurations:
                 continue
             configuration = configurations[-1][1]

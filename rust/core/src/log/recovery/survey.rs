@@ -251,11 +251,13 @@ impl Survey {
     /// Add to a loss how far the data reaches.
     fn with_reach(&self, loss: LogError) -> LogError {
         let LogError::Damaged { path, offset, what } = loss else { return loss };
-        let reach = match self.replay.index.last_index().max(self.snapshot.index) {
+        let intact_index = self.replay.index.last_index().max(self.snapshot.index);
+        let reach = match intact_index {
             0 => "No entry can be read".to_owned(),
             index => format!("The data is intact up to entry {index}"),
         };
-        let known = self.witnessed.as_ref().map(|end| format!("; the log had reached entry {}", end.last_index));
+        let known = self.witnessed.as_ref().filter(|end| end.last_index > intact_index);
+        let known = known.map(|end| format!("; the log had reached entry {}", end.last_index));
         LogError::Damaged { path, offset, what: format!("{what}. {reach}{}", known.unwrap_or_default()) }
     }
 }
