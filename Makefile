@@ -145,7 +145,7 @@ test-durability: test-build .venv/.test-tools
 ## test-windows: the client and the commands with CPython for Windows, against a node of this machine; needs wine, micromamba
 test-windows:
 	@for tool in wine micromamba; do command -v $$tool >/dev/null \
-		|| { echo "make: test-windows needs $$tool on PATH: install it (docs/windows.md)" >&2; exit 1; }; done
+		|| { echo "make: test-windows needs $$tool on PATH: install it (docs/reference/windows.md)" >&2; exit 1; }; done
 	@$(OTHER_MAKE) test-build .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m windows.wine $(TARGET)/windows $(ARGS)
 
@@ -319,7 +319,7 @@ release: pure-wheel wheel
 docs: .venv/.test-tools
 	$(BIN)/python docs/scripts/manual.py target/manual
 
-## api: write docs/api.md and the tables of options and routes; needed after a change of what they show
+## api: write docs/reference/api.md and the tables of options and routes; needed after a change of what they show
 api: test-build
 	$(BIN)/python docs/scripts/api.py
 	$(BIN)/python docs/scripts/tables.py

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/monitoring.md explains the response to each alert. The scrape job must be called
+# Alert rules for Prometheus. docs/reference/monitoring.md explains the response to each alert. The scrape job must be called
 # nacos-core, or its name must begin with it.
 #
 # increase() misses what a counter has counted before its first scrape. So the rules for rare events also look at the

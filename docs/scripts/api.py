@@ -1,4 +1,4 @@
-"""Write docs/api.md from the signatures and docstrings of the public API: run `make api`."""
+"""Write docs/reference/api.md from the signatures and docstrings of the public API: run `make api`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from nacos_core.features.naming.model import ServicePage
 from nacos_core.integrations import asgi, gunicorn, httpx, requests
 from nacos_core.node import embedded
 
-PAGE = Path(__file__).parents[1] / "api.md"
+PAGE = Path(__file__).parents[1] / "reference" / "api.md"
 STUB = Path(nacos_core.__file__).with_name("_core.pyi")
 WIDTH = 120
 

@@ -20,7 +20,7 @@ from urllib.parse import unquote
 import yaml
 
 SETTINGS = Path(__file__).with_name("manual.yml")
-PLACES = {"docs/tutorial.md": "index.md", "README.md": "overview.md", "README.zh-CN.md": "zh/overview.md"}
+PLACES = {"docs/start/tutorial.md": "index.md", "README.md": "overview.md", "README.zh-CN.md": "zh/overview.md"}
 PICTURES = (".png", ".svg")
 GENERATED = ("package-lock.json", "go.sum")
 CODE_OR_LINK = re.compile(

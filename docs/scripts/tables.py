@@ -118,7 +118,7 @@ TABLES = {"settings.md": list_options, "compatibility.md": list_routes, "upgradi
 
 def render() -> dict[Path, str]:
     """Return the texts of the pages."""
-    pages = {Path(__file__).parents[1] / name: lines for name, lines in TABLES.items()}
+    pages = {Path(__file__).parents[1] / "reference" / name: lines for name, lines in TABLES.items()}
     return {
         page: "\n".join([page.read_text().partition(MARK)[0] + MARK, *lines(), ""]) for page, lines in pages.items()
     }

@@ -502,7 +502,7 @@ class HistoryEvent:
 
 @final
 class GrayView:
-    """A gray release of a config: a version for some of its clients (docs/gray.md)."""
+    """A gray release of a config: a version for some of its clients (docs/reference/gray.md)."""
 
     name: str
     priority: int

@@ -1,4 +1,4 @@
-"""Fixtures for pytest. They are available wherever this package and pytest are installed (docs/testing.md).
+"""Fixtures for pytest. They are available wherever this package and pytest are installed (docs/reference/testing.md).
 
 Pytest loads this module in each run, so it imports the server only when a test or the configuration asks for one. It
 is not in the package ``testing``, because that package loads the server.

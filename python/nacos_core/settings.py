@@ -62,7 +62,7 @@ _SIGN_IN: Final = Group("sign-in with OpenID Connect or LDAP", "sign-in.md")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Settings:
-    """Settings of a node. The option, the variable, the help and the row in docs/settings.md follow from a field."""
+    """Settings of a node. The option, the variable, the help and the row in settings.md follow from a field."""
 
     host: str = _SERVER.option(
         "127.0.0.1",

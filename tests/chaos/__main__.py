@@ -1,4 +1,4 @@
-"""`make chaos`: official clients use a cluster while faults follow each other. See docs/chaos.md."""
+"""`make chaos`: official clients use a cluster while faults follow each other. See docs/development/chaos.md."""
 
 from __future__ import annotations
 

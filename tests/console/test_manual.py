@@ -25,7 +25,7 @@ FILES = {
     ".gitignore": "secret.txt\n",
     "README.md": "# Project\n\n## Manual\n\n| Topic | |\n|---|---|\n| [locks.md](docs/locks.md) | locks |\n",
     "README.zh-CN.md": "# 简介\n\n[迁移](docs/zh/moving.md#配置中心)\n",
-    "docs/tutorial.md": "# First steps\n\n[An example](../examples/shop), [a workflow](../.github/a.yml)\n",
+    "docs/start/tutorial.md": "# First steps\n\n[An example](../examples/shop), [a workflow](../.github/a.yml)\n",
     "docs/locks.md": "# Locks\n\nFencing tokens. `[a](b.md)`\n\n```\n[a](c.md)\n```\n\n| A |\n|---|\n| `a\\|b` |\n",
     "docs/zh/moving.md": "# 迁移\n\n## 配置中心\n\n客户端断开后服务端会删除临时实例。[Locks](../locks.md#locks)\n",
     "examples/shop/shop.py": "print('open')\n",
@@ -86,12 +86,12 @@ def test_search_finds_words(home: Page, words: str, text: str) -> None:
 
 @pytest.mark.parametrize("target", ["gone.md", "../examples/gone", "../examples/shop/secret.txt"])
 def test_broken_link_fails_the_build(target: str, tmp_path: Path) -> None:
-    with pytest.raises(SystemExit, match=f"docs/tutorial.md: {target} is not in the repository"):
-        build(tmp_path, FILES | {"docs/tutorial.md": f"# First steps\n\n[a]({target})\n"})
+    with pytest.raises(SystemExit, match=f"docs/start/tutorial.md: {target} is not in the repository"):
+        build(tmp_path, FILES | {"docs/start/tutorial.md": f"# First steps\n\n[a]({target})\n"})
 
 
 @pytest.mark.parametrize("target", ["locks.md#gone", "#gone"])
 def test_broken_anchor_fails_the_build(target: str, tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
-        build(tmp_path, FILES | {"docs/tutorial.md": f"# First steps\n\n[a]({target})\n"})
+        build(tmp_path, FILES | {"docs/start/tutorial.md": f"# First steps\n\n[a]({target})\n"})
     assert "anchor does not exist" in capfd.readouterr().err

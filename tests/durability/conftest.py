@@ -1,4 +1,4 @@
-"""Real processes on real file systems, seen from outside. See "Tests of durability" in docs/contributing.md."""
+"""Real processes on real file systems, seen from outside. See "Tests of durability" in development/contributing.md."""
 
 from __future__ import annotations
 

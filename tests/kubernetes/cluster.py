@@ -137,7 +137,9 @@ def is_ready(pod: Any) -> bool:
 
 def block(page: str, text: str) -> str:
     """Return the first code block of a page of the manual that contains the text."""
-    blocks = [part.partition("\n")[2] for part in (CHECKOUT / "docs" / page).read_text().split("```")[1::2]]
+    blocks = [
+        part.partition("\n")[2] for part in (CHECKOUT / "docs" / "reference" / page).read_text().split("```")[1::2]
+    ]
     found = [each for each in blocks if text in each]
     assert found, f"{page} has no code block with {text!r}"
     return found[0]

@@ -1,4 +1,4 @@
-"""The tasks of an operator, typed from the code blocks of docs/kubernetes.md."""
+"""The tasks of an operator, typed from the code blocks of docs/reference/kubernetes.md."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""The move and the way back with each version of Nacos, by the commands that `docs/moving.md` prints."""
+"""The move and the way back with each version of Nacos, by the commands that `docs/reference/moving.md` prints."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     Expect = Callable[[Callable[[], bool]], None]
     """Lets `--follow` work until a condition holds."""
 
-MANUAL = (Path(__file__).parents[2] / "docs" / "moving.md").read_text(encoding="utf-8")
+MANUAL = (Path(__file__).parents[2] / "docs" / "reference" / "moving.md").read_text(encoding="utf-8")
 NEW_PASSWORD = "of the new cluster"
 ATTRIBUTES = {"type": "yaml", "appName": "shop", "desc": "订单: all", "configTags": "x"}
 

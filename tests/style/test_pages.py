@@ -15,6 +15,6 @@ def test_links_exist_and_readme_lists_all_pages() -> None:
 
 
 def test_notes_on_the_first_release_stand_only_in_the_upgrade_page() -> None:
-    pages = {*DOCUMENTS, *ROOT.glob("README.*.md"), *(ROOT / "docs" / "zh").glob("*.md")}
+    pages = {*DOCUMENTS, *ROOT.glob("README.*.md"), *(ROOT / "docs" / "zh").rglob("*.md")}
     first_release = re.compile(r"(?<![\d.])0\.1\.0(?!\.?\d)")
     assert [page.name for page in pages if first_release.search(page.read_text("utf-8"))] == ["upgrading.md"]

@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 
 TESTS = Path(__file__).parents[1]
-PROMISES = re.split(r"^## \d+\. ", (TESTS.parent / "docs" / "promises.md").read_text(), flags=re.MULTILINE)[1:]
+PROMISES = re.split(
+    r"^## \d+\. ", (TESTS.parent / "docs" / "reference" / "promises.md").read_text(), flags=re.MULTILINE
+)[1:]
 
 
 @pytest.mark.parametrize("promise", PROMISES, ids=lambda text: text.partition("\n")[0])

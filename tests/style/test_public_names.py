@@ -10,8 +10,8 @@ import nacos_core
 
 
 def test_reference_page_is_up_to_date() -> None:
-    page = Path(__file__).parents[2] / "docs" / "api.md"
-    script = runpy.run_path(str(page.parent / "scripts" / "api.py"))
+    page = Path(__file__).parents[2] / "docs" / "reference" / "api.md"
+    script = runpy.run_path(str(page.parents[1] / "scripts" / "api.py"))
     assert script["render"]() == page.read_text(), "run `make api`"
 
 

@@ -142,8 +142,13 @@ def crates(table: str, *folders: str) -> set[str]:
 
 
 def explained(heading: str) -> list[str]:
-    """Return the names in the first column of a section of docs/dependencies.md."""
-    section = (ROOT / "docs" / "dependencies.md").read_text().partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    """Return the names in the first column of a section of docs/development/dependencies.md."""
+    section = (
+        (ROOT / "docs" / "development" / "dependencies.md")
+        .read_text()
+        .partition(f"\n## {heading}\n")[2]
+        .partition("\n## ")[0]
+    )
     cells = re.findall(r"^\| ([^|]+) \|", section, re.MULTILINE)
     return sorted(re.findall(r"`([^`]+)`", " ".join(cells)))
 

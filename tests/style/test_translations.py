@@ -13,8 +13,9 @@ from typing import Any
 import pytest
 
 ROOT = Path(__file__).parents[2].resolve()
+CHINESE = ROOT / "docs" / "zh"
 ENGLISH = {ROOT / "README.zh-CN.md": ROOT / "README.md"} | {
-    page: ROOT / "docs" / page.name for page in sorted((ROOT / "docs" / "zh").glob("*.md"))
+    page: ROOT / "docs" / page.relative_to(CHINESE) for page in sorted(CHINESE.rglob("*.md"))
 }
 BLOCK = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 COMMENT = re.compile(r"(?:^| +)(#|//) .*", re.MULTILINE)

@@ -1,4 +1,4 @@
-"""An example of a replicated feature: named counters. docs/contributing.md walks through it."""
+"""An example of a replicated feature: named counters. docs/development/contributing.md walks through it."""
 
 import sys
 from typing import ClassVar

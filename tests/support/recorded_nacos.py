@@ -1,7 +1,7 @@
 """Replays the responses of an official Nacos, or passes requests on to a running one and records its responses.
 
 No response is written by hand. A replay fails if a request was not recorded or a recorded change is not sent, so each
-change in a passing test is one that Nacos has answered. `docs/contributing.md` explains how to record.
+change in a passing test is one that Nacos has answered. `docs/development/contributing.md` explains how to record.
 
 A recording has the id of its run, then a line `[request, status, body, headers]` for each exchange. A body that is not
 UTF-8 is `{"base64": ...}`. Recordings of Nacos 2.5.1 and 3.0.3 have neither an id nor headers.

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 ROOT = Path(__file__).parents[2]
-PAGES = [ROOT / "README.md", *(ROOT / "docs" / page.name for page in sorted((ROOT / "docs" / "zh").glob("*.md")))]
+CHINESE = ROOT / "docs" / "zh"
+PAGES = [ROOT / "README.md", *(ROOT / "docs" / page.relative_to(CHINESE) for page in sorted(CHINESE.rglob("*.md")))]
 TEXT = "\n".join(page.read_text("utf-8") for page in PAGES)
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 SPANS = re.findall(r"`([^`]+)`", BLOCK.sub("", TEXT))

@@ -21,7 +21,7 @@ from support.patience import PATIENCE_S
 
 ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
-DOCUMENTS = (ROOT / "README.md", ROOT / "python" / "README.md", *(ROOT / "docs").glob("*.md"))
+DOCUMENTS = (ROOT / "README.md", ROOT / "python" / "README.md", *(ROOT / "docs").glob("[!z]*/*.md"))
 COMMANDS = sorted(
     {
         line.partition("#")[0].strip()
@@ -31,7 +31,7 @@ COMMANDS = sorted(
         if not language and re.match(r"\S*python -m nacos_core\b|nacos-core\b", line)
     }
 )
-SETTINGS = (ROOT / "docs" / "settings.md").read_text()
+SETTINGS = (ROOT / "docs" / "reference" / "settings.md").read_text()
 EXAMPLES = re.findall(r"^```python\n(.*?)^```", (ROOT / "README.md").read_text(), re.MULTILINE | re.DOTALL)
 
 
@@ -81,7 +81,7 @@ def test_first_commands_of_readme_work(tmp_path: Path) -> None:
 
 
 def test_documented_client_errors_exist() -> None:
-    section = (ROOT / "docs" / "client.md").read_text().partition("\n## Errors\n")[2]
+    section = (ROOT / "docs" / "reference" / "client.md").read_text().partition("\n## Errors\n")[2]
     named = re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE)
     assert len(named) == 10
     assert {name for name in named if not issubclass(getattr(client, name), Exception)} == set()

@@ -21,10 +21,10 @@ tls:
   secret: ""
 
 encryption:
-  # Secret with the key file data.key, which encrypts the volumes and the backups (docs/kubernetes.md)
+  # Secret with the key file data.key, which encrypts the volumes and the backups (docs/reference/kubernetes.md)
   secret: ""
 
-# True: the pods run no node, so that commands can restore or recover their volumes (docs/kubernetes.md).
+# True: the pods run no node, so that commands can restore or recover their volumes (docs/reference/kubernetes.md).
 maintenance: false
 
 # The revision of the release that may be installed although a pod is down. The refusal names the number.
@@ -67,7 +67,7 @@ serviceMonitor:
   enabled: false  # needs the Prometheus operator
   interval: 15s
   labels: {}
-  # Secret with an access token for the metrics, needed with authentication (docs/users.md)
+  # Secret with an access token for the metrics, needed with authentication (docs/reference/users.md)
   tokenSecret: {name: "", key: token}
   # How Prometheus checks the certificate of tls.secret. Default: with ca.crt of that secret, for the name of the service.
   # For a certificate of a public authority, whose secret has no ca.crt: {serverName: nacos.example.com}

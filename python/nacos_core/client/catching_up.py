@@ -1,4 +1,4 @@
-"""Lets a test wait until the clients of its process have applied the present data of a server (docs/testing.md).
+"""Lets a test wait until the clients of its process have applied the present data of a server (reference/testing.md).
 
 Each client compares all that it watches with the server. So the result does not depend on the delay of a push, and
 holds for gray releases and templates, too.

@@ -160,7 +160,7 @@ class ConfigClient:
                 cannot be removed). ``tags`` is a comma list, ``schema`` a JSON Schema for the content. Nacos itself
                 keeps only application and tags.
             message: the reason for the change, for the history. Nacos ignores it.
-            values: True: the content is a template, and readers get it filled in, with another MD5 (docs/values.md).
+            values: True: the content is a template, and readers get it filled in, with another MD5 (values.md).
                 This needs the HTTP port, too. False: it is plain, also if it replaces a template. None: it is plain,
                 but cannot replace a template unless it has only references of that template.
 

@@ -1,4 +1,4 @@
-"""Typed settings that follow configurations, and stay valid whatever is published (docs/python.md)."""
+"""Typed settings that follow configurations, and stay valid whatever is published (docs/reference/python.md)."""
 
 import asyncio
 import logging

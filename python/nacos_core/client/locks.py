@@ -1,4 +1,4 @@
-"""Locks over gRPC: wait in the queue, renew the lease, release (docs/locks.md)."""
+"""Locks over gRPC: wait in the queue, renew the lease, release (docs/reference/locks.md)."""
 
 import logging
 import math

@@ -73,7 +73,7 @@ async def open_client(
     The function returns immediately, even if no server responds. The client connects in the background and reconnects
     after each failure. It runs under trio and under asyncio.
 
-    Address, namespace, login, cache and files for TLS that are None come from the environment (docs/client.md). The
+    Address, namespace, login, cache and files for TLS that are None come from the environment (client.md). The
     defaults are ``http://127.0.0.1:8848`` and the namespace ``public``.
 
     Args:

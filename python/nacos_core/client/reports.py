@@ -1,4 +1,4 @@
-"""Reports to the server which versions of configurations this program has applied or rejected (docs/delivery.md)."""
+"""Reports to the server which versions of configurations this program has applied or rejected (delivery.md)."""
 
 import logging
 from collections.abc import Hashable

@@ -8,7 +8,7 @@ Key: TypeAlias = tuple[str, str, str]
 DEFAULT_NAMESPACE: Final = "public"
 DEFAULT_GROUP: Final = "DEFAULT_GROUP"
 FORCE_HEADER: Final = "nacos-force"
-"""With ``true``, a write may put a text into a place of a template that cannot carry it (docs/templates.md)."""
+"""With ``true``, a write may put a text into a place of a template that cannot carry it (reference/templates.md)."""
 READER_ROLE: Final = "ROLE_READ_ALL"
 """Role of users who may read everything, also what only administrators can read otherwise, and change nothing."""
 

@@ -103,7 +103,8 @@ def _check_system(sources: Sources, own: Mapping[str, str]) -> None:
         system = "nacos" if setting is None else sources.value(setting).lower()
         if system != "nacos" and _SYSTEMS.get(system) not in own:
             remedy = (
-                f"set NACOS_CORE_{_SYSTEMS[system]} and the other settings in docs/users.md, or nobody of it can log in"
+                f"set NACOS_CORE_{_SYSTEMS[system]} and the other settings in docs/reference/sign-in.md, "
+                "or nobody of it can log in"
                 if system in _SYSTEMS
                 else "this server runs no plugins for authentication; it knows nacos, ldap and oidc"
             )
@@ -124,14 +125,15 @@ def _check_transport(sources: Sources, own: Mapping[str, str]) -> None:
     for setting, replacement in wanted:
         if replacement not in own:
             raise SettingsError(
-                f"{setting} asks for TLS, which has other settings here: set NACOS_CORE_{replacement} (docs/tls.md)"
+                f"{setting} asks for TLS, which has other settings here: set NACOS_CORE_{replacement} "
+                "(docs/reference/tls.md)"
             )
 
 
 def _check_rest(sources: Sources, notes: list[str]) -> None:
     sources.find(*TOKEN, *IDENTITY)
     if harmless := sources.matching(_HARMLESS):
-        notes.append(f"{describe(harmless)}: no effect, see docs/containers.md")
+        notes.append(f"{describe(harmless)}: no effect, see docs/reference/containers.md")
     unknown = [each for each in sources.matching(_ABOUT_AUTHENTICATION) if each.text or not each.is_variable]
     unknown += [
         each for each in sources.find("spring.security.enabled", "security.basic.enabled") if sources.is_on(each)

@@ -1,4 +1,4 @@
-"""Registration of ASGI applications (docs/python.md)."""
+"""Registration of ASGI applications (docs/reference/python.md)."""
 
 import gc
 import logging

@@ -1,4 +1,4 @@
-"""Registration of applications that gunicorn serves (docs/python.md).
+"""Registration of applications that gunicorn serves (docs/reference/python.md).
 
 The master process registers, because it outlives its workers. gunicorn has no hook before it closes its sockets, so
 this module wraps some methods of the master.

@@ -1,4 +1,4 @@
-"""Calls by service name with httpx (docs/python.md)."""
+"""Calls by service name with httpx (docs/reference/python.md)."""
 
 import ssl
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping

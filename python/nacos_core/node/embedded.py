@@ -219,7 +219,7 @@ class ConfigService:
 
         Args:
             encrypted_data_key: key of content that the caller has encrypted. Readers receive it with the content.
-            values: whether the content is a template (docs/values.md). The md5 is then that of the template.
+            values: whether the content is a template (docs/reference/values.md). The md5 is then that of the template.
             force: publish a template even if one of its places cannot carry the text of its value.
 
         Raises:

@@ -34,7 +34,7 @@ async def open_node(
     Args:
         port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
         data: data folder. None creates a temporary one, which is removed at the end.
-        data_key_file: encrypts the stored data (docs/encryption.md).
+        data_key_file: encrypts the stored data (docs/reference/encryption.md).
 
     Raises:
         SettingsError, StartError, LogError: the node cannot start.

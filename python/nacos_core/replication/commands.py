@@ -87,7 +87,7 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     and gets a row in docs/scripts/tables.py."""
 
     need: ClassVar[Literal["room", "reserve", "nothing"]] = "room"
-    """Its need of the memory for stored data (docs/limits.md). Commands that keep applications and accounts
+    """Its need of the memory for stored data (docs/reference/limits.md). Commands that keep applications and accounts
     working may use the reserve. Removals and upkeep of a bounded size need nothing."""
 
     shown_tag: ClassVar[str] = ""

@@ -1,4 +1,4 @@
-"""Versions of the replicated commands, and the part of the state that records them (docs/upgrading.md).
+"""Versions of the replicated commands, and the part of the state that records them (docs/reference/upgrading.md).
 
 Two numbers protect a cluster of mixed versions:
 

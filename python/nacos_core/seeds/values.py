@@ -1,4 +1,4 @@
-"""Named values in start data: the entries of ``values.yaml``, and stand-ins for secrets (docs/git.md)."""
+"""Named values in start data: the entries of ``values.yaml``, and stand-ins for secrets (docs/reference/git.md)."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple, TypeAlias

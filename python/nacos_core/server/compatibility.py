@@ -1,4 +1,4 @@
-"""Options that retire the endpoints of versions 1 and 2 (docs/protocol/http.md section 1.1).
+"""Options that retire the endpoints of versions 1 and 2 (protocol/http.md section 1.1).
 
 By default, all of them are answered. Each endpoint declares its audience (endpoint.py). Probes have no option, because
 load balancers and supervisors must not lose a node with the API of its time. The core gets the retired routes, so that

@@ -1,4 +1,4 @@
-"""Declaration of features. Each folder below ``features/`` has one in its ``feature.py`` (docs/contributing.md)."""
+"""Declaration of features. Each folder below ``features/`` has one in its ``feature.py`` (contributing.md)."""
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar

@@ -1,4 +1,4 @@
-"""Routing of the gRPC requests that the core delegates (docs/protocol/grpc.md sections 1.2, 4 and 8)."""
+"""Routing of the gRPC requests that the core delegates (protocol/grpc.md sections 1.2, 4 and 8)."""
 
 import logging
 from functools import partial
@@ -28,7 +28,7 @@ _BETWEEN_NODES: Final = frozenset(
     {"ServerLoaderInfoRequest", "ServerReloadRequest", "MemberReportRequest"}
     | {"DistroDataRequest", "ConfigChangeClusterSyncRequest", "AiResourceChangeClusterRequest"}
 )
-"""Requests that Nacos servers send each other, and refuse from clients (docs/protocol/grpc.md section 3)."""
+"""Requests that Nacos servers send each other, and refuse from clients (protocol/grpc.md section 3)."""
 
 _NOT_SUPPORTED: Final = 501
 _OPTIONAL: Final = {

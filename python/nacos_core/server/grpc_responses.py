@@ -1,4 +1,4 @@
-"""Codes and shapes of gRPC responses (docs/protocol/grpc.md section 1.2)."""
+"""Codes and shapes of gRPC responses (protocol/grpc.md section 1.2)."""
 
 from typing import TYPE_CHECKING, Final
 

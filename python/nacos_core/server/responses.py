@@ -42,7 +42,7 @@ FILTERED_TEXT: Final[Headers] = (*NO_CACHE, ("Content-Type", "text/plain;charset
 
 _CONFIG_PATHS: Final = "/nacos/v1/cs/"
 
-# Codes of the v2 and v3 results (docs/protocol/http.md section 8).
+# Codes of the v2 and v3 results (protocol/http.md section 8).
 CONFIG_EXISTS: Final = (410, "config already exist")
 OVER_QUOTA: Final = {
     QuotaLevel.CLUSTER: (5031, "cluster is over its quota"),

@@ -1,4 +1,4 @@
-"""How a request asks for a review instead of a change, and how it is answered (docs/review.md)."""
+"""How a request asks for a review instead of a change, and how it is answered (docs/reference/review.md)."""
 
 from collections.abc import Mapping
 from typing import Final

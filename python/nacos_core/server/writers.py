@@ -1,6 +1,6 @@
 """Response styles of the API versions, and the one table that maps error types to status and code.
 
-v1 answers with bare values and texts, v2 and v3 with results (docs/protocol/http.md section 1). Handlers return data or
+v1 answers with bare values and texts, v2 and v3 with results (protocol/http.md section 1). Handlers return data or
 raise errors; the writer of their route turns both into bytes. Only the type of an error decides its response.
 """
 

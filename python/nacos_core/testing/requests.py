@@ -241,7 +241,7 @@ def _key(kind: str, given: Mapping[str, Any]) -> Key:
 
 
 def _listened(text: str) -> Iterator[Key]:
-    """Return the keys of a long poll (docs/protocol/http.md section 3)."""
+    """Return the keys of a long poll (protocol/http.md section 3)."""
     for line in text.split("\x01"):
         data_id, *words = line.split("\x02")
         if words:

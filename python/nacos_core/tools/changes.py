@@ -1,4 +1,4 @@
-"""``python -m nacos_core changes``: what has changed, who did it, why, and who has it (docs/changes.md)."""
+"""``python -m nacos_core changes``: what has changed, who did it, why, and who has it (docs/reference/changes.md)."""
 
 import argparse
 import re

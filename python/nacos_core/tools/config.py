@@ -143,7 +143,7 @@ def _add_command(commands: "argparse._SubParsersAction[Parser]", name: str, help
 
 
 def _add_folder_commands(commands: "argparse._SubParsersAction[Parser]") -> tuple[Parser, Parser]:
-    """Add the commands of docs/git.md, and return those that write."""
+    """Add the commands of docs/reference/git.md, and return those that write."""
     plan = _add_command(commands, "plan", "show the differences between a folder and the server")
     apply = _add_command(commands, "apply", "make the server match a folder, all or nothing")
     for each in (plan, apply):

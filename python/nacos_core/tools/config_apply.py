@@ -1,4 +1,4 @@
-"""``config plan``, ``apply``, ``applies`` and ``undo``: keep configurations in a folder (docs/git.md)."""
+"""``config plan``, ``apply``, ``applies`` and ``undo``: keep configurations in a folder (docs/reference/git.md)."""
 
 import argparse
 import sys

@@ -1,4 +1,4 @@
-"""The changes on the server that a plan would undo: those since the last apply of a folder (docs/git.md)."""
+"""The changes on the server that a plan would undo: those since the last apply of a folder (docs/reference/git.md)."""
 
 import hashlib
 from collections.abc import Iterator

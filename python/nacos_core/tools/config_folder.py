@@ -1,4 +1,4 @@
-"""``config export --folder``: write the configurations of a server in the layout of a seed folder (docs/git.md)."""
+"""``config export --folder``: write the configurations of a server in the layout of a seed folder (git.md)."""
 
 import argparse
 import os

@@ -1,4 +1,4 @@
-"""``python -m nacos_core config gray``: list, start, promote and stop gray releases (docs/gray.md)."""
+"""``python -m nacos_core config gray``: list, start, promote and stop gray releases (docs/reference/gray.md)."""
 
 import argparse
 import hashlib

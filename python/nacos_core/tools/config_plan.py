@@ -1,4 +1,4 @@
-"""The differences between a folder and a server, and the checks of new contents (docs/git.md)."""
+"""The differences between a folder and a server, and the checks of new contents (docs/reference/git.md)."""
 
 import hashlib
 import re

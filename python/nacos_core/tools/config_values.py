@@ -1,4 +1,4 @@
-"""The named values of a plan: their differences, and the finished contents of the templates (docs/git.md)."""
+"""The named values of a plan: their differences, and the finished contents of the templates (docs/reference/git.md)."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping

@@ -1,4 +1,4 @@
-"""Decides as which user a command logs in. The rule is the same for all commands (docs/commands.md)."""
+"""Decides as which user a command logs in. The rule is the same for all commands (docs/reference/commands.md)."""
 
 import argparse
 import os

@@ -20,7 +20,8 @@ def build_parser() -> Parser:
         prog="nacos-core dev",
         description="Run a node for development and tests. Its data is in memory and disappears with it. Only programs "
         "on this machine can connect.",
-        epilog="Ctrl-C, SIGTERM and SIGHUP stop the node. The manual (docs/testing-other-languages.md) has examples "
+        epilog="Ctrl-C, SIGTERM and SIGHUP stop the node. The manual (docs/reference/testing-other-languages.md) "
+        "has examples "
         "for JUnit, Go, Node.js and GitHub Actions.",
     )
     add = parser.add_argument

@@ -20,7 +20,7 @@ TIME_HELP: Final = "apply it at this time once it is approved, as in 2027-03-01T
 
 def add(parser: argparse.ArgumentParser) -> None:
     """Add the options to the parser of a command that writes."""
-    group = parser.add_argument_group("review (docs/review.md)")
+    group = parser.add_argument_group("review (docs/reference/review.md)")
     either = group.add_mutually_exclusive_group().add_argument
     either("--review", metavar="MESSAGE", help="change nothing yet: request the approval of a second person")
     either("--override", metavar="REASON", help="change a protected namespace without a review; needs the right o")

@@ -1,4 +1,4 @@
-"""``python -m nacos_core rollout``: change a configuration in steps that stop themselves (docs/rollouts.md)."""
+"""``python -m nacos_core rollout``: change a configuration in steps that stop themselves (reference/rollouts.md)."""
 
 import argparse
 from functools import partial
@@ -72,7 +72,9 @@ def build_parser() -> Parser:
 
 
 def _add_check_options(start: argparse.ArgumentParser) -> None:
-    add = partial(start.add_argument_group("outside checks (docs/rollouts.md)").add_argument, type=_refuse_empty)
+    add = partial(
+        start.add_argument_group("outside checks (docs/reference/rollouts.md)").add_argument, type=_refuse_empty
+    )
     add("--health-path", metavar="PATH", help="must stay good on the instances of a step: /PATH or :PORT/PATH")
     add("--health-service", metavar="NAME", help="only the instances of this service have the health path")
     add("--prometheus", metavar="URL", help="the Prometheus server for --query")

@@ -1,4 +1,4 @@
-"""``python -m nacos_core value``: read and change the named values and secrets of a server (docs/values.md)."""
+"""``python -m nacos_core value``: read and change the named values and secrets of a server (reference/values.md)."""
 
 import argparse
 from collections.abc import Awaitable, Callable

@@ -1,4 +1,4 @@
-"""The queries of docs/rollouts.md on a real Prometheus. Each situation is another hour of its stored samples."""
+"""The queries of reference/rollouts.md on a real Prometheus. Each situation is another hour of its stored samples."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.external
 
-MANUAL = (Path(__file__).parents[3] / "docs" / "rollouts.md").read_text()
+MANUAL = (Path(__file__).parents[3] / "docs" / "reference" / "rollouts.md").read_text()
 QUERIES = [
     *re.findall(r"--query '(.+?)'", MANUAL),
     *re.findall(r"^[^#\n].*", MANUAL.partition("```promql\n")[2].partition("```")[0], re.MULTILINE),

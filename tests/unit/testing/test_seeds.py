@@ -375,7 +375,9 @@ def test_nothing_changes_between_equal_seeds() -> None:
 
 
 def test_documented_seeds_are_valid(tmp_path: Path) -> None:
-    section = (Path(__file__).parents[3] / "docs" / "commands.md").read_text().partition("### Start data")[2]
+    section = (
+        (Path(__file__).parents[3] / "docs" / "reference" / "commands.md").read_text().partition("### Start data")[2]
+    )
     yaml, python = re.findall(r"^```\w+\n(.*?)^```", section, re.MULTILINE | re.DOTALL)[:2]
     services = read_seeds(write(tmp_path, {"services.yaml": yaml})).services
     from_dict = read_seeds(ast.literal_eval(python))

@@ -169,7 +169,7 @@ def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
 
 @pytest.mark.sweep
 def test_documented_examples_pass(tmp_path: Path) -> None:
-    text = (Path(__file__).parents[3] / "docs" / "testing.md").read_text()
+    text = (Path(__file__).parents[3] / "docs" / "reference" / "testing.md").read_text()
     files = {}
     for number, example in enumerate(re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)):
         named = re.match(r"# (\w+)\.py", example)

@@ -1,4 +1,4 @@
-"""Statuses, codes and texts that the HTTP tests of Nacos 3.3 expect, and the differences in docs/differences.md."""
+"""Statuses, codes and texts that the HTTP tests of Nacos 3.3 expect, and the differences in differences.md."""
 
 from __future__ import annotations
 

@@ -48,7 +48,7 @@ def test_http_lists_have_the_fields_of_nacos_1_and_2(node: NodeThread) -> None:
     first = call_http(node.port, "GET", phrases.V1_LIST, {"serviceName": name}).json
     assert list_fields(first) >= list_fields(RECORDED["2.4.3"]["list"])
     lacking = {field for field, _ in list_fields(RECORDED["1.4.8"]["list"]) - list_fields(first)}
-    assert lacking == {"env", "useSpecifiedURL", "metadata", "hosts.marked"}, "as docs/differences.md says"
+    assert lacking == {"env", "useSpecifiedURL", "metadata", "hosts.marked"}, "as docs/reference/differences.md says"
     assert (first["dom"], {host["port"]: host["valid"] for host in first["hosts"]}) == (name, {1: True, 2: False})
 
     query = {"serviceNameParam": name, "withInstances": "true", "pageNo": 1, "pageSize": 1}

@@ -1,4 +1,4 @@
-"""What operations on the formal version of a configuration do to its gray releases (docs/gray.md)."""
+"""What operations on the formal version of a configuration do to its gray releases (docs/reference/gray.md)."""
 
 from __future__ import annotations
 

@@ -4,7 +4,7 @@ It loads all records from one member, then compares its copies with each owner. 
 first member may have been partitioned from an owner and have dropped its records.
 
 A silent member may be serving clients, so silence is no reason to go on without its records. If no member can supply
-them, the node that has saved the records last restores them, and the others load from it (docs/distro.md).
+them, the node that has saved the records last restores them, and the others load from it (docs/development/distro.md).
 """
 
 from math import inf

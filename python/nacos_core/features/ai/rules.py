@@ -1,7 +1,7 @@
 """Errors of the registry, rules for the names of MCP servers, and names of the configurations and services that
 store them.
 
-Nacos uses the same names, and gateways read these configurations over the ordinary API (docs/ai.md).
+Nacos uses the same names, and gateways read these configurations over the ordinary API (docs/reference/ai.md).
 """
 
 import hashlib

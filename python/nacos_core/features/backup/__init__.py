@@ -1,1 +1,1 @@
-"""Backups of the replicated state: file format, content, restoration and regular files (docs/backup.md)."""
+"""Backups of the replicated state: file format, content, restoration and regular files (docs/reference/backup.md)."""

@@ -1,4 +1,4 @@
-"""Backups of the replicated state: on request, and on schedule into a folder (docs/backup.md)."""
+"""Backups of the replicated state: on request, and on schedule into a folder (docs/reference/backup.md)."""
 
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator

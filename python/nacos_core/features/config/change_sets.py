@@ -1,4 +1,4 @@
-"""Sets of publications and removals that take effect all or nothing, and their records (docs/git.md)."""
+"""Sets of publications and removals that take effect all or nothing, and their records (docs/reference/git.md)."""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -330,7 +330,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
 
 
 class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
-    """An apply that also changes named values, and fills in all templates that refer to them (docs/values.md)."""
+    """An apply that also changes named values, and fills in all templates that refer to them (reference/values.md)."""
 
     min_version = VALUES_VERSION
 

@@ -241,7 +241,7 @@ class PublishConfig(ConfigEdit, frozen=True, tag="config.publish"):
 
 
 class PublishWithValues(PublishConfig, frozen=True, tag="config.publish.values"):
-    """Publish a template, or replace one with a plain content (docs/values.md).
+    """Publish a template, or replace one with a plain content (docs/reference/values.md).
 
     This is no field of ``PublishConfig``: requests for review store that, and members compare its bytes.
     """
@@ -289,7 +289,7 @@ class RemoveConfig(ConfigEdit, frozen=True, tag="config.remove"):
 
 
 class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
-    """Create or replace a gray release of a configuration, by its name (docs/gray.md).
+    """Create or replace a gray release of a configuration, by its name (docs/reference/gray.md).
 
     ``kind`` and ``rule`` select the clients, in the core's format. If ``type`` is empty, the type of the formal version
     applies. If ``cas_md5`` is not empty, the release must currently have this md5.

@@ -1,4 +1,4 @@
-"""Errors of writes that reveal nothing about configurations that the user may not read (docs/users.md)."""
+"""Errors of writes that reveal nothing about configurations that the user may not read (docs/reference/users.md)."""
 
 from collections.abc import Callable
 from typing import Final

@@ -1,4 +1,4 @@
-"""Gray releases: names, priorities, and how the commands of the log are applied (docs/gray.md).
+"""Gray releases: names, priorities, and how the commands of the log are applied (docs/reference/gray.md).
 
 The core parses the rules and decides which clients match (rust/core/src/configs/rule.rs).
 """

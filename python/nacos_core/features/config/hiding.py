@@ -1,4 +1,4 @@
-"""Contents and differences with their secrets hidden (docs/secrets.md).
+"""Contents and differences with their secrets hidden (docs/reference/masking.md).
 
 The functions take linear time, but many seconds for the longest contents: servers call them in a worker thread. Their
 argument ``known`` has the texts of named secrets, which are hidden wherever they stand.

@@ -1,4 +1,4 @@
-"""Joins the listeners of configurations with the reports of clients, for Delivery (docs/delivery.md)."""
+"""Joins the listeners of configurations with the reports of clients, for Delivery (docs/reference/delivery.md)."""
 
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Sequence

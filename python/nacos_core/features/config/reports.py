@@ -1,4 +1,4 @@
-"""Reports of clients on whether they have applied or rejected a version (docs/delivery.md).
+"""Reports of clients on whether they have applied or rejected a version (docs/reference/delivery.md).
 
 Each member keeps the reports that it has received in memory. Clients send them again after a new connection.
 """

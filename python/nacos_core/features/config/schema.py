@@ -2,7 +2,7 @@
 
 A content must match its type, and the JSON Schema of its configuration if there is one. A schema applies to the content
 that it is published with and to later ones. A publication with another schema replaces it, and one with an empty schema
-removes it (docs/schemas.md). Gray releases are validated against the schema of the formal version, both when they are
+removes it (schemas.md). Gray releases are validated against the schema of the formal version, both when they are
 published and when they are promoted. A rollback restores the schema of the old content, if that had one.
 """
 

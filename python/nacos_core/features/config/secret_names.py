@@ -1,4 +1,4 @@
-"""Decides by its key and its shape whether a value is a secret (docs/secrets.md)."""
+"""Decides by its key and its shape whether a value is a secret (docs/reference/masking.md)."""
 
 import re
 from collections.abc import Iterator

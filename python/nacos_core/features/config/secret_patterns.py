@@ -1,4 +1,4 @@
-"""Finds the secrets in a text that does not parse, or in a single value, by patterns (docs/secrets.md).
+"""Finds the secrets in a text that does not parse, or in a single value, by patterns (docs/reference/masking.md).
 
 The text passes through several scans, each of which reads a character a bounded number of times. If the formats
 disagree on where a value ends, the latest end counts. A value that is not closed ends with the text.

@@ -1,4 +1,4 @@
-"""Finds the secrets in a content: by its structure if it parses, and otherwise by patterns (docs/secrets.md)."""
+"""Finds the secrets in a content: by its structure if it parses, and otherwise by patterns (reference/masking.md)."""
 
 import re
 from bisect import bisect_right

@@ -1,4 +1,4 @@
-"""The YAML that Spring Boot 3.5 loads, beyond its syntax: keys, merges and tags (docs/schemas.md).
+"""The YAML that Spring Boot 3.5 loads, beyond its syntax: keys, merges and tags (docs/reference/schemas.md).
 
 Spring first builds maps and lists from the nodes, and then flattens them into properties. Both steps can fail.
 """

@@ -1,4 +1,4 @@
-"""The limit of stored data, which follows from the memory (docs/limits.md)."""
+"""The limit of stored data, which follows from the memory (docs/reference/limits.md)."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -1,4 +1,4 @@
-"""Endpoints that show and finish an upgrade (docs/upgrading.md)."""
+"""Endpoints that show and finish an upgrade (docs/reference/upgrading.md)."""
 
 from typing import Final
 

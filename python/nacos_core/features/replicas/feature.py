@@ -1,4 +1,4 @@
-"""The cluster version, and comparisons of the replicated state (docs/upgrading.md, docs/replicas.md)."""
+"""The cluster version, and comparisons of the replicated state (reference/upgrading.md, reference/replicas.md)."""
 
 from collections.abc import Iterator
 from typing import Final

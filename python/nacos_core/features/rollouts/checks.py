@@ -1,4 +1,4 @@
-"""The outside checks that a rollout names: a health path, a Prometheus query and a URL (docs/rollouts.md)."""
+"""The outside checks that a rollout names: a health path, a Prometheus query and a URL (docs/reference/rollouts.md)."""
 
 import re
 from typing import Final, Literal, TypeAlias

@@ -1,4 +1,4 @@
-"""Compares the clients of a rollout with those at the start of its round (docs/rollouts.md)."""
+"""Compares the clients of a rollout with those at the start of its round (docs/reference/rollouts.md)."""
 
 from collections import Counter
 from collections.abc import Container, Sequence

@@ -1,4 +1,4 @@
-"""Decides after each survey whether a rollout goes on, is taken back, or waits for a person (docs/rollouts.md)."""
+"""Decides after each survey whether a rollout goes on, is taken back, or waits for a person (reference/rollouts.md)."""
 
 from collections.abc import Container, Mapping, Sized
 from math import ceil

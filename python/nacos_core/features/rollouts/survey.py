@@ -11,7 +11,7 @@ import msgspec
 RELEASE: Final = "rollout"
 """Name of the gray release of a rollout."""
 POSITIONS_COUNT: Final = 10_000
-"""Positions of addresses for percentages (docs/gray.md)."""
+"""Positions of addresses for percentages (docs/reference/gray.md)."""
 ADDRESS_CHARACTERS_MAX: Final = 64
 """Clients report their address themselves. Those with a longer one are ignored."""
 

@@ -1,4 +1,4 @@
-"""Compares the readings of the outside checks with those before the step (docs/rollouts.md)."""
+"""Compares the readings of the outside checks with those before the step (docs/reference/rollouts.md)."""
 
 from collections.abc import Collection, Container, Iterable, Mapping, Sequence
 from typing import Final

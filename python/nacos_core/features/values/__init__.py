@@ -1,1 +1,1 @@
-"""Named values and secrets, which templates refer to (docs/values.md)."""
+"""Named values and secrets, which templates refer to (docs/reference/values.md)."""

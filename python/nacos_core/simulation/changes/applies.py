@@ -1,4 +1,4 @@
-"""Pipelines that apply sets of changes and take them back, and the guarantees of docs/git.md.
+"""Pipelines that apply sets of changes and take them back, and the guarantees of docs/reference/git.md.
 
 The configurations are accounts, and each apply moves an amount between two of them. So a partial apply changes their
 sum, and so does an apply that overwrites a change which its pipeline has not read.

@@ -1,4 +1,4 @@
-"""An author and racing reviewers in a namespace that becomes protected, and the promises of docs/review.md."""
+"""An author and racing reviewers in a namespace that becomes protected, and the promises of reference/review.md."""
 
 import re
 from functools import partial

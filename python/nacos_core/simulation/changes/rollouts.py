@@ -1,4 +1,4 @@
-"""An operator of rollouts, the applications that listen, and the promises of docs/rollouts.md."""
+"""An operator of rollouts, the applications that listen, and the promises of docs/reference/rollouts.md."""
 
 from contextlib import suppress
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""An unreliable receiver of webhooks on the simulated network, and the promises of docs/webhooks.md."""
+"""An unreliable receiver of webhooks on the simulated network, and the promises of docs/reference/webhooks.md."""
 
 import re
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Simulation of complete nodes from the side of their clients: one long fault, and the promises of docs/promises.md."""
+"""Simulation of complete nodes from the side of their clients: one long fault, and the promises of promises.md."""
 
 from nacos_core.simulation.promises.episodes import EPISODES
 from nacos_core.simulation.promises.world import PromisesSimulation

@@ -1,4 +1,4 @@
-//! The finished contents of templates (docs/values.md).
+//! The finished contents of templates (docs/reference/values.md).
 //!
 //! A stored version holds the template, so the history, searches and exports cannot show the secrets that it refers to.
 //! Only current versions have a finished content, and only clients get it. Python fills it in, and passes it with each

@@ -1,4 +1,4 @@
-//! Gray releases: versions of a config for some clients, beside the formal version for all others (docs/gray.md,
+//! Gray releases: versions of a config for some clients, beside the formal version for all others (reference/gray.md,
 //! protocol/semantics.md section 4.1).
 
 use super::finished::select_served;

@@ -1,5 +1,5 @@
 //! The clients that have read a gray release. A rollout needs them, because a client that dies at its start never
-//! listens (docs/rollouts.md).
+//! listens (docs/reference/rollouts.md).
 
 use super::{ClientContext, ConfigKey, Configs, KeyParts, SelectedConfig};
 use crate::limits::{GRAY_READER_BYTES_MAX, GRAY_READERS_COUNT_MAX};

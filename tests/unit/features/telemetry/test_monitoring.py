@@ -25,7 +25,7 @@ from wire.client import GrpcConnection, call_http
 ROOT = Path(__file__).parents[4]
 CERTIFICATE = ROOT / "tests" / "support" / "localhost.pem"
 MONITORING = ROOT / "deploy" / "monitoring"
-MANUAL = (ROOT / "docs" / "monitoring.md").read_text()
+MANUAL = (ROOT / "docs" / "reference" / "monitoring.md").read_text()
 PARTS_OF_HISTOGRAMS = re.compile(r"(_seconds)_(bucket|sum|count)\b")
 
 SELECTOR = re.compile(r"([a-z]\w*)\{([^}]*)\}")

@@ -1,4 +1,4 @@
-"""Endpoints to log in (docs/protocol/http.md section 4). Unknown users and wrong passwords get the same response."""
+"""Endpoints to log in (protocol/http.md section 4). Unknown users and wrong passwords get the same response."""
 
 from functools import partial
 from typing import TYPE_CHECKING, Final, cast

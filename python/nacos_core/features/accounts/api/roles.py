@@ -1,4 +1,4 @@
-"""Endpoints of roles and their permissions (docs/protocol/http.md section 4)."""
+"""Endpoints of roles and their permissions (protocol/http.md section 4)."""
 
 from typing import Final
 

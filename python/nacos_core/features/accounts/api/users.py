@@ -1,4 +1,4 @@
-"""Endpoints of users (docs/protocol/http.md section 4)."""
+"""Endpoints of users (protocol/http.md section 4)."""
 
 from typing import Final
 

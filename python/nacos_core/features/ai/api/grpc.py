@@ -1,4 +1,4 @@
-"""gRPC requests for MCP servers, for applications (docs/protocol/grpc.md section 7)."""
+"""gRPC requests for MCP servers, for applications (protocol/grpc.md section 7)."""
 
 import msgspec
 

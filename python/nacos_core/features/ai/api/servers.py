@@ -1,4 +1,4 @@
-"""HTTP endpoints for MCP servers (docs/protocol/http.md sections 6.2 and 6.3)."""
+"""HTTP endpoints for MCP servers (protocol/http.md sections 6.2 and 6.3)."""
 
 from typing import Final
 

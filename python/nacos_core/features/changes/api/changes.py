@@ -1,4 +1,4 @@
-"""Endpoints that list changes, show one, and take one back (docs/changes.md)."""
+"""Endpoints that list changes, show one, and take one back (docs/reference/changes.md)."""
 
 from collections.abc import Iterator
 from typing import Final

@@ -1,4 +1,4 @@
-"""Endpoints that apply a set of changes all or nothing, list the applied sets, and take one back (docs/git.md)."""
+"""Endpoints that apply a set of changes all or nothing, list the applied sets, and take one back (reference/git.md)."""
 
 from functools import partial
 from typing import TYPE_CHECKING, Final

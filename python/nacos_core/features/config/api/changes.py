@@ -1,4 +1,4 @@
-"""Endpoints that publish, describe and remove configurations (docs/protocol/http.md sections 3, 5 and 6)."""
+"""Endpoints that publish, describe and remove configurations (protocol/http.md sections 3, 5 and 6)."""
 
 from functools import partial
 from typing import TYPE_CHECKING, Final

@@ -1,4 +1,4 @@
-"""Endpoint that clones configurations (docs/protocol/semantics.md section 4.4)."""
+"""Endpoint that clones configurations (protocol/semantics.md section 4.4)."""
 
 from typing import TYPE_CHECKING
 

@@ -1,4 +1,4 @@
-"""All quotas with their usage (docs/quotas.md)."""
+"""All quotas with their usage (docs/reference/quotas.md)."""
 
 import msgspec
 

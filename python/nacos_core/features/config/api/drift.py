@@ -1,4 +1,4 @@
-"""Endpoints that compare versions with those of the last apply of a folder, and confirm versions (docs/git.md)."""
+"""Endpoints that compare versions with those of the last apply of a folder, and confirm versions (reference/git.md)."""
 
 from functools import partial
 from typing import Final, Literal, TypeAlias

@@ -1,4 +1,4 @@
-"""Endpoints of gray releases: the beta of Nacos (docs/protocol/http.md sections 3 and 6), and our own for all kinds."""
+"""Endpoints of gray releases: the beta of Nacos (protocol/http.md sections 3 and 6), and our own for all kinds."""
 
 from typing import TYPE_CHECKING, Final
 

@@ -1,4 +1,4 @@
-"""gRPC requests of configurations that the core does not answer itself (docs/protocol/grpc.md section 4)."""
+"""gRPC requests of configurations that the core does not answer itself (protocol/grpc.md section 4)."""
 
 from functools import partial
 from typing import TYPE_CHECKING, Final

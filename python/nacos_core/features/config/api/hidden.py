@@ -1,4 +1,4 @@
-"""Versions of configurations for people: secrets are hidden on request, and always for viewers (docs/secrets.md).
+"""Versions of configurations for people: secrets are hidden on request, and always for viewers (reference/masking.md).
 
 A route opts in to viewers with ``VIEWED_KEY``. It must then send contents only through ``show``, and no MD5.
 """

@@ -1,4 +1,4 @@
-"""Endpoints of the history of configurations (docs/protocol/http.md sections 3, 5 and 6), and our own to roll back."""
+"""Endpoints of the history of configurations (protocol/http.md sections 3, 5 and 6), and our own to roll back."""
 
 from typing import TYPE_CHECKING, Final
 

@@ -1,4 +1,4 @@
-"""Endpoints of listeners and of the configurations that clients hold (docs/protocol/http.md sections 3 and 6.2).
+"""Endpoints of listeners and of the configurations that clients hold (protocol/http.md sections 3 and 6.2).
 
 Clients that poll are known while they wait, others as long as they are connected. The other members are asked as well.
 """

@@ -1,4 +1,4 @@
-"""Searches and errors that reveal nothing about configurations that the user may not read (docs/users.md)."""
+"""Searches and errors that reveal nothing about configurations that the user may not read (docs/reference/users.md)."""
 
 from typing import TYPE_CHECKING
 

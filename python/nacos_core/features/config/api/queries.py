@@ -1,4 +1,4 @@
-"""Endpoints that return the content of a configuration (docs/protocol/http.md sections 3, 5 and 6.1).
+"""Endpoints that return the content of a configuration (protocol/http.md sections 3, 5 and 6.1).
 
 The core answers most of these requests itself. Here come those for absent configurations, and linearizable reads.
 """

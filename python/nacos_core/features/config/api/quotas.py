@@ -1,4 +1,4 @@
-"""Endpoints of quotas: the number and the size of configurations (docs/quotas.md)."""
+"""Endpoints of quotas: the number and the size of configurations (docs/reference/quotas.md)."""
 
 from typing import Final
 

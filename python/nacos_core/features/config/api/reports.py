@@ -1,4 +1,4 @@
-"""Requests with which clients report whether they have applied or rejected a version (docs/delivery.md)."""
+"""Requests with which clients report whether they have applied or rejected a version (docs/reference/delivery.md)."""
 
 import re
 from typing import Final

@@ -1,7 +1,7 @@
 """Commands that publish and remove configurations, for HTTP and gRPC.
 
 The parameters of beta and tag releases, and those of our own gray releases, turn a publication into a gray release
-(docs/gray.md).
+(docs/reference/gray.md).
 """
 
 from typing import TYPE_CHECKING

@@ -1,4 +1,4 @@
-"""Endpoint that shows the JSON Schema of a configuration, and whether this server enforces it (docs/schemas.md)."""
+"""Endpoint that shows the JSON Schema of a configuration, and whether this server enforces it (schemas.md)."""
 
 import msgspec
 

@@ -1,4 +1,4 @@
-"""Endpoints that search configurations and show all attributes of one (docs/protocol/http.md sections 3, 5 and 6)."""
+"""Endpoints that search configurations and show all attributes of one (protocol/http.md sections 3, 5 and 6)."""
 
 from typing import TYPE_CHECKING, Final
 

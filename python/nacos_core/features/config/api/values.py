@@ -1,4 +1,4 @@
-"""Endpoints that show and change named values, and preview templates (docs/values.md)."""
+"""Endpoints that show and change named values, and preview templates (docs/reference/values.md)."""
 
 from functools import partial
 from typing import Final

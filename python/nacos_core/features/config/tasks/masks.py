@@ -1,4 +1,4 @@
-"""The step of the stage ``secrets``: it refuses a mask that would replace a stored secret (docs/secrets.md)."""
+"""The step of the stage ``secrets``: it refuses a mask that would replace a stored secret (reference/masking.md)."""
 
 from collections.abc import Collection, Sequence
 from functools import partial

@@ -1,4 +1,4 @@
-"""The step of the stage ``secrets`` that refuses a text which its place cannot carry (docs/templates.md).
+"""The step of the stage ``secrets`` that refuses a text which its place cannot carry (docs/reference/templates.md).
 
 Only the node that receives a write checks this. Members apply the log as it is, so forced and older contents stay.
 """

@@ -1,4 +1,4 @@
-"""gRPC requests for locks (docs/protocol/grpc.md section 6). The response also has the fencing token."""
+"""gRPC requests for locks (protocol/grpc.md section 6). The response also has the fencing token."""
 
 from collections.abc import Callable
 from functools import partial

@@ -1,4 +1,4 @@
-"""Health of a node for probes, load balancers, clients and people (docs/monitoring.md)."""
+"""Health of a node for probes, load balancers, clients and people (docs/reference/monitoring.md)."""
 
 from collections.abc import Iterator
 

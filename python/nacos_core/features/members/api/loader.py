@@ -1,6 +1,6 @@
 """Endpoints of the loader: connections of clients, and their distribution over the members.
 
-v2 has the same endpoints with GET and bare responses (docs/protocol/http.md sections 5 and 6.2).
+v2 has the same endpoints with GET and bare responses (protocol/http.md sections 5 and 6.2).
 """
 
 from math import isfinite

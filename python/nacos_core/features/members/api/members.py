@@ -1,4 +1,4 @@
-"""Endpoints of members and leader (docs/protocol/http.md section 7), and our own to change them."""
+"""Endpoints of members and leader (protocol/http.md section 7), and our own to change them."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final

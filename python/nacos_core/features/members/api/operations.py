@@ -1,4 +1,4 @@
-"""Endpoints for operators of a running node: log levels, the Raft log, ids (docs/protocol/http.md section 6.2).
+"""Endpoints for operators of a running node: log levels, the Raft log, ids (protocol/http.md section 6.2).
 
 Operations on the Raft log take a JSON body or parameters: Nacos documents the first, and its clients send the second.
 There is one log with one group, so ``groupId`` makes no difference.

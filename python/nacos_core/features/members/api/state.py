@@ -1,4 +1,4 @@
-"""Endpoints of the health and the state of a node (docs/protocol/http.md sections 2, 6.2 and 7)."""
+"""Endpoints of the health and the state of a node (protocol/http.md sections 2, 6.2 and 7)."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Endpoints of namespaces (docs/protocol/http.md sections 5, 6.2, 6.3 and 7)."""
+"""Endpoints of namespaces (protocol/http.md sections 5, 6.2, 6.3 and 7)."""
 
 from typing import TYPE_CHECKING, Final
 

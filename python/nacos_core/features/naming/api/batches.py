@@ -1,4 +1,4 @@
-"""Endpoints that change several instances (docs/protocol/http.md sections 2 and 6.2)."""
+"""Endpoints that change several instances (protocol/http.md sections 2 and 6.2)."""
 
 from typing import TYPE_CHECKING, Final
 

@@ -1,4 +1,4 @@
-"""Endpoints that list services, with their instances and names (docs/protocol/http.md sections 2, 5 and 6)."""
+"""Endpoints that list services, with their instances and names (protocol/http.md sections 2, 5 and 6)."""
 
 from collections.abc import Sequence
 from typing import Final

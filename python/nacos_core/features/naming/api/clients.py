@@ -1,4 +1,4 @@
-"""Endpoints of clients with their instances and subscriptions (docs/protocol/http.md sections 5 and 6.2).
+"""Endpoints of clients with their instances and subscriptions (protocol/http.md sections 5 and 6.2).
 
 Only the node of a connection knows its client, so the other members are asked for it. Clients that are named by their
 address are known on all nodes.

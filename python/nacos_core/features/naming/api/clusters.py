@@ -1,4 +1,4 @@
-"""Endpoint of the clusters of a service (docs/protocol/http.md sections 2 and 6.2)."""
+"""Endpoint of the clusters of a service (protocol/http.md sections 2 and 6.2)."""
 
 import msgspec
 

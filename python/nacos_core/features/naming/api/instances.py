@@ -1,4 +1,4 @@
-"""Endpoints that show and change single instances (docs/protocol/http.md sections 2 and 6.2)."""
+"""Endpoints that show and change single instances (protocol/http.md sections 2 and 6.2)."""
 
 from typing import Literal
 

@@ -1,4 +1,4 @@
-"""Endpoints for operators of naming: switches, metrics, health checkers (docs/protocol/http.md sections 2, 5, 6.2)."""
+"""Endpoints for operators of naming: switches, metrics, health checkers (protocol/http.md sections 2, 5, 6.2)."""
 
 import logging
 from functools import partial

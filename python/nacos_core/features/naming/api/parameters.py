@@ -29,7 +29,7 @@ Hosts: TypeAlias = list[dict[str, object]]
 
 PAGE_SIZE_DEFAULT: Final = 100
 
-# Codes of docs/protocol/http.md section 8.
+# Codes of protocol/http.md section 8.
 WEIGHT: Final = (21001, "weight error")
 INSTANCE_METADATA: Final = (21002, "instance metadata error")
 SERVICE_METADATA: Final = (21005, "service metadata error")

@@ -1,4 +1,4 @@
-"""Endpoints of services (docs/protocol/http.md sections 2 and 6.2)."""
+"""Endpoints of services (protocol/http.md sections 2 and 6.2)."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""Endpoints that list publishers and subscribers of a service (docs/protocol/http.md sections 2, 5 and 6.2).
+"""Endpoints that list publishers and subscribers of a service (protocol/http.md sections 2, 5 and 6.2).
 
 All nodes know the publishers of a service. Each node knows only its own subscribers, so the other members are asked.
 """

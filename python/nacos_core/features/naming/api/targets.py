@@ -1,4 +1,4 @@
-"""Endpoints that list instances as targets of Prometheus for ``http_sd_configs`` (docs/protocol/http.md section 7).
+"""Endpoints that list instances as targets of Prometheus for ``http_sd_configs`` (protocol/http.md section 7).
 
 Labels are those of Nacos: the cluster as ``__meta_clusterName``, and the metadata of the instance under its own names,
 so that ``__metrics_path__`` in the metadata sets the path. This server adds namespace, group, service and health.

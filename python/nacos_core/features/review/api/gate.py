@@ -53,7 +53,7 @@ class ReviewNeeded(NacosCoreError, Coded):
 
 
 class ReviewGate:
-    """Decides about the changes of protected namespaces (docs/review.md)."""
+    """Decides about the changes of protected namespaces (docs/reference/review.md)."""
 
     def __init__(self, context: "Context") -> None:
         self._context = context

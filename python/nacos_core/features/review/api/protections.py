@@ -1,4 +1,4 @@
-"""Endpoints that protect namespaces (docs/review.md). Nacos has none."""
+"""Endpoints that protect namespaces (docs/reference/review.md). Nacos has none."""
 
 from contextlib import suppress
 from typing import Final

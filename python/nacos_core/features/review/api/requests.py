@@ -1,4 +1,4 @@
-"""Endpoints that show and decide requests (docs/review.md). The routes that write configurations open them."""
+"""Endpoints that show and decide requests (reference/review.md). The routes that write configurations open them."""
 
 from functools import partial
 from typing import TYPE_CHECKING, Final, get_args
