@@ -24,7 +24,7 @@ from compare_servers import (
     rnacos,
     this_server,
 )
-from nacos_core.tools import tls
+from nacos_core.tools.encryption import tls
 
 BESIDE_PLAIN = (
     compare.load("HTTP instance list", "http-list", 0.6),

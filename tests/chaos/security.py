@@ -12,7 +12,7 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from chaos.faults import RECOVERY_S, wait_for
-from nacos_core.tools import tls
+from nacos_core.tools.encryption import tls
 from support.cluster_process import ask
 from support.patience import PATIENCE_S
 

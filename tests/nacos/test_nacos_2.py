@@ -17,7 +17,7 @@ from nacos_core.client.servers import parse_servers
 from nacos_core.migration import configs
 from nacos_core.migration.model import Config
 from nacos_core.migration.server import open_server
-from nacos_core.tools import config_apply
+from nacos_core.tools.config import apply as config_apply
 from support.folders import delete_config
 from support.patience import PATIENCE_S
 

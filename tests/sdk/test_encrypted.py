@@ -14,7 +14,7 @@ import test_node
 import test_python
 import test_rust
 from harness import Client, ClientKind, instance, ports, unique
-from nacos_core.tools import tls
+from nacos_core.tools.encryption import tls
 from scenarios import wait_until
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S

@@ -50,7 +50,7 @@ def _exit_at_sigterm(code: int) -> None:
 def _prepare(arguments: list[str]) -> "Companion | None":
     """Set the variables of this server. Return the companion that a node in Kubernetes needs."""
     from nacos_core.container.variables import find_homes, read_own, translate
-    from nacos_core.tools.own_node import OwnNode
+    from nacos_core.tools.shared.own_node import OwnNode
 
     data = Path(os.environ.setdefault("NACOS_CORE_DATA", "nacos-data"))
     if found := find_data_of_nacos(data):

@@ -22,7 +22,7 @@ from nacos_core.consensus.raft.configuration import Configuration, RemoveMember
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
 from nacos_core.system.authorities import trusting
 from nacos_core.system.identity import IDENTITY_FILE, Identity
-from nacos_core.tools.in_place import describe_old, write_folder
+from nacos_core.tools.backup.in_place import describe_old, write_folder
 
 if TYPE_CHECKING:
     from nacos_core.node import Node

@@ -63,7 +63,7 @@ def build_parser(*, shows_all: bool = True) -> "argparse.ArgumentParser":
     """
     import argparse
 
-    from nacos_core.tools.parser import Parser
+    from nacos_core.tools.shared.parser import Parser
 
     summaries = "\n".join(f"  {name:<12}{summary}" for name, summary in SUMMARIES.items())
     parser = Parser(
@@ -154,7 +154,7 @@ def _report_failure(reason: str, log_format: str) -> None:
 def _check_command(parser: "argparse.ArgumentParser", arguments: list[str]) -> None:
     if not arguments or arguments[0].startswith("-") or arguments[0] in SUMMARIES:
         return
-    from nacos_core.tools.parser import guess_command
+    from nacos_core.tools.shared.parser import guess_command
 
     parser.error(f"unknown command {arguments[0]!r}{guess_command(arguments)}")
 
@@ -173,7 +173,7 @@ def _check_flags(parser: "argparse.ArgumentParser", arguments: list[str]) -> Non
 def _use(tool: str, arguments: list[str]) -> int:
     from importlib import import_module
 
-    from nacos_core.tools import streams
+    from nacos_core.tools.shared import streams
 
     streams.prepare()
     try:

@@ -4,7 +4,7 @@ import argparse
 from collections.abc import Iterator
 from typing import Final
 
-from nacos_core.tools.parser import Parser, load_parsers
+from nacos_core.tools.shared.parser import Parser, load_parsers
 
 _SHELLS: Final = {"bash": "~/.bashrc", "zsh": "~/.zshrc"}
 _ZSH_HEAD: Final = "autoload -U +X compinit && compinit\nautoload -U +X bashcompinit && bashcompinit\n"

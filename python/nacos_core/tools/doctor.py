@@ -6,10 +6,10 @@ from functools import partial
 
 import msgspec
 
-from nacos_core.tools import remote
-from nacos_core.tools.credentials import origin_of
-from nacos_core.tools.parser import Parser
-from nacos_core.tools.remote import DONE, REFUSED, print_json, print_line
+from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.credentials import origin_of
+from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line
 
 
 def build_parser() -> Parser:

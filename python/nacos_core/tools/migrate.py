@@ -14,8 +14,8 @@ from nacos_core.client.servers import parse_servers
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.accounts.identity import ADMINISTRATOR
-from nacos_core.tools import remote
-from nacos_core.tools.parser import Parser
+from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.parser import Parser
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin

@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.errors import ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
-from nacos_core.tools import remote
-from nacos_core.tools.parser import Parser
-from nacos_core.tools.remote import DONE, administer, print_json, print_line, print_table
+from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.shared.remote import DONE, administer, print_json, print_line, print_table
 
 if TYPE_CHECKING:
     import argparse

@@ -11,10 +11,10 @@ from nacos_core.client.errors import ClientError, NoSuchRoute
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.naming.model import Instance
-from nacos_core.tools import remote
-from nacos_core.tools.parser import Parser
-from nacos_core.tools.remote import DONE, REFUSED, connect, print_json, print_line, print_table
-from nacos_core.tools.signals import wait_for_signal
+from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.shared.remote import DONE, REFUSED, connect, print_json, print_line, print_table
+from nacos_core.tools.shared.signals import wait_for_signal
 
 if TYPE_CHECKING:
     from nacos_core.client import Client, Service, ServiceName

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import NotFound
 from nacos_core.features.webhooks.rules import FORMATS, TYPES
-from nacos_core.tools import accounts, remote
-from nacos_core.tools.parser import Parser
+from nacos_core.tools.shared import accounts, remote
+from nacos_core.tools.shared.parser import Parser
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin

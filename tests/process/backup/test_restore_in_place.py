@@ -16,7 +16,7 @@ import pytest
 from nacos_core import cli
 from nacos_core.system.identity import load_identity
 from nacos_core.system.storage import Folder
-from nacos_core.tools import in_place
+from nacos_core.tools.backup import in_place
 from support.cluster_process import is_published, publish, read
 from support.forks import run_command
 from support.node_process import clean_environment

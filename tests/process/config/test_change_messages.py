@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core.replication.versions import VERSION
-from nacos_core.tools import restore
+from nacos_core.tools.backup import restore
 from process.upgrades.test_rolling_upgrade import RELEASED, WITHIN_S, restart, wait_for_version
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.cluster_process import wait_until

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.features.config.api import drift
-from nacos_core.tools import config, value
+from nacos_core.tools.config import command as config
+from nacos_core.tools.value import command as value
 from process.config.test_config_folders import Folder, before_writing
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD

@@ -15,7 +15,11 @@ import yaml
 from nacos_core.client.admin import Admin
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config import change_sets
-from nacos_core.tools import config, config_apply, namespace, remote, review
+from nacos_core.tools import namespace
+from nacos_core.tools.changes import review
+from nacos_core.tools.config import apply as config_apply
+from nacos_core.tools.config import command as config
+from nacos_core.tools.shared import remote
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.examples import copy, path_with_command

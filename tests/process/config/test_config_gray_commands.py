@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core.features.config.schema import TYPES
-from nacos_core.tools import config, config_gray
+from nacos_core.tools.config import command as config
+from nacos_core.tools.config import gray as config_gray
 from support import stopped
 from wire.client import call_http
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.tools import cluster as cluster_tool
+from nacos_core.tools.cluster import command as cluster_tool
 from support.cluster_process import (
     ask,
     free_ports,

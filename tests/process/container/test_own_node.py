@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.tools import tls
-from nacos_core.tools.own_node import find_own_node
+from nacos_core.tools.encryption import tls
+from nacos_core.tools.shared.own_node import find_own_node
 from support.cluster_process import wait_until
 from support.forks import run_command
 from support.node_process import clean_environment

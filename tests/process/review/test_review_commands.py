@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from nacos_core.tools import TOOLS, review_options
+from nacos_core.tools import TOOLS
+from nacos_core.tools.shared import review_options
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
 

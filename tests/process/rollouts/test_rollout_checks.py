@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 import nacos_core
-from nacos_core.tools import rollout
+from nacos_core.tools.changes import rollout
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.cluster_process import wait_until
 from support.node_process import NodeProcess

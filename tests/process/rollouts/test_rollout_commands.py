@@ -11,7 +11,11 @@ from typing import TYPE_CHECKING
 import pytest
 
 import nacos_core.testing
-from nacos_core.tools import backup, cluster, config, restore, rollout
+from nacos_core.tools.backup import command as backup
+from nacos_core.tools.backup import restore
+from nacos_core.tools.changes import rollout
+from nacos_core.tools.cluster import command as cluster
+from nacos_core.tools.config import command as config
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import wait_until
 from support.node_process import COMMAND, NodeProcess

@@ -17,8 +17,9 @@ from nacos_core.client import Unreachable
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.client.tls import tls_for
-from nacos_core.tools import doctor, tls
-from nacos_core.tools.authority import create_authority, issue_certificate
+from nacos_core.tools import doctor
+from nacos_core.tools.encryption import tls
+from nacos_core.tools.encryption.authority import create_authority, issue_certificate
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 

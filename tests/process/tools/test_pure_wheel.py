@@ -143,8 +143,9 @@ for folder in ("client", "integrations", "migration", "seeds", "tools"):
 @pytest.mark.sweep
 def test_only_known_modules_need_the_core(pure: Pure) -> None:
     """This includes the imports in their functions. The help and the manual list the commands behind these modules."""
-    of_nodes = {"cli", "dev", "dev_options", "dev_server", "in_place", "recover", "restore", "restore_work"}
-    of_templates = {"value", "value_extract", "value_places"}
+    of_nodes = {"cli", "dev.command", "dev.options", "dev.server", "cluster.recover"}
+    of_nodes |= {"backup.in_place", "backup.restore", "backup.restore_work"}
+    of_templates = {"value.command", "value.extract", "value.places"}
     code, out, err = pure.python("-c", LOAD_ALL)
     assert (code, err) == (0, "")
     assert set(out.split()) == {"seeds.reading", *(f"tools.{name}" for name in of_nodes | of_templates)}
@@ -213,7 +214,7 @@ def test_mistake_stops_an_apply_before_its_first_write(pure: Pure, name: str, co
 def test_namespace_cannot_lead_an_export_out_of_its_folder(pure: Pure, namespace: str) -> None:
     """The server would refuse these ids, so the test calls the writer itself."""
     program = f"""
-from nacos_core.tools.config_folder import SeedFolder, _write_namespace
+from nacos_core.tools.config.folder import SeedFolder, _write_namespace
 _write_namespace(SeedFolder("out"), {namespace!r}, {{}}, prunes=False)
 """
     assert pure.python("-c", program).err.endswith("cannot be the name of a folder\n")

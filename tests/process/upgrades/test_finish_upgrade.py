@@ -12,7 +12,7 @@ import pytest
 
 from nacos_core.replication import versions
 from nacos_core.replication.versions import VERSION
-from nacos_core.tools import cluster as cluster_tool
+from nacos_core.tools.cluster import command as cluster_tool
 from process.config.test_change_messages import ADMIN, KEY, messages, publish
 from process.upgrades.test_rolling_upgrade import (
     RELEASED,

@@ -3,7 +3,7 @@
 import sys
 
 import nacos_core
-from nacos_core.tools import rollout
+from nacos_core.tools.changes import rollout
 from process.upgrades.test_finish_upgrade import ALARMS, UPGRADE, start
 from process.upgrades.test_rolling_upgrade import RELEASED_0_2, SLOW_MARKS, WITHIN_S, restart
 from support.cluster_process import wait_until

@@ -12,7 +12,8 @@ import yaml
 from nacos_core.client import open_client
 from nacos_core.client.errors import ServerRefused
 from nacos_core.errors import CasMismatch
-from nacos_core.tools import restore, value_input
+from nacos_core.tools.backup import restore
+from nacos_core.tools.value import input as value_input
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands, hide_values, record_urls

@@ -14,7 +14,7 @@ import yaml
 
 import nacos_core.testing
 from nacos_core import cli
-from nacos_core.tools import value_extract
+from nacos_core.tools.value import extract as value_extract
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands, hide_values, record_urls

@@ -9,7 +9,8 @@ import pytest
 import yaml
 
 from nacos_core.client.values import set_value
-from nacos_core.tools import config_apply, remote
+from nacos_core.tools.config import apply as config_apply
+from nacos_core.tools.shared import remote
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands

@@ -295,7 +295,7 @@ def test_given_authority_is_not_checked_strictly(monkeypatch: pytest.MonkeyPatch
 def test_all_commands_follow_one_login_rule(
     server: Server, command: Command, monkeypatch: pytest.MonkeyPatch, arguments
 ) -> None:
-    monkeypatch.setattr("nacos_core.tools.credentials._has_terminal", lambda: False)
+    monkeypatch.setattr("nacos_core.tools.shared.credentials._has_terminal", lambda: False)
 
     def result(*options: str) -> tuple[int, str]:
         return command(server.url, *arguments, *options)[::2]

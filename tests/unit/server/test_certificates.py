@@ -18,8 +18,8 @@ from nacos_core.node import run_node
 from nacos_core.server.connections import certificates
 from nacos_core.server.connections.certificates import TLS_CHECK_SECONDS, Certificates
 from nacos_core.settings import Settings, check
-from nacos_core.tools import tls
-from nacos_core.tools.authority import create_authority, issue_certificate
+from nacos_core.tools.encryption import tls
+from nacos_core.tools.encryption.authority import create_authority, issue_certificate
 from support.patience import PATIENCE_S
 
 NOW = 1_900_000_000

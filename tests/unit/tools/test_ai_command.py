@@ -12,7 +12,7 @@ import pytest
 
 from nacos_core.client.resources import RemoteResource
 from nacos_core.features.ai import archives
-from nacos_core.tools import ai
+from nacos_core.tools.ai import command as ai
 from support import stopped
 from support.ai_samples import PACKAGE
 from support.node_thread import NodeThread

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.tools import remote
+from nacos_core.tools import TOOLS
+from nacos_core.tools.shared import remote
 from support.silent_server import disconnecting_server
 
 if TYPE_CHECKING:
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 
 def run(*arguments: str) -> int:
     try:
-        code = importlib.import_module(f"nacos_core.tools.{arguments[0]}").main(list(arguments[1:]))
+        code = importlib.import_module(TOOLS[arguments[0]]).main(list(arguments[1:]))
     except SystemExit as left:
         code = left.code
     assert isinstance(code, int)

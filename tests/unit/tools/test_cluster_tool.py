@@ -14,8 +14,8 @@ from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
-from nacos_core.tools import cluster as tool
-from nacos_core.tools import remote
+from nacos_core.tools.cluster import command as tool
+from nacos_core.tools.shared import remote
 from support.patience import PATIENCE_S
 from support.ports import closed_address, free_ports
 

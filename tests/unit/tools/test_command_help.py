@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from nacos_core import cli
-from nacos_core.tools import remote
+from nacos_core.tools.shared import remote
 
 
 def usage_error(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> str:

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from nacos_core.client.errors import ServerRefused
-from nacos_core.tools import config, remote
+from nacos_core.tools.config import command as config
+from nacos_core.tools.shared import remote
 from support.ports import closed_address
 
 if TYPE_CHECKING:

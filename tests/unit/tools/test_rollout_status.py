@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nacos_core.tools.rollout import _describe
+from nacos_core.tools.changes.rollout import _describe
 
 RUNNING = {"id": 1, "dataId": "a", "state": "running", "step": 1, "steps": [5, 100], "endTime": 0, "reason": ""}
 

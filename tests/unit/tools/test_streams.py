@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from nacos_core.tools.streams import _WindowsOutput
+from nacos_core.tools.shared.streams import _WindowsOutput
 
 pytestmark = pytest.mark.skipif(not hasattr(os, "eventfd"), reason="needs Linux")
 

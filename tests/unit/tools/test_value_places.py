@@ -5,8 +5,8 @@ import re
 import pytest
 
 from nacos_core.migration.model import Config
-from nacos_core.tools import value_places
-from nacos_core.tools.value_places import (
+from nacos_core.tools.value import places as value_places
+from nacos_core.tools.value.places import (
     HAS_PLACEHOLDER,
     IN_COMMENT,
     IN_KEY,

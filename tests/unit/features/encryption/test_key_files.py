@@ -15,7 +15,7 @@ from nacos_core.errors import SettingsError
 from nacos_core.features.backup import file_format, folder
 from nacos_core.features.backup.file_format import BackupRefused, Description
 from nacos_core.system.data_keys import load_keys, read_secrets
-from nacos_core.tools import key
+from nacos_core.tools.encryption import key
 
 if TYPE_CHECKING:
     from pathlib import Path

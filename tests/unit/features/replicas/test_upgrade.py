@@ -27,7 +27,9 @@ from nacos_core.features.webhooks.commands import RemoveTarget
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, encode, find_needed_version
 from nacos_core.replication.versions import VERSION, MembersTooOld, UpgradeUnfinished, VersionState
-from nacos_core.tools import cluster, doctor, restore
+from nacos_core.tools import doctor
+from nacos_core.tools.backup import restore
+from nacos_core.tools.cluster import command as cluster
 from released import content
 from support.distro_nodes import NAMES, Nodes, play
 from support.node_process import NodeProcess

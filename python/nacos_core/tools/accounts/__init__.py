@@ -1,0 +1,1 @@
+"""``nacos-core user``, ``role``, ``permission`` and ``token``."""

@@ -1,0 +1,45 @@
+"""Reads a new password from the environment, a terminal or a pipe: arguments are visible in the list of processes."""
+
+import os
+import sys
+from getpass import getpass
+from typing import Final
+
+from nacos_core import limits
+from nacos_core.errors import SettingsError
+from nacos_core.tools.shared import remote
+
+VARIABLE: Final = "NACOS_CORE_NEW_PASSWORD"
+SOURCES: Final = f"The new password is read from {VARIABLE}, from a prompt, or from the standard input."
+
+_BYTES_MAX: Final = 8 * limits.CREDENTIAL_CHARACTERS_MAX
+"""More than any encoding of the longest password needs."""
+
+
+def read_new_password(name: str, user: str) -> str:
+    """Return the new password of a user. ``name``: of the command, for messages.
+
+    Raises:
+        SettingsError: there is no password, it is blank, or its repetition in the terminal differs.
+    """
+    password = os.environ.get(VARIABLE)
+    if password is not None:
+        return _check(password, VARIABLE)
+    if not sys.stdin.isatty():
+        text = remote.decode_text(sys.stdin.buffer.read(_BYTES_MAX), "stdin", name)
+        return _check(text.removesuffix("\n").removesuffix("\r"), "stdin")
+    try:
+        password = _check(getpass(f"New password of {user}: "), "the input")
+        if getpass("Repeat it: ") != password:
+            raise SettingsError("the two passwords differ; nothing was changed")
+    except EOFError:
+        raise SettingsError("no password was typed; nothing was changed") from None
+    return password
+
+
+def _check(password: str, source: str) -> str:
+    if not password.strip():
+        raise SettingsError(f"{source} has no password. {SOURCES}")
+    if "\n" in password:
+        raise SettingsError(f"{source} has several lines, but a password has one")
+    return password

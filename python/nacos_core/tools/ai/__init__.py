@@ -1,0 +1,1 @@
+"""``nacos-core ai``: MCP servers, agent cards, prompts, skills and agent specs."""

@@ -1,0 +1,1 @@
+"""``nacos-core changes``, ``review`` and ``rollout``: follow, decide and take back changes."""

@@ -1,0 +1,1 @@
+"""``nacos-core cluster``: the members of a cluster, and its recovery."""

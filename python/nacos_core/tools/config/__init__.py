@@ -1,0 +1,1 @@
+"""``nacos-core config``: configurations, one by one and in folders."""

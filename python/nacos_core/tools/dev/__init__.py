@@ -1,0 +1,1 @@
+"""``nacos-core dev``: a node for development and tests."""

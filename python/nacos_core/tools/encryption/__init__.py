@@ -1,0 +1,1 @@
+"""``nacos-core tls`` and ``key``: encryption of connections and of stored data."""

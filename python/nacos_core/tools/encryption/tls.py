@@ -1,0 +1,116 @@
+"""``nacos-core tls``: certificates for trials and private clusters. It needs no server."""
+
+import argparse
+import os
+import re
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Final
+
+from nacos_core.errors import SettingsError
+from nacos_core.system.clock import system_wall_clock
+from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.shared.remote import DONE, REFUSED, USAGE, print_json, print_line, print_message
+
+AUTHORITY: Final = "ca"
+_NAME: Final = re.compile(r"[A-Za-z0-9*_.:-]{1,253}")
+_ALWAYS: Final = ("localhost", "127.0.0.1", "::1")
+"""Names that every certificate has, so that commands on the same machine work."""
+
+
+def build_parser() -> Parser:
+    """Build the parser."""
+    parser = Parser(prog="nacos-core tls", description="Create certificates for encrypted connections.")
+    commands = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
+    init = commands.add_parser(
+        "init",
+        help="create an authority and certificates",
+        description="Create a certificate authority, and a certificate with its key for each member. If the folder "
+        "contains an authority, use that one.",
+        epilog="Start each member with --tls-cert NAME.pem --tls-key NAME-key.pem. Clients trust the authority with "
+        "ca.pem, commands with --ca-file ca.pem. Keep ca-key.pem secret: it is needed only for further certificates.",
+    )
+    add = init.add_argument
+    add(
+        "names",
+        nargs="*",
+        metavar="NAME",
+        default=["localhost"],
+        help="host name or address of a member; several names of one member are separated by commas (localhost)",
+    )
+    add("--folder", metavar="DIR", type=Path, default=Path(), help="where to write the files (current folder)")
+    add("--days", metavar="DAYS", type=int, default=365, help="validity of the certificates (%(default)s)")
+    add("--json", action="store_true", help="print JSON")
+    return parser
+
+
+def main(arguments: list[str]) -> int:
+    """Run the command and return the exit code."""
+    args = build_parser().parse_args(arguments)
+    if find_spec("cryptography") is None:
+        print_message("tls", "this command needs the package cryptography: pip install 'nacos-core[tls]'")
+        return REFUSED
+    try:
+        written = _init(args)
+    except SettingsError as error:
+        print_message("tls", str(error))
+        return USAGE
+    if args.json:
+        print_json([str(path) for path in written])
+    else:
+        for path in written:
+            print_line(str(path))
+    return DONE
+
+
+def _init(args: argparse.Namespace) -> list[Path]:
+    from nacos_core.tools.encryption.authority import issue_certificate
+
+    if not 1 <= args.days <= 3650:
+        raise SettingsError(f"--days {args.days}: use 1 to 3650")
+    members = [tuple(dict.fromkeys(name.strip() for name in each.split(","))) for each in args.names]
+    for name in (name for member in members for name in member):
+        if not _NAME.fullmatch(name):
+            raise SettingsError(f"{name!r} is not a host name or an address")
+    folder: Path = args.folder
+    titles = [member[0].replace(":", "_").replace("*", "any") for member in members]
+    targets = [folder / f"{title}{end}" for title in titles for end in (".pem", "-key.pem")]
+    taken = next((path for path in targets if path.exists()), None)
+    if taken is not None or AUTHORITY in titles or len(set(titles)) < len(titles):
+        reason = f"{taken} exists already" if taken is not None else "two certificates would have the same file"
+        raise SettingsError(f"{reason}: nothing was written")
+    now = system_wall_clock() // 1000
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        authority_key, written = _authority(folder, now)
+        for title, member in zip(titles, members, strict=True):
+            names = list(dict.fromkeys((*member, *_ALWAYS)))
+            written += _write(folder, title, issue_certificate(authority_key, names, args.days, now))
+    except OSError as error:
+        raise SettingsError(f"cannot write {error.filename}: {error.strerror}") from None
+    except ValueError as error:
+        raise SettingsError(f"cannot issue a certificate: {error}") from None
+    return written
+
+
+def _authority(folder: Path, now: int) -> tuple[str, list[Path]]:
+    """Return the key of the authority, and the files that were written for it."""
+    key = folder / f"{AUTHORITY}-key.pem"
+    if key.exists():
+        return key.read_text(), []
+    if (folder / f"{AUTHORITY}.pem").exists():
+        raise SettingsError(
+            f"{folder / AUTHORITY}.pem has no key beside it: use the folder with {key.name}, or another"
+        )
+    from nacos_core.tools.encryption.authority import create_authority
+
+    issued = create_authority(3650, now)
+    return issued[1], _write(folder, AUTHORITY, issued)
+
+
+def _write(folder: Path, title: str, pair: tuple[str, str]) -> list[Path]:
+    certificate, key = folder / f"{title}.pem", folder / f"{title}-key.pem"
+    for path, text, mode in ((certificate, pair[0], 0o644), (key, pair[1], 0o600)):
+        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "w") as file:
+            file.write(text)
+    return [certificate, key]

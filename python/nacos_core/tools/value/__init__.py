@@ -1,0 +1,1 @@
+"""``nacos-core value``: named values and secrets."""
