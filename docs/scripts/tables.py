@@ -55,7 +55,7 @@ NEWER_COMMANDS = {
     "recording the versions of a folder, to find [drift](git.md#changes-on-the-server)": (
         "config.apply.folder config.confirm"
     ),
-    "correcting the [time of the cluster](clocks.md)": "time.shift",
+    "correcting the [time of the cluster](failures.md#clocks)": "time.shift",
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
 

@@ -242,7 +242,7 @@ class Settings:
         options.parse_switch,
         "on|off",
         "replace the damaged data of a member by that of the others",
-        more="With `off` the member exits ([damage.md](damage.md))",
+        more="With `off` the member exits ([failures.md](failures.md#damaged-disks))",
     )
     distro_connection_grace_ms: int = _CLUSTER.option(
         round(limits.DISTRO_CONNECTION_GRACE_SECONDS * 1000),

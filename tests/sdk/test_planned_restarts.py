@@ -79,7 +79,7 @@ def test_rolling_restart_fails_no_write_and_hides_no_provider(
                 assert client.wait_ready().register(SERVICE, instance(port))
                 assert client.publish(client.kind.name, "0")
             wait_until(lambda: all(map(have_all_returned, cluster.nodes)), PATIENCE_S, "all providers are listed")
-            # On a busy machine the Python SDK gives a request up before it has reconnected (reference/restarts.md).
+            # On a busy machine the Python SDK gives a request up before it has reconnected (reference/clusters.md).
             writers = [pool.submit(write, client, is_over) for client in clients if "java" in client.kind.name]
             reader = pool.submit(read_lists, cluster, is_over)
             for node in cluster.nodes:

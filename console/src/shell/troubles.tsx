@@ -23,7 +23,7 @@ const CHINESE: Record<string, string> = {
   disk_hangs: "磁盘已有 5 秒未完成写入，该节点无法存储变更：请检查磁盘",
   disk_unreliable: "该节点的磁盘在一周内多次损坏数据。节点已修复数据，但未必每次都能修复：请更换磁盘",
   encryption_stalled: "该成员无法加密仍为明文或使用旧密钥的数据：运行 `nacos-core key status` 查看原因",
-  folder_damaged: "该成员的数据目录已损坏。其余成员构成多数后它会自行修复：请启动其他成员，或参阅手册的 Damaged disks 一页",
+  folder_damaged: "该成员的数据目录已损坏。其余成员构成多数后它会自行修复：请启动其他成员，或按手册 Failures 一页中的“No majority”处理",
   folder_unmended: "该节点无法检查或修复数据目录，下次启动可能失败：请立即备份，并在其日志中查看原因",
   leader_unreachable: "无法连接领导者，客户端将被转到其他成员：请修复网络",
   link_broken: "成员 {first} 与 {second} 无法互通：请修复两者之间的网络",

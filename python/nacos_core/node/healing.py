@@ -32,7 +32,7 @@ _logger = logging.getLogger(__name__)
 FOLDER_DAMAGED: Final = Trouble(
     "folder_damaged",
     "the data folder of this member is damaged. It heals itself once a majority of its cluster runs without it: start "
-    'the other members, or follow "No majority" on the page "Damaged disks" of the manual',
+    'the other members, or follow "No majority" on the page "Failures" of the manual',
     stops_serving=True,
 )
 _INCARNATION_LEAD_MS: Final = 60_000

@@ -1,4 +1,4 @@
-"""The time of the log (docs/reference/clocks.md).
+"""The time of the log (docs/reference/failures.md).
 
 The stamps of entries count elapsed time: they never fall, and no setting of a wall clock moves them. Commands see a
 stamp plus a replicated shift, which corrects the date. A change of the shift moves all deadlines with it.

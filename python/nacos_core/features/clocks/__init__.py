@@ -1,1 +1,1 @@
-"""Keeps the time of the log equal on all members, and close to their wall clocks (docs/reference/clocks.md)."""
+"""Keeps the time of the log equal on all members, and close to their wall clocks (docs/reference/failures.md)."""

@@ -1,4 +1,4 @@
-"""The cluster version, and comparisons of the replicated state (reference/upgrading.md, reference/replicas.md)."""
+"""The cluster version, and comparisons of the replicated state (reference/upgrading.md, reference/failures.md)."""
 
 from collections.abc import Iterator
 from typing import Final

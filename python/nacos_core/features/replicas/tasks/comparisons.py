@@ -40,7 +40,7 @@ LEADERLESS_SECONDS: Final = 30.0
 _DIFFERS: Final = "the data of this member differs from that of the others: it serves again when it has fetched theirs"
 _DISPUTED: Final = (
     "members have different data, and no majority shows which is right: start all members; if that does not help, "
-    "see docs/reference/replicas.md"
+    "see docs/reference/failures.md#if-it-is-undecided"
 )
 _FAILED: Final = "a change failed unexpectedly on this member, and no other member has confirmed its data: see its log"
 
