@@ -1,7 +1,11 @@
 """Rules for the pages of the manual."""
 
 import re
+from pathlib import Path
 
+import pytest
+
+from manual.pages import PAGES, read_steps
 from unit.test_readme import DOCUMENTS, ROOT
 
 
@@ -18,3 +22,8 @@ def test_notes_on_the_first_release_stand_only_in_the_upgrade_page() -> None:
     pages = {*DOCUMENTS, *ROOT.glob("README.*.md"), *(ROOT / "docs" / "zh").rglob("*.md")}
     first_release = re.compile(r"(?<![\d.])0\.1\.0(?!\.?\d)")
     assert [page.name for page in pages if first_release.search(page.read_text("utf-8"))] == ["upgrading.md"]
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+def test_each_block_of_commands_is_run_or_says_why_not(page: Path) -> None:
+    read_steps(page.read_text("utf-8"))

@@ -1,0 +1,15 @@
+"""The commands of each page work in their order, and print what the page shows."""
+
+from pathlib import Path
+
+import pytest
+
+from manual.pages import PAGES
+from manual.runs import run_page
+
+pytestmark = [pytest.mark.external, pytest.mark.usefixtures("namespaces")]
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: f"{page.parent.name}/{page.name}")
+def test_page_works_as_shown(page: Path, tmp_path: Path) -> None:
+    run_page(page.read_text("utf-8"), tmp_path)
