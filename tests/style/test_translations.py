@@ -1,11 +1,13 @@
 """Each Chinese page has the commands, names, links and figures of its English page, whose tests therefore cover both.
 
-A change of an English page fails here until its translation follows. Only a change of the wording passes.
+A change of an English page fails here until its translation follows. A change of the wording alone is noticed by a
+digest in the translation, which `python docs/scripts/translated.py PAGE` renews. Comments need no translation.
 """
 
 from __future__ import annotations
 
 import re
+import runpy
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
@@ -13,22 +15,21 @@ from typing import Any
 import pytest
 
 ROOT = Path(__file__).parents[2].resolve()
-CHINESE = ROOT / "docs" / "zh"
-ENGLISH = {ROOT / "README.zh-CN.md": ROOT / "README.md"} | {
-    page: ROOT / "docs" / page.relative_to(CHINESE) for page in sorted(CHINESE.rglob("*.md"))
-}
+TRANSLATED = runpy.run_path(str(ROOT / "docs" / "scripts" / "translated.py"))
+ENGLISH: dict[Path, Path] = TRANSLATED["ENGLISH"]
+HIDDEN = re.compile(r"^ *<!--.*?--> *\n", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^ *```.*?^ *```", re.MULTILINE | re.DOTALL)
 COMMENT = re.compile(r"(?:^| +)(#|//) .*", re.MULTILINE)
 CODE = re.compile(r"`([^`]+)`")
 LINK = re.compile(r"(?:\]\(|<(?=http))([^)>]+)")
 TO_OTHER_LANGUAGE = re.compile(r"^\[(?:English|中文)\]\((.+)\)\n\n", re.MULTILINE)
 
-each_page = pytest.mark.parametrize("page", ENGLISH, ids=lambda page: page.name)
+each_page = pytest.mark.parametrize("page", ENGLISH, ids=lambda page: page.relative_to(ROOT).as_posix())
 
 
 def read_sections(page: Path) -> list[tuple[str, list[str]]]:
     """Return the text, from its heading on, and the code blocks of each section."""
-    text = TO_OTHER_LANGUAGE.sub("", page.read_text("utf-8"))
+    text = TO_OTHER_LANGUAGE.sub("", re.sub(r"\n{3,}", "\n\n", HIDDEN.sub("", page.read_text("utf-8"))))
     blocks = iter(BLOCK.findall(text))
     sections = re.split(r"\n(?=#+ )", BLOCK.sub("\0", text))
     return [(section, [next(blocks) for _ in range(section.count("\0"))]) for section in sections]
@@ -67,6 +68,19 @@ def outline(page: Path, text: str, blocks: list[str]) -> dict[str, Any]:
 def test_translation_follows_its_english_page(page: Path) -> None:
     for chinese, english in zip_longest(read_sections(page), read_sections(ENGLISH[page]), fillvalue=("", [])):
         assert outline(page, *chinese) == outline(ENGLISH[page], *english), english[0].partition("\n")[0]
+
+
+@each_page
+def test_translation_has_the_present_wording(page: Path) -> None:
+    name, english = page.relative_to(ROOT), ENGLISH[page].relative_to(ROOT)
+    if TRANSLATED["stamp_of"](ENGLISH[page].read_text("utf-8")) not in page.read_text("utf-8"):
+        pytest.fail(f"{english} has changed: update {name}, then run `python docs/scripts/translated.py {name}`")
+
+
+def test_digest_changes_with_the_wording_only() -> None:
+    stamp_of = TRANSLATED["stamp_of"]
+    assert stamp_of("Start [a node](a.md).") == stamp_of("<!-- serve -->\nStart [a\nnode](b.md).\n")
+    assert stamp_of("Start a node.") != stamp_of("Stop a node.")
 
 
 @each_page
