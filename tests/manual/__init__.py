@@ -34,6 +34,7 @@ These comments apply to the next block, and can be combined:
     <!-- file: PATH -->       Write the block, of any language, to this file.
     <!-- exit: 3 -->          Its last command exits with 3. `exit: 3 0` gives the codes of its last two commands.
     <!-- retry -->            Repeat each command until its output and exit code are as shown. For commands that read.
+    <!-- unordered -->        Its lines of output may come in any order, as the members in `cluster list` do.
     <!-- not run: REASON -->  Do not run it. Say why, or which test does: `not run: tested in tests/kubernetes`.
 
 **Output** must be as shown, apart from:

@@ -47,6 +47,15 @@ class Outputs:
             self._actual |= {value: found[f"value{index}"] for index, value in enumerate(values)}
         return bool(found)
 
+    def reorder(self, shown: list[str], output: str) -> str:
+        """Return the output with its lines in the order of the page. Lines that the page lacks come last."""
+        lines, ordered = _tidy(output.splitlines()), []
+        for pattern in (self._pattern(line, []) for line in _tidy(shown) if line != "…"):
+            if match := next((line for line in lines if re.fullmatch(pattern, line)), None):
+                lines.remove(match)
+                ordered.append(match)
+        return "\n".join(ordered + lines)
+
     def _pattern(self, line: str, values: list[str]) -> str:
         kinds = [*self._varying.items(), (_DURATION, _DURATION), (_RULE, _RULE), (" ?… ?", ".*")]
         pattern, position = "", 0

@@ -16,8 +16,8 @@ _PART = re.compile(
 )
 _HERE_DOCUMENT = re.compile(r"(?<!<)<<-? *['\"]?(\w+)")
 _HIDDEN = ("run", "wait", "start", "ready", "serve", "stop", "kill", "varies")
-_FOR_NEXT_BLOCK = ("background", "output", "file", "exit", "retry", "not run")
-_WITHOUT_ARGUMENT = ("serve", "retry")
+_FOR_NEXT_BLOCK = ("background", "output", "file", "exit", "retry", "unordered", "not run")
+_WITHOUT_ARGUMENT = ("serve", "retry", "unordered")
 _SHELLS = ("", "sh", "bash", "shell", "powershell")
 
 
@@ -35,6 +35,7 @@ class Step:
     shown: list[str] = field(default_factory=list)
     exit_code: int = 0
     is_retried: bool = False
+    is_unordered: bool = False
 
 
 def read_steps(text: str) -> list[Step]:
@@ -76,6 +77,7 @@ def _read_block(line: int, language: str, block: str, marks: dict[str, str]) -> 
         raise PageError(f"line {line}: the block has too few commands")
     for command in commands:
         command.is_retried = "retry" in marks
+        command.is_unordered = "unordered" in marks
         if re.search(r"\s&$", command.text):
             command.kind, command.name, command.text = "background", f"line{command.line}", command.text[:-1]
     for command, name in zip(reversed(commands), reversed(names), strict=False):

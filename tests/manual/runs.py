@@ -86,7 +86,8 @@ class _Run:
         def attempt() -> bool:
             nonlocal code, output
             code, output = self._shell.run(command)
-            return self._outputs.matches(step.shown, output) and code == step.exit_code
+            compared = self._outputs.reorder(step.shown, output) if step.is_unordered else output
+            return self._outputs.matches(step.shown, compared) and code == step.exit_code
 
         is_as_shown = self._repeat(attempt) if step.is_retried else attempt()
         self._show(f"$ {command}\n{output}".rstrip())

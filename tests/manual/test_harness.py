@@ -59,6 +59,13 @@ $ echo again >>log; wc -l <log
 ```text
 again
 ```
+<!-- unordered -->
+```console
+$ seq 3
+3
+1
+2
+```
 <!-- not run: it would fail -->
 ```sh
 false
@@ -77,6 +84,7 @@ class TestRuns:
         [
             ("```console\n$ echo 1\n2\n```", "other output"),
             ("```console\n$ echo 1 >&2\n```", "other output"),
+            ("<!-- unordered -->\n```console\n$ seq 3\n3\n1\n```", "other output"),
             ("```console\n$ false\n```", "exit code 1 instead of 0"),
             ("<!-- exit: 1 -->\n```console\n$ true\n```", "exit code 0 instead of 1"),
             ("<!-- run:\nfalse\ntrue\n-->", "hidden command"),
