@@ -9,10 +9,10 @@ import trio
 
 from nacos_core.errors import NacosCoreError
 from nacos_core.server.background import BUSY
+from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
 from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, failure
 from nacos_core.server.review_terms import Submitted
 from nacos_core.server.streaming import Parts, join_lists, send_in_parts
-from nacos_core.server.writers import EXPECTED_ERRORS, RequestError, Writer
 
 if TYPE_CHECKING:
     from nacos_core._core import HttpRequest
@@ -38,27 +38,27 @@ DEFERRED: Final = Deferred()
 
 
 class Call(msgspec.Struct, eq=False):
-    """A request with the writer for its API version."""
+    """A request with the style for its API version."""
 
     context: "Context"
     request: "HttpRequest"
     version: int
     """1, 2 or 3."""
-    writer: Writer
+    style: ResponseStyle
     started_at: float = 0.0
     """When its work in the background began."""
 
     def answer(self, outcome: object) -> None:
         """Send the return value of a handler."""
         if not isinstance(outcome, Deferred):
-            self._send(outcome if isinstance(outcome, Reply) else self.writer.success(outcome))
+            self._send(outcome if isinstance(outcome, Reply) else self.style.success(outcome))
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
         if isinstance(error, Submitted):  # it has the same form in all versions
             self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
         else:
-            self._send(self.writer.failure(error, self.request.path, self.context.wall_clock()))
+            self._send(self.style.failure(error, self.request.path, self.context.wall_clock()))
 
     def when_done(
         self, show: Callable[[T], object], explain: Callable[[NacosCoreError], Exception] | None = None
@@ -135,7 +135,7 @@ class Call(msgspec.Struct, eq=False):
         Args:
             around: the bytes before and after the list, if it is only a part of the data.
         """
-        return await self.stream(self.writer.headers, join_lists(parts, *(around or self.writer.around_list())))
+        return await self.stream(self.style.headers, join_lists(parts, *(around or self.style.around_list())))
 
     def _send(self, reply: Reply) -> None:
         self.context.hub.connections.reply_http(self.request.connection, self.request.call, *reply)

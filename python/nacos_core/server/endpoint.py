@@ -17,8 +17,9 @@ response. Dispatch, permission checks, compatibility switches and the API docume
         return [user for user in call.context.state[Accounts].users() if asked.part in user]
 
 A handler returns the data of its response, a ``Reply`` or ``DEFERRED``, or raises an error. An ``async`` handler runs
-in the background. The writer of the route turns data and errors into the response of its API version (writers.py), so
-a handler serves all versions. The first paragraph of its docstring is the summary in the API document.
+in the background. The style of the route turns data and errors into the response of its API version
+(response_styles.py), so a handler serves all versions. The first paragraph of its docstring is the summary in the API
+document.
 """
 
 import inspect
@@ -29,8 +30,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeAlias, Ty
 
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.parameters import Declaration, Parameters, declarations, plan
+from nacos_core.server.response_styles import EXPECTED_ERRORS, style_of
 from nacos_core.server.responses import Reply, RestResult
-from nacos_core.server.writers import EXPECTED_ERRORS, writer_of
 
 if TYPE_CHECKING:
     from nacos_core._core import HttpRequest
@@ -47,7 +48,7 @@ that the request names (checked where the name is read, see authorization.py), a
 everything, or only administrators. ``reader`` is for endpoints that change nothing and return no secrets."""
 
 Content: TypeAlias = Literal["data", "bare", "text", "archive"]
-"""``data``: the writer of the version wraps it; ``bare``: JSON or text of its own shape."""
+"""``data``: the style of the version wraps it; ``bare``: JSON or text of its own shape."""
 
 
 class Audience(Enum):
@@ -252,19 +253,19 @@ def core_endpoint(
 class Operation:
     """An endpoint under one of its routes, ready to handle requests."""
 
-    __slots__ = ("_version", "_writer", "endpoint", "route")
+    __slots__ = ("_style", "_version", "endpoint", "route")
 
     def __init__(self, endpoint: Endpoint, route: Route) -> None:
         self.endpoint = endpoint
         self.route = route
         self._version = route.version
-        self._writer = writer_of(route.path)
+        self._style = style_of(route.path)
 
     def handle(self, context: "Context", request: "HttpRequest") -> None:
         """Answer a request, now or once its work is done."""
         endpoint, handler, parameters = self.endpoint, self.endpoint.handler, self.endpoint.parameters
         assert handler is not None, "the core answers the others"
-        call = Call(context, request, self._version, self._writer)
+        call = Call(context, request, self._version, self._style)
         try:
             arguments = (call,) if parameters is None else (call, plan(parameters, self._version).read(call))
             if endpoint.is_async:

@@ -35,9 +35,9 @@ from nacos_core.server.grpc_responses import (
     fail,
     succeed,
 )
+from nacos_core.server.response_styles import EXPECTED_ERRORS, InvalidFlag
 from nacos_core.server.responses import OVER_QUOTA
 from nacos_core.server.review_terms import Submitted
-from nacos_core.server.writers import EXPECTED_ERRORS, InvalidFlag
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest

@@ -4,8 +4,8 @@ from typing import Final, TypeVar
 
 from nacos_core.server.call import Call
 from nacos_core.server.parameters import Input, composed, converted
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION
-from nacos_core.server.writers import MissingParameter, RequestError
 
 T = TypeVar("T", int, "int | None")
 

@@ -20,7 +20,7 @@ import msgspec
 
 from nacos_core import _core
 from nacos_core.server import sizes
-from nacos_core.server.writers import InvalidFlag, MissingParameter
+from nacos_core.server.response_styles import InvalidFlag, MissingParameter
 
 if TYPE_CHECKING:
     from nacos_core._core import HttpRequest

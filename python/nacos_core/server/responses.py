@@ -68,7 +68,7 @@ to_json = msgspec.json.Encoder().encode
 
 
 class Reply(NamedTuple):
-    """A complete response. Handlers return one where the writer of their API version does not fit."""
+    """A complete response. Handlers return one where the style of their API version does not fit."""
 
     status: int
     headers: Headers

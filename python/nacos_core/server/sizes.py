@@ -7,8 +7,8 @@ for millions. The core does the same for gRPC.
 from typing import Final
 
 from nacos_core import _core
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION
-from nacos_core.server.writers import RequestError
 
 TEXT_CHARACTERS_MAX: Final = 256 * 1024
 """Longest parameter that is neither JSON nor a document."""

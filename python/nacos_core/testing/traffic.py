@@ -18,7 +18,7 @@ from nacos_core.node.features import ROUTES
 from nacos_core.server import responses
 from nacos_core.server.grpc_endpoint import GrpcParameters
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, SERVER_ERROR, fail
-from nacos_core.server.writers import RequestError, writer_of
+from nacos_core.server.response_styles import RequestError, style_of
 from nacos_core.server.writes import Step, Write
 from nacos_core.testing.faults import REQUEST_EFFECTS, Effect, Fault, Faults
 from nacos_core.testing.requests import OTHER, Arrival, Request, check_selection, read_grpc, read_http
@@ -277,7 +277,7 @@ class _Interceptor:
     def _refuse(self, sent: Sent, message: str) -> None:
         if isinstance(sent, _core.HttpRequest):
             error = RequestError(500, responses.SERVER_ERROR, message)
-            reply = writer_of(sent.path).failure(error, sent.path, self._context.wall_clock())
+            reply = style_of(sent.path).failure(error, sent.path, self._context.wall_clock())
             self._connections.reply_http(sent.connection, sent.call, *reply)
             return
         response_type = ROUTES.response_types.get(sent.type, ERROR_RESPONSE)

@@ -13,7 +13,7 @@ from trio.testing import MockClock, wait_all_tasks_blocked
 import nacos_core
 from nacos_core.server.background import BACKGROUND_THREADS_COUNT, SMALL_INPUT_BYTES_MAX, Background
 from nacos_core.server.call import CLOSED_GRACE_SECONDS, Call
-from nacos_core.server.writers import RequestError
+from nacos_core.server.response_styles import RequestError
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:

@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import trio
 
+from nacos_core.server.response_styles import style_of
 from nacos_core.server.responses import JSON, to_json
 from nacos_core.server.streaming import ANSWER_AHEAD_BYTES, ANSWER_STALL_SECONDS, join_lists, send_in_parts
-from nacos_core.server.writers import writer_of
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
@@ -137,5 +137,5 @@ async def test_lists_are_joined_to_one_result(lists: list[list[str]]) -> None:
         for each in lists:
             yield to_json(each)
 
-    whole = b"".join([part async for part in join_lists(parts(), *writer_of("/nacos/v3/").around_list())])
+    whole = b"".join([part async for part in join_lists(parts(), *style_of("/nacos/v3/").around_list())])
     assert json.loads(whole) == {"code": 0, "message": "success", "data": [word for each in lists for word in each]}

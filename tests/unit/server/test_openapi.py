@@ -15,7 +15,7 @@ from nacos_core import _core
 from nacos_core.node.features import ROUTES
 from nacos_core.server.openapi import document
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, plan, text
-from nacos_core.server.writers import InvalidFlag, MissingParameter
+from nacos_core.server.response_styles import InvalidFlag, MissingParameter
 from support import api
 from support.api import DOCUMENT, operation
 from support.fuzz_words import DICTIONARY

@@ -38,7 +38,7 @@ from nacos_core.server.parameters import (
     optional_text,
     text,
 )
-from nacos_core.server.writers import MissingParameter
+from nacos_core.server.response_styles import MissingParameter
 
 _PAUSED_COPY: Final = (
     "this cluster is a restored copy, so it watches no client and takes no step until `nacos-core cluster resume`"

@@ -17,8 +17,8 @@ from nacos_core.features.webhooks.tasks.sender import Sender, find_allowed
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_text, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND
-from nacos_core.server.writers import RequestError
 from nacos_core.system.outbound import NotReached, resolve
 
 _PATH: Final = "/nacos/v3/admin/core/webhook"

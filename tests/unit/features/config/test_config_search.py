@@ -18,7 +18,7 @@ from nacos_core.features.config.api import archives
 from nacos_core.node.features import ROUTES
 from nacos_core.server.background import BACKGROUND_COUNT_MAX, BACKGROUND_TURN_SECONDS, Background
 from nacos_core.server.call import Call
-from nacos_core.server.writers import writer_of
+from nacos_core.server.response_styles import style_of
 from nacos_core.server.writes import Step, Write, Writes
 
 if TYPE_CHECKING:
@@ -227,7 +227,7 @@ async def test_refused_commands_are_freed() -> None:
             hub = SimpleNamespace(connections=connections)
             context = cast("Context", SimpleNamespace(background=background, hub=hub, wall_clock=int))
             request = cast("HttpRequest", SimpleNamespace(connection=7, call=1, path="/"))
-            Call(context, request, 3, writer_of("/")).start(work)
+            Call(context, request, 3, style_of("/")).start(work)
             while not replied:
                 await trio.lowlevel.checkpoint()
             await trio.testing.wait_all_tasks_blocked()

@@ -23,8 +23,8 @@ from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.parameters import Input, Parameters, optional_text, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, Reply
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.tasks.authentication import Authenticator

@@ -15,8 +15,8 @@ from nacos_core.server.authorization import check_user
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, text
+from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.responses import Page, Reply, RestResult
-from nacos_core.server.writers import MissingParameter
 
 _EXISTS: Final = Reply(200, responses.JSON, responses.failure((409, ADMINISTRATOR_EXISTS)))
 """Nacos sends it with status 200."""

@@ -17,7 +17,7 @@ from nacos_core.server.applications import needs_no_login
 from nacos_core.server.authorization import ANY, Action, check, check_whole, config_reader, is_administrator
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.context import Context, Request
-from nacos_core.server.writers import EXPECTED_ERRORS
+from nacos_core.server.response_styles import EXPECTED_ERRORS
 
 if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result

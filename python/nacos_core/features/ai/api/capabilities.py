@@ -8,8 +8,8 @@ from nacos_core.features.ai.cards import AGENT
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import Parameters, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_OFFERED
-from nacos_core.server.writers import RequestError
 
 _ADMIN: Final = "/nacos/v3/admin/ai"
 

@@ -26,7 +26,7 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, POST, PUT, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, text
-from nacos_core.server.writers import RequestError
+from nacos_core.server.response_styles import RequestError
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.observations import Row

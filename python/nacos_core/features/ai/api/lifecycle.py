@@ -13,7 +13,7 @@ from nacos_core.features.ai.state import Resource, Version
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, POST, PUT, Endpoint, Route, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, text
-from nacos_core.server.writers import MissingParameter
+from nacos_core.server.response_styles import MissingParameter
 
 
 def declare_lifecycle(

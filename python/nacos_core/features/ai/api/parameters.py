@@ -16,8 +16,8 @@ from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, text
+from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.responses import Page, page, success, to_json
-from nacos_core.server.writers import MissingParameter
 
 T = TypeVar("T")
 

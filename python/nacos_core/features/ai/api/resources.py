@@ -44,7 +44,7 @@ from nacos_core.server.parameters import (
     optional_text,
     text,
 )
-from nacos_core.server.writers import MissingParameter
+from nacos_core.server.response_styles import MissingParameter
 
 AI_SEARCH_COUNT_MAX: Final = 100
 """Results of one search over all kinds."""

@@ -31,8 +31,8 @@ from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context, Request
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed, flag, text
+from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.responses import Page
-from nacos_core.server.writers import MissingParameter
 
 _CLIENT: Final = "/nacos/v3/client/ai/mcp"
 

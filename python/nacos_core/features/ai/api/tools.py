@@ -5,8 +5,8 @@ import msgspec
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import ACCESS_DENIED, SERVER_ERROR, VALIDATION
-from nacos_core.server.writers import RequestError
 from nacos_core.system.networks import parse_networks
 
 

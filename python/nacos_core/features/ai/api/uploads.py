@@ -19,7 +19,7 @@ from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.parameters import Body, Parameters, composed, flag, text
-from nacos_core.server.writers import EXPECTED_ERRORS, RequestError
+from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError
 
 BATCH_SKILLS_COUNT_MAX: Final = 100
 

@@ -26,9 +26,9 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer, positive
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, flag, optional_text, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, NOT_FOUND, VALIDATION
 from nacos_core.server.review_terms import read_terms, wants_review
-from nacos_core.server.writers import RequestError
 
 PAGE_SIZE_MAX: Final = 200
 SCANS_COUNT_MAX: Final = 20_000

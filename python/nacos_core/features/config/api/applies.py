@@ -30,9 +30,9 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Body, Parameters, composed, flag, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, NOT_FOUND, VALIDATION
 from nacos_core.server.review_terms import wants_review
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from nacos_core.features.values.changes import ValueChange

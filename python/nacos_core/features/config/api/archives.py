@@ -29,9 +29,9 @@ from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
 from nacos_core.server.parameters import Body, Input, Parameters, composed, flag
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import Reply, RestResult, rest_result
 from nacos_core.server.streaming import Parts, each_found
-from nacos_core.server.writers import RequestError
 from nacos_core.system import clock
 from nacos_core.system.resources import memory_bytes_max
 

@@ -27,9 +27,9 @@ from nacos_core.server.authorization import config_reader
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, CLIENT, CONSOLE, DELETE, POST, PUT, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, optional_text, text
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION, RestResult, rest_result
 from nacos_core.server.streaming import each_found
-from nacos_core.server.writers import MissingParameter, RequestError
 
 if TYPE_CHECKING:
     from nacos_core.replication.proposals import Result

@@ -24,9 +24,9 @@ from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, POST, Variant, endpoint
 from nacos_core.server.parameters import Body, Input, composed
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import Reply, RestResult, rest_result
 from nacos_core.server.streaming import each_found
-from nacos_core.server.writers import MissingParameter, RequestError
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView

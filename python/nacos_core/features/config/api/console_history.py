@@ -21,8 +21,8 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.numbers import integer, read_integer
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, HistoryEvent

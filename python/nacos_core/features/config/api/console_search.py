@@ -17,9 +17,9 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE
 from nacos_core.server.parameters import Parameters, flag, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION
 from nacos_core.server.scans import find_readable_ids
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView

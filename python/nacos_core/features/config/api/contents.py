@@ -26,9 +26,9 @@ from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import Parameters, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND
 from nacos_core.server.scans import find_readable_ids
-from nacos_core.server.writers import RequestError
 
 _PAGE_COUNT: Final = 200
 _PAGE_BYTES: Final = 4 * 1024 * 1024

@@ -139,4 +139,4 @@ def refuse(call: Call, error: NotCopied) -> Reply:
     data: dict[str, object] = {"succCount": 0}
     if call.version == 3 and error.code in (responses.DATA_EMPTY, responses.METADATA_ILLEGAL):
         message, data["detail"] = text, message  # clients of Nacos compare these messages
-    return Reply(200, call.writer.headers, responses.failure((code, message), data))
+    return Reply(200, call.style.headers, responses.failure((code, message), data))

@@ -19,8 +19,8 @@ from nacos_core.server.authorization import Action, check
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.parameters import Body, Parameters, composed
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION
-from nacos_core.server.writers import RequestError
 
 _NAMED_CHANGES_COUNT: Final = 3
 _REVISION_CHARACTERS_MAX: Final = 32

@@ -13,8 +13,8 @@ from nacos_core.server.authorization import check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, RestResult, rest_result
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from nacos_core._core import GrayView

@@ -16,8 +16,8 @@ from nacos_core.features.values.state import Values
 from nacos_core.server.authorization import check, check_view, may
 from nacos_core.server.call import Call
 from nacos_core.server.parameters import Input, Parameters, composed, converted
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION
-from nacos_core.server.writers import MissingParameter, RequestError
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView

@@ -18,9 +18,9 @@ from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import Page, page
 from nacos_core.server.streaming import Parts
-from nacos_core.server.writers import MissingParameter, RequestError
 from nacos_core.system import clock
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from nacos_core.server import responses
 from nacos_core.server.authorization import check
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
-from nacos_core.server.writers import RequestError
+from nacos_core.server.response_styles import RequestError
 
 _CONTENT_BYTES_MAX: Final = 4 * 1024 * 1024
 

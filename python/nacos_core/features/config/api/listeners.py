@@ -16,7 +16,7 @@ from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.clients.members import ask_members
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, POST, core_endpoint, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, lenient_flag, optional_text, text
-from nacos_core.server.writers import MissingParameter
+from nacos_core.server.response_styles import MissingParameter
 
 _COLLECTED: Final = 200
 

@@ -9,8 +9,8 @@ from nacos_core.server.authorization import ANY, action_of, author_of, check
 from nacos_core.server.call import Call
 from nacos_core.server.numbers import read_integer
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, converted, flag, optional_text, text
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION
-from nacos_core.server.writers import MissingParameter, RequestError
 
 
 def _read_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> Key:

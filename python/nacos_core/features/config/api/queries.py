@@ -20,8 +20,8 @@ from nacos_core.server.authorization import check
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, endpoint
 from nacos_core.server.parameters import Input, Parameters, composed, text
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import Reply
-from nacos_core.server.writers import MissingParameter, RequestError
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, GrayView

@@ -17,8 +17,8 @@ from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import Parameters, composed
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import RestResult, rest_result
-from nacos_core.server.writers import RequestError
 
 
 def _read_place(call: Call, namespace: str | None, group: str | None) -> tuple[str | None, str]:

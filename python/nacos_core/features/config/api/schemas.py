@@ -7,8 +7,8 @@ from nacos_core.features.config.api.parameters import OneConfig
 from nacos_core.features.config.schema import explain_unenforced
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND
-from nacos_core.server.writers import RequestError
 
 
 class AttachedSchema(msgspec.Struct, rename="camel"):

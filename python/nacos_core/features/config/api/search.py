@@ -15,8 +15,8 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
 from nacos_core.server.numbers import PAGE_SIZE_DEFAULT, positive
 from nacos_core.server.parameters import Input, Parameters, composed
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION, Page, Reply, RestResult, page, rest_result
-from nacos_core.server.writers import MissingParameter, RequestError
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView

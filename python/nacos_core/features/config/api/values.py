@@ -25,8 +25,8 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Body, Input, Parameters, composed, flag, optional_text
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
-from nacos_core.server.writers import MissingParameter, RequestError
 
 _PREVIEW_NAME: Final = "preview"
 

@@ -10,9 +10,9 @@ from nacos_core.server.authorization import ANY, Action, Kind, may, may_enter
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION
 from nacos_core.server.scans import count_services
-from nacos_core.server.writers import RequestError
 
 _ACTIONS: Final[tuple[Action, ...]] = ("r", "w")
 

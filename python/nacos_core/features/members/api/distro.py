@@ -8,8 +8,8 @@ from nacos_core.consensus.distro.view import Consistency
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION
-from nacos_core.server.writers import RequestError
 
 
 class OwnersOf(Parameters):

@@ -15,8 +15,8 @@ from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, GET, POST, endpoint
 from nacos_core.server.numbers import INTEGER_MAX, read_integer
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
-from nacos_core.server.writers import RequestError
 
 _FACTOR_DEFAULT: Final = 0.1
 _DONE: Final = {2: "success", 3: "ok"}

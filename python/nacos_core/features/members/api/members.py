@@ -13,8 +13,8 @@ from nacos_core.server import responses
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, optional_text, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import Reply
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.configuration import Member
@@ -100,7 +100,7 @@ def get_this_member(call: Call) -> MemberDetail | Reply:
     """Return the member that answers."""
     cluster = call.context.cluster
     own = next((each for each in cluster.members() if each.node_id == cluster.node_id), None)
-    return call.writer.success(None) if own is None else _describe(call, own)
+    return call.style.success(None) if own is None else _describe(call, own)
 
 
 @endpoint(

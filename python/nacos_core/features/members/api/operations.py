@@ -13,8 +13,8 @@ from nacos_core.errors import DECODING_ERRORS
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Body, Input, Parameters, composed
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import PARAMETER_MISSING, VALIDATION
-from nacos_core.server.writers import MissingParameter, RequestError
 
 _logger = logging.getLogger(__name__)
 

@@ -10,8 +10,8 @@ import msgspec
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
-from nacos_core.server.writers import RequestError
 
 _TYPE: Final = "auth"
 _OPTIONS: Final = {"nacos": "--auth", "ldap": "--ldap-url", "oidc": "--oidc-issuer"}

@@ -8,8 +8,8 @@ from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import CONSOLE, GET, PROBE, endpoint
 from nacos_core.server.parameters import Parameters, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import Reply
-from nacos_core.server.writers import RequestError
 
 _GUIDE: Final = "Services and configurations are administered over the API of this port, under /nacos/v3/admin."
 

@@ -13,9 +13,9 @@ from nacos_core.server.authorization import check_namespace, may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, PUT, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, given_text, optional_text
+from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.responses import RestResult, rest_result
 from nacos_core.server.scans import find_readable_ids
-from nacos_core.server.writers import MissingParameter
 
 if TYPE_CHECKING:
     from nacos_core.features.namespaces.commands import UpdateNamespace

@@ -27,8 +27,8 @@ from nacos_core.replication.versions import VersionState
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -42,8 +42,8 @@ from nacos_core.server.parameters import (
     optional_flag,
     text,
 )
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import NOT_FOUND, Page, page, to_json
-from nacos_core.server.writers import MissingParameter, RequestError
 
 _PAGE_SIZE_V2_DEFAULT: Final = 20
 _PAGE_SIZE_MAX: Final = 500

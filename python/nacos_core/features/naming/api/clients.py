@@ -14,9 +14,9 @@ from nacos_core.features.naming.api.parameters import PORT
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, to_json
 from nacos_core.server.streaming import Parts
-from nacos_core.server.writers import RequestError
 
 T = TypeVar("T")
 

@@ -11,8 +11,8 @@ from nacos_core.features.naming.health import find_http_problem
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, flag, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION
-from nacos_core.server.writers import RequestError
 
 
 def _read_health_checker(name: str, text: str) -> HealthChecker:

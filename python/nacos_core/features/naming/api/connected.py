@@ -11,9 +11,9 @@ from nacos_core.server.call import Call
 from nacos_core.server.clients.queries import ALL_CLIENTS, HEAVIEST_CLIENTS
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, flag, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.samples import AddressLoad
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.observations import Row

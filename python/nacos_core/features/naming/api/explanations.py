@@ -39,7 +39,7 @@ def list_all_instances(call: Call, asked: KnownList) -> Reply:
     digest = hashlib.blake2b(instances, digest_size=12).hexdigest()
     shown = b"null" if digest == asked.digest else instances
     # The list may have megabytes, so it is not decoded.
-    return call.writer.success(msgspec.Raw(b'{"digest":"%s","instances":%s}' % (digest.encode(), shown)))
+    return call.style.success(msgspec.Raw(b'{"digest":"%s","instances":%s}' % (digest.encode(), shown)))
 
 
 class InstanceRegistration(msgspec.Struct, rename="camel", kw_only=True):

@@ -37,8 +37,8 @@ from nacos_core.server.parameters import (
     optional_flag,
     optional_text,
 )
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, PARAMETER_MISSING, VALIDATION, Page, cut_page
-from nacos_core.server.writers import RequestError
 
 
 class _CheckedCluster(msgspec.Struct, rename="camel"):

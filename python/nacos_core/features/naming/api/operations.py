@@ -15,8 +15,8 @@ from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, lenient_flag, text
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION
-from nacos_core.server.writers import MissingParameter, RequestError
 from nacos_core.system.resources import system_load
 
 SILENCE_SHOWN_COUNT_MAX: Final = 1000

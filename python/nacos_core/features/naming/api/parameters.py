@@ -22,8 +22,8 @@ from nacos_core.server.parameters import (
     converted,
     text,
 )
+from nacos_core.server.response_styles import InvalidInstanceMetadata, MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION, Code
-from nacos_core.server.writers import InvalidInstanceMetadata, MissingParameter, RequestError
 
 Hosts: TypeAlias = list[dict[str, object]]
 

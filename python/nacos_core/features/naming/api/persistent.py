@@ -10,8 +10,8 @@ from nacos_core.features.naming.instance_log import ChangeInstances
 from nacos_core.server import responses
 from nacos_core.server.context import Context
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, OK
+from nacos_core.server.response_styles import status_and_code
 from nacos_core.server.responses import Reply
-from nacos_core.server.writers import status_and_code
 
 if TYPE_CHECKING:
     from nacos_core._core import PersistentInstance

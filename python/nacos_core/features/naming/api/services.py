@@ -25,8 +25,8 @@ from nacos_core.server.authorization import may
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import Input, Parameters, composed, flag
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import to_json
-from nacos_core.server.writers import RequestError
 
 _NO_SELECTOR: Final = Selector("none")
 _PASSWORD: Final = b'"pwd":'

@@ -17,8 +17,8 @@ from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.clients.queries import UDP_CLIENT_END
 from nacos_core.server.endpoint import ADMIN, GET, endpoint
 from nacos_core.server.parameters import Parameters, flag, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION, Page, cut_page
-from nacos_core.server.writers import RequestError
 
 T = TypeVar("T")
 

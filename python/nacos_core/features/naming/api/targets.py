@@ -16,8 +16,8 @@ from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import VALIDATION, Reply, to_json
-from nacos_core.server.writers import RequestError
 
 TARGETS_BYTES_MAX: Final = 48 * 1024 * 1024
 TARGETS_LOOK_COUNT: Final = 20
@@ -101,7 +101,7 @@ async def _targets(call: Call, includes: Callable[[Key], bool]) -> Reply:
         text = f"the response would exceed {TARGETS_BYTES_MAX} bytes: request one namespace or service"
         raise RequestError(400, VALIDATION, text)
     targets = b",".join(part for _, part in sorted(found) if part)
-    return call.writer.success(msgspec.Raw(b"[" + targets + b"]"))
+    return call.style.success(msgspec.Raw(b"[" + targets + b"]"))
 
 
 def _targets_of(context: Context, key: Key) -> bytes:

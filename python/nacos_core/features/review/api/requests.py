@@ -22,8 +22,8 @@ from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, optional_flag, text
+from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, NOT_FOUND
-from nacos_core.server.writers import RequestError
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -1,7 +1,7 @@
 """Response styles of the API versions, and the one table that maps error types to status and code.
 
 v1 answers with bare values and texts, v2 and v3 with results (protocol/http.md section 1). Handlers return data or
-raise errors; the writer of their route turns both into bytes. Only the type of an error decides its response.
+raise errors; the style of their route turns both into bytes. Only the type of an error decides its response.
 """
 
 from typing import Final
@@ -93,7 +93,7 @@ def status_and_code(error: Exception) -> tuple[int, Code]:
             return next(_ERRORS[base] for base in type(error).__mro__ if base in _ERRORS)
 
 
-class Writer:
+class ResponseStyle:
     """Base of the styles."""
 
     def __init__(self, headers: Headers, filtered: Headers) -> None:
@@ -127,7 +127,7 @@ class Writer:
         return Reply(status, self.headers, responses.failure(code, str(error)))
 
 
-class NamingTextWriter(Writer):
+class NamingTextStyle(ResponseStyle):
     """v1 of naming: texts stay bare, everything else is JSON, and errors are texts."""
 
     def success(self, data: object) -> Reply:
@@ -145,7 +145,7 @@ class NamingTextWriter(Writer):
         return Reply(status_and_code(error)[0], responses.TEXT, text.encode())
 
 
-class BareWriter(Writer):
+class BareStyle(ResponseStyle):
     """v1 of configuration, accounts and the console: bare JSON, and errors as pages or texts."""
 
     def _failure(self, error: Exception, path: str, now_ms: int) -> Reply:
@@ -167,7 +167,7 @@ class BareWriter(Writer):
         return Reply(status, self.headers, f"caused: {text};".encode())
 
 
-class RestResultWriter(Writer):
+class RestResultStyle(ResponseStyle):
     """v1 of the cluster: every response is a REST result."""
 
     def success(self, data: object) -> Reply:
@@ -178,7 +178,7 @@ class RestResultWriter(Writer):
         return Reply(status, self.headers, to_json(RestResult(status, str(error), None)))
 
 
-class ResultWriter(Writer):
+class ResultStyle(ResponseStyle):
     """v2: every response is a result, except those of the parameter filter."""
 
     def __init__(self, filtered: Headers) -> None:
@@ -197,7 +197,7 @@ class ResultWriter(Writer):
         return super()._failure(error, path, now_ms)
 
 
-class OnlyResultWriter(ResultWriter):
+class OnlyResultStyle(ResultStyle):
     """v3: every response is a result, as in Nacos 3.3."""
 
     def _filter_failure(self, error: ParameterRefused | InvalidFlag) -> Reply:
@@ -205,7 +205,7 @@ class OnlyResultWriter(ResultWriter):
         return Reply(400, self.headers, responses.failure(responses.VALIDATION, text.encode(errors="replace").decode()))
 
 
-class BareResultWriter(ResultWriter):
+class BareResultStyle(ResultStyle):
     """v2 of the loader: bare texts and JSON, but errors are results."""
 
     def success(self, data: object) -> Reply:
@@ -214,19 +214,19 @@ class BareResultWriter(ResultWriter):
         return Reply(200, self.headers, to_json(data))
 
 
-_WRITERS: Final[tuple[tuple[str, Writer], ...]] = (
-    ("/nacos/v1/ns/", NamingTextWriter(responses.JSON, responses.FILTERED_TEXT)),
-    ("/nacos/v1/core/", RestResultWriter(responses.JSON, responses.FILTERED)),
-    ("/nacos/v1/console/", BareWriter(responses.JSON, responses.FILTERED)),
-    ("/nacos/v1/", BareWriter(responses.JSON_UTF8, responses.FILTERED)),
-    ("/nacos/v2/core/loader/", BareResultWriter(responses.FILTERED)),
-    ("/nacos/v2/ns/", ResultWriter(responses.FILTERED_TEXT)),
-    ("/nacos/v2/", ResultWriter(responses.FILTERED)),
-    ("/nacos/prometheus", BareWriter(responses.JSON_UTF8, responses.FILTERED)),
-    ("/", OnlyResultWriter(responses.FILTERED)),
+_STYLES: Final[tuple[tuple[str, ResponseStyle], ...]] = (
+    ("/nacos/v1/ns/", NamingTextStyle(responses.JSON, responses.FILTERED_TEXT)),
+    ("/nacos/v1/core/", RestResultStyle(responses.JSON, responses.FILTERED)),
+    ("/nacos/v1/console/", BareStyle(responses.JSON, responses.FILTERED)),
+    ("/nacos/v1/", BareStyle(responses.JSON_UTF8, responses.FILTERED)),
+    ("/nacos/v2/core/loader/", BareResultStyle(responses.FILTERED)),
+    ("/nacos/v2/ns/", ResultStyle(responses.FILTERED_TEXT)),
+    ("/nacos/v2/", ResultStyle(responses.FILTERED)),
+    ("/nacos/prometheus", BareStyle(responses.JSON_UTF8, responses.FILTERED)),
+    ("/", OnlyResultStyle(responses.FILTERED)),
 )
 
 
-def writer_of(path: str) -> Writer:
-    """Return the writer of the responses under a path."""
-    return next(writer for prefix, writer in _WRITERS if path.startswith(prefix))
+def style_of(path: str) -> ResponseStyle:
+    """Return the style of the responses under a path."""
+    return next(style for prefix, style in _STYLES if path.startswith(prefix))
