@@ -7,7 +7,7 @@ from typing import Final, NamedTuple, TypeAlias
 import anyio
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.migration.holdings import list_held
+from nacos_core.migration.inventory import list_held
 from nacos_core.migration.model import Item
 from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server

@@ -12,7 +12,7 @@ from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.migration.copying import ConfigCopier
-from nacos_core.migration.holdings import Held, Inspector, list_held
+from nacos_core.migration.inventory import Held, Inspector, list_held
 from nacos_core.migration.ledger import Ledger
 from nacos_core.migration.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, UNTOLD, Item
 from nacos_core.migration.resources import KIND as RESOURCES

@@ -16,7 +16,7 @@ from nacos_core.features.ai import state as stored
 from nacos_core.features.ai.kinds import KINDS
 from nacos_core.features.ai.lifecycle import AI_TEXT_CHARACTERS_MAX
 from nacos_core.migration.copying import ConfigCopier
-from nacos_core.migration.holdings import list_held
+from nacos_core.migration.inventory import list_held
 from nacos_core.migration.ledger import REMOVED_HERE, Ledger
 from nacos_core.migration.model import Item, Key, Remark, digest_of
 from nacos_core.migration.report import Report

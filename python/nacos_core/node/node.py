@@ -26,11 +26,11 @@ from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.errors import StartError, StoreDamaged
 from nacos_core.node import healing, operations
+from nacos_core.node.data_counts import summarize_data
 from nacos_core.node.declarations import Hooks, create_one, open_features
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import make_routes, make_state_machine
 from nacos_core.node.founding import check_incarnation, check_member_id, check_single_node_id, found_cluster
-from nacos_core.node.holdings import count_holdings
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.scrubbing import Scrubber
 from nacos_core.node.stopping import drain, hand_over_leadership
@@ -323,7 +323,7 @@ class Node:
         start = self._host.keep_running
         self._nursery.start_soon(self._run_raft)
         if self._cluster is not None and self._peer_listener is not None:
-            self._cluster.attach(self._raft, self._process_events, partial(count_holdings, self._context))
+            self._cluster.attach(self._raft, self._process_events, partial(summarize_data, self._context))
             self._nursery.start_soon(self._cluster.run, self._peer_listener)
         else:
             self._distro.stand_alone(self._wall_clock())

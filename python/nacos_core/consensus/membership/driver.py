@@ -52,7 +52,7 @@ if TYPE_CHECKING:
     import msgspec
 
     from nacos_core.consensus.distro.messages import DirectMessage, DistroMessage, Page
-    from nacos_core.consensus.membership.holdings import Holdings
+    from nacos_core.consensus.membership.data_summary import DataSummary
     from nacos_core.consensus.membership.settings import ClusterSettings
     from nacos_core.consensus.peers.network import Listener as PeerListener
     from nacos_core.consensus.peers.network import Network
@@ -162,7 +162,7 @@ class ClusterDriver(Listener):
         self,
         raft: "RaftDriver",
         process_events: Callable[[], None],
-        count_holdings: "Callable[[], Holdings] | None" = None,
+        summarize_data: "Callable[[], DataSummary] | None" = None,
     ) -> None:
         """Set the driver of the replica whose listener this is, and functions of its node."""
         self._raft = raft
@@ -171,7 +171,7 @@ class ClusterDriver(Listener):
         callbacks.process_messages = partial(self._supervisor.attempt, "messages of members", self._process_messages)
         callbacks.on_lost = self._supervisor.guard("members", self._handle_disconnect)
         callbacks.on_receiving = self._supervisor.guard("messages of members", self._handle_receiving)
-        self._enrolment.attach(raft, count_holdings)
+        self._enrolment.attach(raft, summarize_data)
         if (configuration := self._state.configuration) is not None:
             self._set_configuration(configuration)
 

@@ -9,6 +9,7 @@ import msgspec
 import trio
 
 from nacos_core.consensus.membership import member_list, rivals
+from nacos_core.consensus.membership.data_summary import DataSummary
 from nacos_core.consensus.membership.formation import (
     Adopt,
     AskToJoin,
@@ -18,7 +19,6 @@ from nacos_core.consensus.membership.formation import (
     decide,
     find_former_cluster,
 )
-from nacos_core.consensus.membership.holdings import Holdings
 from nacos_core.consensus.membership.lookout_driver import Lookout
 from nacos_core.consensus.membership.requests import (
     Introduction,
@@ -117,13 +117,13 @@ class Enrolment:
         self._last_status = ""
         self._change_members = change_members
         self._raft: RaftDriver | None = None
-        self._count_holdings: Callable[[], Holdings] | None = None
+        self._summarize_data: Callable[[], DataSummary] | None = None
         self._claims: dict[str, tuple[float, Trouble]] = {}
         """By cluster id: until when it counts as having a member at the address of this node."""
 
-    def attach(self, raft: "RaftDriver", count_holdings: Callable[[], Holdings] | None = None) -> None:
+    def attach(self, raft: "RaftDriver", summarize_data: Callable[[], DataSummary] | None = None) -> None:
         """Set the driver of this node's replica, and the function that counts the data in its applied state."""
-        self._raft, self._count_holdings = raft, count_holdings
+        self._raft, self._summarize_data = raft, summarize_data
         self.is_waiting = rivals.may_have_rival(self.introduce(), self._contacts)
         while self.is_waiting and raft.replica.has_to_apply:  # its data decides, and Raft does not run yet
             raft.replica.apply_some(trio.current_time())
@@ -171,7 +171,7 @@ class Enrolment:
             committed_configuration_index=state.configurations[0][0] if state.configurations else 0,
             reached_ids=tuple(filter(self._peers.is_connected, node_ids)),
             version=VERSION,
-            holdings=self._find_holdings(),
+            holdings=self._find_summary(),
         )
 
     def answer(self, sender: Introduction | None) -> Introduction:
@@ -186,12 +186,12 @@ class Enrolment:
             self._claims[sender.configuration.cluster_id] = (now + _CLAIM_SECONDS, first)
         return own
 
-    def _find_holdings(self) -> Holdings | None:
-        if self._count_holdings is None:
+    def _find_summary(self) -> DataSummary | None:
+        if self._summarize_data is None:
             return None
         replica = self._driver.replica
         unapplied_count = max(replica.last_log_index, replica.leader_commit_index) - replica.last_applied
-        return msgspec.structs.replace(self._count_holdings(), unapplied_count=unapplied_count)
+        return msgspec.structs.replace(self._summarize_data(), unapplied_count=unapplied_count)
 
     def is_reached(self, node_id: str) -> bool:
         """Return whether a member is this node, or connected."""

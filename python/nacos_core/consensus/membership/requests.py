@@ -4,7 +4,7 @@ from typing import Annotated
 
 import msgspec
 
-from nacos_core.consensus.membership.holdings import Holdings
+from nacos_core.consensus.membership.data_summary import DataSummary
 from nacos_core.consensus.raft.configuration import Change, Configuration, Member
 
 _Text = Annotated[str, msgspec.Meta(max_length=4096)]
@@ -44,7 +44,7 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     """The members to which it has a connection."""
     version: int = 0
     """Its cluster version; 0 before 0.3.0."""
-    holdings: Holdings | None = None
+    holdings: DataSummary | None = None
     """None before 0.3.0."""
 
 

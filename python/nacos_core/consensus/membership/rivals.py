@@ -14,8 +14,8 @@ answered that they are no rivals. Copies that cannot reach each other therefore 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from nacos_core.consensus.membership.data_summary import Worth, describe
 from nacos_core.consensus.membership.formation import Wait
-from nacos_core.consensus.membership.holdings import Worth, describe
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration
 

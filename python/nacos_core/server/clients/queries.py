@@ -12,8 +12,8 @@ from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, ClientQueryResult, Row
 from nacos_core.errors import NacosCoreError
 from nacos_core.server.clients import delivery as config_delivery
+from nacos_core.server.clients.config_queries import ClientConfigQueries
 from nacos_core.server.clients.details import describe_client, describe_own_registrations, list_connected
-from nacos_core.server.clients.holdings import ClientConfigQueries
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -61,7 +61,7 @@ class ClusterQuery:
         self._others = others
         self._nursery = nursery
         self._process_events = process_events
-        self.holdings = ClientConfigQueries(hub, process_events)
+        self.client_configs = ClientConfigQueries(hub, process_events)
         if cluster is not None:
             cluster.answer(ClientQuery, self._handle_query)
 
@@ -114,7 +114,7 @@ class ClusterQuery:
         if query.kind != "config-held":
             return self.local(query)
         ip, *keys = query.subject
-        return await self.holdings.ask(ip, keys)
+        return await self.client_configs.ask(ip, keys)
 
     def remind_listeners(self, key: Key) -> None:
         """Let the listeners of a configuration that seem to be behind report their version, for the next query."""

@@ -127,7 +127,7 @@ async def list_held_configs(call: Call, asked: HeldConfigs) -> dict[str, str | b
 async def list_held_configs_here(call: Call, asked: HeldConfigs) -> dict[str, str]:
     """Return the configurations that the clients at an IP address hold, on this node."""
     ip, *keys = asked.query.subject
-    return _by_name(await call.context.cluster_query.holdings.ask(ip, keys))
+    return _by_name(await call.context.cluster_query.client_configs.ask(ip, keys))
 
 
 def _by_name(rows: list[Row]) -> dict[str, str]:

@@ -26,7 +26,7 @@ _DRIVERS: Final = {
     **{name: f"features.naming.tasks.{name}" for name in ("health", "health_mysql", "heartbeat")},
     **{name: f"server.connections.{name}" for name in ("certificates", "detection")},
     "backups": "features.backup.tasks",
-    "client_holdings": "server.clients.holdings",
+    "client_holdings": "server.clients.config_queries",
     "cluster": "consensus.membership.driver",
     "cluster_query": "server.clients.queries",
     "distro": "consensus.distro.driver",

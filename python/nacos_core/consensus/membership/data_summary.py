@@ -20,7 +20,7 @@ class Worth(IntEnum):
     DATA = 2
 
 
-class Holdings(msgspec.Struct, frozen=True, array_like=True, gc=False):
+class DataSummary(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Counts of the user data of a node. Data that the node creates itself, such as its administrator, is excluded."""
 
     configs_count: int = 0
@@ -39,17 +39,17 @@ class Holdings(msgspec.Struct, frozen=True, array_like=True, gc=False):
         return Worth.TRACES if self.changed_ms or self.unapplied_count else Worth.NOTHING
 
 
-def describe(holdings: Holdings | None) -> str:
+def describe(summary: DataSummary | None) -> str:
     """Return the object of "this node holds". None: the node has a version that does not report its data."""
-    if holdings is None:
+    if summary is None:
         return "an unknown amount of data, because its version is older"
-    text = _count(holdings.configs_count, "configuration")
-    if holdings.changed_ms:
-        text += f" (last change {timestamp(holdings.changed_ms)})"
-    if holdings.others_count:
-        text += f" and {_count(holdings.others_count, 'other item')}"
-    if holdings.unapplied_count:
-        text += f" and {_count(holdings.unapplied_count, 'unconfirmed change')}"
+    text = _count(summary.configs_count, "configuration")
+    if summary.changed_ms:
+        text += f" (last change {timestamp(summary.changed_ms)})"
+    if summary.others_count:
+        text += f" and {_count(summary.others_count, 'other item')}"
+    if summary.unapplied_count:
+        text += f" and {_count(summary.unapplied_count, 'unconfirmed change')}"
     return text
 
 

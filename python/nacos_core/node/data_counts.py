@@ -2,7 +2,7 @@
 
 from typing import TYPE_CHECKING
 
-from nacos_core.consensus.membership.holdings import LAST_DATE_MS, Holdings
+from nacos_core.consensus.membership.data_summary import LAST_DATE_MS, DataSummary
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.state import Resources
 from nacos_core.features.config.quotas import Quotas
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from nacos_core.server.context import Context
 
 
-def count_holdings(context: "Context") -> Holdings:
+def summarize_data(context: "Context") -> DataSummary:
     """Count the user data of the applied state, without locks and ephemeral instances: clients renew those."""
     state, counts = context.state, context.hub.counts()
     accounts = state[Accounts]
@@ -33,4 +33,4 @@ def count_holdings(context: "Context") -> Holdings:
     )
     configs = context.hub.configs
     changed_ms = max((each.stamped_ms for each in configs.events_before(configs.last_event_id + 1, 1)), default=0)
-    return Holdings(counts["configs"], sum(others), min(changed_ms, LAST_DATE_MS))
+    return DataSummary(counts["configs"], sum(others), min(changed_ms, LAST_DATE_MS))
