@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from nacos_core import limits, options
 from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT, THREADS_COUNT_MAX
-from nacos_core.common.spelling import most_similar
+from nacos_core.common.suggestions import most_similar
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
 from nacos_core.options import LOG_FORMATS as LOG_FORMATS

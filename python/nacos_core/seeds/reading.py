@@ -22,7 +22,7 @@ import msgspec
 from nacos_core.common.content_types import ALL_TYPES, TYPE_ALIASES
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE, read_flag
-from nacos_core.common.spelling import guess_of
+from nacos_core.common.suggestions import guess_of
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config.archive import ArchivedConfig
 from nacos_core.features.config.contents import read_content

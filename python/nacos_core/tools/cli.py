@@ -164,7 +164,7 @@ def _check_flags(parser: "argparse.ArgumentParser", arguments: list[str]) -> Non
     known = ["--config", "--help", "--help-all", "--version", "-h", *(option.flag for option in _list_options())]
     for name in (argument.partition("=")[0] for argument in arguments):
         if re.match(r"--?[A-Za-z]", name) and name not in known:
-            from nacos_core.common.spelling import guess_of
+            from nacos_core.common.suggestions import guess_of
 
             require_core("a node")  # without the core, its options are unknown
             parser.error(f"unknown option {name}{guess_of(name, known)}")

@@ -29,7 +29,7 @@ from nacos_core.client.binding.shapes import (
     unite,
 )
 from nacos_core.client.errors import InvalidSettings
-from nacos_core.common.spelling import most_similar
+from nacos_core.common.suggestions import most_similar
 
 _UNSET: Final = object()
 """The field keeps its default."""

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from nacos_core.features.config.effort import spend
+from nacos_core.features.config.known_texts import Span
 from nacos_core.features.config.secret_names import (
     SECRET_WORDS,
     Role,
@@ -17,7 +18,6 @@ from nacos_core.features.config.secret_names import (
     is_secret,
     is_secret_name,
 )
-from nacos_core.features.config.spellings import Span
 
 _WORDS: Final = rf"{SECRET_WORDS}|key|auth|identity|(?<=[?&])sig(?==)"
 """Parts of the names that may be those of secrets."""

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Final, get_args
 from urllib.parse import urlsplit
 
-from nacos_core.common.spelling import guess_of
+from nacos_core.common.suggestions import guess_of
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.webhooks.events import EventType
 from nacos_core.features.webhooks.state import Format, Target

@@ -7,7 +7,7 @@ from importlib import import_module
 from typing import Any, Final, NoReturn
 
 from nacos_core.common.optional_core import HAS_CORE
-from nacos_core.common.spelling import guess_of
+from nacos_core.common.suggestions import guess_of
 from nacos_core.errors import SettingsError
 from nacos_core.tools import SUMMARIES, TOOLS
 

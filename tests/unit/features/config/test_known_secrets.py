@@ -9,7 +9,7 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nacos_core.features.config import spellings
+from nacos_core.features.config import known_texts
 from nacos_core.features.config.hiding import CHANGED_MASK, MASK, hidden_difference, hide, hide_pair, locate
 from support.sweeps import extent
 from support.work import within_steps
@@ -47,6 +47,6 @@ def test_text_that_occurs_by_chance_is_not_given_away_by_masks(secret):
 
 def test_thousands_of_known_texts_are_not_searched_one_by_one(monkeypatch):
     known, filler = [f"text-{number}-x" for number in range(3000)], "a " * 5000
-    monkeypatch.setattr(spellings, "_SEARCHED_CHARACTERS_MAX", 10 * len(filler))
+    monkeypatch.setattr(known_texts, "_SEARCHED_CHARACTERS_MAX", 10 * len(filler))
     assert within_steps(100_000, hide, f"{filler}text-2046-x", "text", "a", known) == filler + MASK
     assert hide(filler + " ".join(known[:50]), "text", "a", known) == MASK, "beyond the limit of work"
