@@ -8,7 +8,7 @@ import msgspec
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.config import gray
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.rollouts import plan

@@ -11,7 +11,7 @@ from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.kind import Actor, Kind
 from nacos_core.features.ai.rules import Reason, Refused, Unreadable
 from nacos_core.features.ai.state import Files, Resource, Version
-from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key
 from nacos_core.server.applications import needs_no_login
 from nacos_core.server.authorization import ANY, Action, check, check_whole, config_reader, is_administrator

@@ -15,7 +15,7 @@ from nacos_core.features.changes.model import KINDS, Change, Item
 from nacos_core.features.changes.undo import Code, Obstacle, Undo
 from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX, ApplyChanges
 from nacos_core.features.config.commands import RemoveGray
-from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.naming.instance_log import RestoreInstances
 from nacos_core.features.rollouts.state import Rollouts

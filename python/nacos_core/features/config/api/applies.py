@@ -20,7 +20,7 @@ from nacos_core.features.config.change_sets import (
     add_values,
     build_undo,
 )
-from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder, records_folders
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.namespaces.rules import check_id

@@ -21,7 +21,7 @@ from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.api.requests import admit_publication, build_remove_command
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import RemoveConfig
-from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import config_reader
 from nacos_core.server.call import Call, Deferred

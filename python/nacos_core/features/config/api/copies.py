@@ -12,7 +12,7 @@ from nacos_core.features.config import copies
 from nacos_core.features.config.api.bulk_writes import apply_bulk
 from nacos_core.features.config.bulk_writes import BulkKind
 from nacos_core.features.config.copies import BulkResult, Policy
-from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.namespaces.rules import NamespaceAbsent
 from nacos_core.features.namespaces.service import NamespaceService

@@ -8,7 +8,7 @@ import msgspec
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
 from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.config.discretion import hide_usage
+from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.review.api import differences
 from nacos_core.features.review.api.gate import check_not_early, check_time, require_user
