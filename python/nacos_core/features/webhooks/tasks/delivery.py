@@ -19,7 +19,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.features.webhooks import changes, formats
 from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import Advance
-from nacos_core.features.webhooks.line import Batch, Line
+from nacos_core.features.webhooks.event_queue import Batch, EventQueue
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Progress, Target, Webhooks, is_ahead
 from nacos_core.features.webhooks.tasks.differences import Differences
 from nacos_core.features.webhooks.tasks.sender import Sender
@@ -71,7 +71,7 @@ class Delivery:
         self._webhooks = host.context.state[Webhooks]
         self._progress = self._webhooks.progress[target.name]
         self._is_chat = target.format != "standard"
-        self._unlogged = Line(is_chat=self._is_chat)
+        self._unlogged = EventQueue(is_chat=self._is_chat)
         """Events of this member that the log could not take."""
         self._sender = Sender(host.context, target)
         self._turn = trio.StrictFIFOLock()
@@ -90,7 +90,7 @@ class Delivery:
     async def run(self) -> None:
         """Deliver until cancelled."""
         async with self._sender, trio.open_nursery() as nursery:
-            nursery.start_soon(self._send_line, f"u{self._host.random_bytes(8).hex()}_", self._unlogged, lambda: None)
+            nursery.start_soon(self._send_queue, f"u{self._host.random_bytes(8).hex()}_", self._unlogged, lambda: None)
             while True:
                 if not self._is_leading:
                     self._progress = self._recorded
@@ -108,10 +108,10 @@ class Delivery:
         return self._host.raft.replica.is_leader and is_ahead(self._progress, self._recorded)
 
     async def _lead(self) -> None:
-        line = Line(is_chat=self._is_chat)
-        line.last_number = self._progress.event_number
+        queue = EventQueue(is_chat=self._is_chat)
+        queue.last_number = self._progress.event_number
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._send_line, "e", line, lambda: self._fill(line))
+            nursery.start_soon(self._send_queue, "e", queue, lambda: self._fill(queue))
             nursery.start_soon(self._send_changes)
             while self._is_leading:
                 if self._progress == self._recorded:
@@ -123,19 +123,19 @@ class Delivery:
             nursery.cancel_scope.cancel()
         self._errors.clear()
 
-    def _fill(self, line: Line) -> None:
-        """Add the new events of the replicated queue to the line, and note how far the line has got."""
+    def _fill(self, queue: EventQueue) -> None:
+        """Add the new events of the replicated queue to the queue of this target, and note its progress."""
         webhooks = self._webhooks
-        unseen_count = max(0, webhooks.first_number - 1 - line.last_number)
-        self._drop(line.drop_before(webhooks.first_number) + unseen_count, "the queue was full")
-        for number in range(line.last_number + unseen_count + 1, webhooks.last_number + 1):
+        unseen_count = max(0, webhooks.first_number - 1 - queue.last_number)
+        self._drop(queue.drop_before(webhooks.first_number) + unseen_count, "the queue was full")
+        for number in range(queue.last_number + unseen_count + 1, webhooks.last_number + 1):
             event = webhooks.event(number)
             if self.target.wants(event.type, event.namespace):
-                line.add(number, event)
-        line.last_number = max(line.last_number, webhooks.last_number)
-        self._progress = replace(self._progress, event_number=line.done_number)
+                queue.add(number, event)
+        queue.last_number = max(queue.last_number, webhooks.last_number)
+        self._progress = replace(self._progress, event_number=queue.done_number)
 
-    async def _send_line(self, source: str, line: Line, fill: Callable[[], None]) -> None:
+    async def _send_queue(self, source: str, queue: EventQueue, fill: Callable[[], None]) -> None:
         def make_message(batch: Batch) -> _Message:
             number = max(batch)  # numbers repeat after a restore
             return _Message(f"msg_{source}{number}_{batch[number].time_ms}", list(batch.values()))
@@ -143,23 +143,23 @@ class Delivery:
         while True:
             await self._wait_for_receiver()  # first, so that a chat gets the events of the pause in one message
             fill()
-            if not (batch := line.first()):
+            if not (batch := queue.first()):
                 await trio.sleep(_POLL_SECONDS)
                 continue
             message = make_message(batch)
-            while line.done_number < max(batch) and not await self._try(source, message):
+            while queue.done_number < max(batch) and not await self._try(source, message):
                 # Alarms pass only right after a repeated failure, so that the end of an outage keeps the order.
-                while message.failures_count > 1 and (alarms := line.take_passing(batch)):
+                while message.failures_count > 1 and (alarms := queue.take_passing(batch)):
                     if await self._send(make_message(alarms), may_shorten=True) is not None:
                         break
-                    line.settle(alarms, has_arrived=True)
+                    queue.settle(alarms, has_arrived=True)
                 retry_at = trio.current_time() + _find_pause(message)
                 while (left_seconds := retry_at - trio.current_time()) > 0:
                     await trio.sleep(min(left_seconds, _ALARM_SECONDS))
                     fill()
-                    if line.has_new_alarm(batch):
+                    if queue.has_new_alarm(batch):
                         break
-            line.settle(batch, has_arrived=not message.is_given_up)
+            queue.settle(batch, has_arrived=not message.is_given_up)
             self._errors.pop(source, None)
             fill()
 

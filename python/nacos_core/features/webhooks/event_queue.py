@@ -14,7 +14,7 @@ Batch: TypeAlias = dict[int, Event]
 """The events of one request, by their numbers."""
 
 
-class Line:
+class EventQueue:
     """The waiting events of a target."""
 
     def __init__(self, *, is_chat: bool) -> None:
