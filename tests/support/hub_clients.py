@@ -98,7 +98,7 @@ class World:
             wall_clock=self.now_ms,
             merge_seconds=0.1,
             udp_port=None,
-            is_ready=lambda: True,
+            is_serving=lambda: True,
         )
         self._publisher = self.hub.naming.open_publisher()
 

@@ -108,7 +108,7 @@ class EmbeddedCluster:
             await self.start(number)
         await self.leader()
         with trio.fail_after(10):
-            while not all(node.is_ready for node in self.nodes):  # noqa: ASYNC110 - nodes have no common event
+            while not all(node.is_serving for node in self.nodes):  # noqa: ASYNC110 - nodes have no common event
                 await trio.sleep(0.01)
 
     async def start(self, number: int) -> Node:

@@ -165,7 +165,7 @@ class Node:
             wall_clock=wall_clock,
             merge_seconds=settings.push_merge_ms / 1000 if runtime.merges_changes else None,
             udp_port=self._udp_port,
-            is_ready=lambda: self._standing.is_serving,
+            is_serving=lambda: self._standing.is_serving,
             applied_index=lambda: self._raft.applied_index,
             visible_index=lambda: self._raft.visible_index,
             is_threaded_member=self._cluster is not None and settings.threads > 1,
@@ -291,9 +291,14 @@ class Node:
         return self._standing
 
     @property
-    def is_ready(self) -> bool:
+    def is_serving(self) -> bool:
         """Return whether this node has applied all committed entries and loaded all instances of the cluster."""
         return self._standing.is_serving and self._hub.damage is None
+
+    @property
+    def is_ready(self) -> bool:
+        """Return `is_serving`, under its name up to version 0.3. The readiness probe has further conditions."""
+        return self.is_serving
 
     async def encryption_status(self) -> "EncryptionStatus":
         """Return the keys of this node, and whether plain text or an old key is left in its files."""
@@ -551,7 +556,7 @@ class Node:
             ask=self._cluster.ask,
             questions=self._distro,
             wall_clock=self._wall_clock,
-            is_ready=lambda: self._standing.is_serving,
+            is_serving=lambda: self._standing.is_serving,
             process_events=self._process_events,
         )
         self._cluster.answer(Forward, forwarding.answer)
@@ -591,7 +596,7 @@ class Node:
             ),
             pushes=self._pushes,
             samples=self._samples.kept,
-            is_ready=lambda: self._standing.is_serving,
+            is_serving=lambda: self._standing.is_serving,
             standing=self._standing,
             authenticator=create_one((each.authenticator for each in basis.features), basis),
             auditor=create_one((each.auditor for each in basis.features), basis),

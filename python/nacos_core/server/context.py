@@ -102,7 +102,7 @@ class Context(msgspec.Struct, kw_only=True):
     distro: "DistroDriver"
     cluster_query: "ClusterQuery"
     pushes: "Pushes"
-    is_ready: Callable[[], bool]
+    is_serving: Callable[[], bool]
     """Returns whether the node answers the requests of clients."""
     standing: "MemberHealth"
     samples: "Iterable[Sample]" = ()

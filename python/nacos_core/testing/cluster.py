@@ -179,7 +179,7 @@ class RunningCluster:
             return not node.raft.leader_id
         leaders = [other.raft for other in connected if other.raft.is_leader]
         return (
-            node.is_ready
+            node.is_serving
             and (not self._settings[number].auth or node.state_machine[Accounts].administrator is not None)
             and [leader.leader_id for leader in leaders] == [node.raft.leader_id]
             and node.raft.last_applied >= leaders[0].last_applied

@@ -51,7 +51,7 @@ class Side:
         self.hub = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
         self.hub.set_ready(True)
         self.hub.distro.set_members(["a", "b"], own_id="a")
-        self.is_ready = True
+        self.is_serving = True
         self.process_events_count = 0
         self.questions = Questions()
         self.forwarding = Forwarding(
@@ -60,7 +60,7 @@ class Side:
             ask=ask,
             questions=self.questions,
             wall_clock=lambda: 1,
-            is_ready=lambda: self.is_ready,
+            is_serving=lambda: self.is_serving,
             process_events=self._process_events,
         )
         self.port = next(port for port in range(100) if self.hub.distro.responsible("10.0.0.1", port) == "b")
@@ -225,9 +225,9 @@ async def test_forwarded_request_is_validated() -> None:
         side = Side(nursery, ask)
         with pytest.raises(InvalidParameter, match="forwarded"):
             side.forwarding.answer(PEER, Forward(b"nonsense", "10.0.0.9", 1, 0))
-        side.is_ready = False
+        side.is_serving = False
         with pytest.raises(NotReady):
             side.forwarding.answer(PEER, Forward(REGISTER % 80, "10.0.0.9", 1, 0))
         assert side.instances_count == 0
-        side.is_ready = True
+        side.is_serving = True
         assert side.forwarding.answer(PEER, Forward(REGISTER % 80, "10.0.0.9", 1, 0)).response.endswith(b"ok")

@@ -124,7 +124,7 @@ class World:
         self.hub = Hub()
         self.hub.subscribers[7] = None
         self.configs = Configs()
-        self.is_ready = True
+        self.is_serving = True
         self.datagrams = Datagrams()
         self.pushes = Pushes(
             hub=self.hub,  # type: ignore[arg-type]
@@ -132,7 +132,7 @@ class World:
             wall_clock=lambda: 0,
             merge_seconds=0.1,
             udp_port=self.datagrams,  # type: ignore[arg-type]
-            is_ready=lambda: self.is_ready,
+            is_serving=lambda: self.is_serving,
         )
         self.began = trio.current_time()
 

@@ -47,7 +47,7 @@ async def test_member_hides_a_change_from_the_moment_it_is_applied() -> None:
         wall_clock=lambda: 1,
         merge_seconds=0.1,
         udp_port=None,
-        is_ready=lambda: True,
+        is_serving=lambda: True,
         applied_index=lambda: 1,
         visible_index=lambda: visible_index,
         is_threaded_member=True,

@@ -55,7 +55,7 @@ class Forwarding:
 
     Args:
         ask: sends a request to another member.
-        is_ready: returns whether this node serves clients. Until then it refuses forwarded requests too.
+        is_serving: returns whether this node serves clients. Until then it refuses forwarded requests too.
         process_events: called after changes that happen outside a batch of core events.
     """
 
@@ -67,7 +67,7 @@ class Forwarding:
         ask: SendRequest,
         questions: RequestRules,
         wall_clock: "WallClock",
-        is_ready: Callable[[], bool],
+        is_serving: Callable[[], bool],
         process_events: Callable[[], None],
     ) -> None:
         self._hub = hub
@@ -75,7 +75,7 @@ class Forwarding:
         self._ask = ask
         self._questions = questions
         self._wall_clock = wall_clock
-        self._is_ready = is_ready
+        self._is_serving = is_serving
         self._process_events = process_events
         self._in_flight_count = 0
 
@@ -100,7 +100,7 @@ class Forwarding:
             Overloaded: the request has expired, so its sender may have given it up.
             InvalidParameter: the request is not of a kind that nodes forward.
         """
-        if not self._is_ready():
+        if not self._is_serving():
             raise NotReady("this node is starting or stopping")
         if self._questions.is_late(forward):
             raise Overloaded("forwarded request expired")

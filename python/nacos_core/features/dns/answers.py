@@ -80,7 +80,7 @@ class DnsAnswers:
         draw: selects instances that clients may call.
         has_address: returns whether a service has a healthy instance with an address.
         own_address: address of this name server, if known.
-        is_ready: returns whether all instances are loaded. Until then the response is SERVFAIL, never an incomplete
+        is_serving: returns whether all instances are loaded. Until then the response is SERVFAIL, never an incomplete
             list.
         rng: returns a random number in [0, 1), used to select instances.
     """
@@ -89,7 +89,7 @@ class DnsAnswers:
     draw: Draw
     has_address: Callable[[str, str, str, Address], bool]
     own_address: Address | None = None
-    is_ready: Callable[[], bool]
+    is_serving: Callable[[], bool]
     rng: Callable[[], float]
     _logged: set[tuple[Key, ...]] = field(default_factory=set)
     """Ambiguous services that are logged already."""
@@ -121,7 +121,7 @@ class DnsAnswers:
         name = question.name
         if question.rdclass != _IN or not name.is_subdomain(_ZONE_NAME):
             return dns.rcode.REFUSED
-        if not self.is_ready():
+        if not self.is_serving():
             return dns.rcode.SERVFAIL
         response.flags |= dns.flags.AA
         code = self._fill_found(name, question.rdtype, response)

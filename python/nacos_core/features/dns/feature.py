@@ -12,7 +12,7 @@ def _open(host: Host) -> None:
     from nacos_core.features.dns.tasks import open_dns_port  # it needs an optional library
 
     rng = random.Random(host.random_bytes(8)).random
-    port = open_dns_port(host.settings, host.hub, host.context.is_ready, rng, host.supervisor, host.resources)
+    port = open_dns_port(host.settings, host.hub, host.context.is_serving, rng, host.supervisor, host.resources)
     host.keep_running("dns", host.keep(port).run)
 
 

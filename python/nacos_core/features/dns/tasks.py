@@ -35,7 +35,7 @@ _LENGTH_BYTES = 2
 def open_dns_port(
     settings: "Settings",
     hub: "Hub",
-    is_ready: Callable[[], bool],
+    is_serving: Callable[[], bool],
     rng: Callable[[], float],
     supervisor: "Supervisor",
     resources: "ExitStack",
@@ -43,7 +43,9 @@ def open_dns_port(
     """Open the port of the settings on the first address for clients."""
     assert settings.dns_port is not None, "DNS is on"
     address = resolve(settings.host)[0][1]
-    port = DnsPort(address=address, port=settings.dns_port, hub=hub, is_ready=is_ready, rng=rng, supervisor=supervisor)
+    port = DnsPort(
+        address=address, port=settings.dns_port, hub=hub, is_serving=is_serving, rng=rng, supervisor=supervisor
+    )
     resources.callback(port.close)
     return port
 
@@ -64,7 +66,7 @@ class DnsPort:
         address: str,
         port: int,
         hub: "Hub",
-        is_ready: Callable[[], bool],
+        is_serving: Callable[[], bool],
         rng: Callable[[], float],
         supervisor: "Supervisor",
         now: Callable[[], float] = trio.current_time,
@@ -80,7 +82,7 @@ class DnsPort:
             draw=hub.naming.sample_instances,
             has_address=hub.naming.has_address,
             own_address=None if own_address.is_unspecified else own_address,
-            is_ready=is_ready,
+            is_serving=is_serving,
             rng=rng,
         )
         self._now = now

@@ -14,7 +14,7 @@ def _open(host: Host) -> None:
         replica=host.raft.replica,
         cluster=host.cluster,
         others=context.distro.live_members,
-        is_ready=context.is_ready,
+        is_serving=context.is_serving,
         samples=host.samples,
         standing=context.standing,
     )

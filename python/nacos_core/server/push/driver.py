@@ -53,7 +53,7 @@ class Pushes:
     """All pending notifications of a node, and the timer task that sends them.
 
     Args:
-        is_ready: returns whether all instances are loaded. Before that, changes of services are collected, not pushed.
+        is_serving: returns whether all instances are loaded. Until then, changes of services are not pushed.
         applied_index: returns the index up to which this node has applied the log.
         visible_index: returns the index up to which all live members have applied it. Listeners are notified of
             configuration changes up to this index.
@@ -70,7 +70,7 @@ class Pushes:
         wall_clock: "WallClock",
         merge_seconds: float | None,
         udp_port: "UdpPort | None",
-        is_ready: Callable[[], bool],
+        is_serving: Callable[[], bool],
         applied_index: Callable[[], int] = lambda: 0,
         visible_index: Callable[[], int] = lambda: 0,
         is_threaded_member: bool = False,
@@ -93,7 +93,7 @@ class Pushes:
         self._udp = UdpSubscribers()
         self._udp_pacing = UdpPacing()
         self._udp_port = udp_port
-        self._is_ready = is_ready
+        self._is_serving = is_serving
         self._is_enabled = is_enabled
         self._applied_index = applied_index
         self._visible_index = visible_index
@@ -229,7 +229,7 @@ class Pushes:
         if self._changed_configs:
             self._release(self._visible_index())
         # Do not push incomplete lists while instances are being loaded.
-        if self._hub.naming.has_changes and self._is_ready():
+        if self._hub.naming.has_changes and self._is_serving():
             self._services_changed(trio.current_time())
             self._has_new_deadlines = True
         if self._has_new_deadlines:

@@ -161,7 +161,7 @@ class ClocksSimulation(Runner):
         return host.process.node
 
     def _is_whole(self) -> bool:
-        return sum(each.is_ready for each in self._nodes) == 3 and self._cluster.has_one_leader()
+        return sum(each.is_serving for each in self._nodes) == 3 and self._cluster.has_one_leader()
 
     def _is_named(self) -> bool:
         return all(map(_has_trouble, self._nodes))

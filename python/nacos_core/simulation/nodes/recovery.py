@@ -51,7 +51,7 @@ class Recovery(Conditions[NodesCluster]):
 
     def _are_equal(self) -> bool:
         members = self._cluster.members()
-        return bool(members) and all(process.node.is_ready for process in members) and super()._are_equal()
+        return bool(members) and all(process.node.is_serving for process in members) and super()._are_equal()
 
     def _describe(self) -> str:
         to_do = ", ".join(task.description for task in self._cluster.tasks) or "nothing"

@@ -99,7 +99,7 @@ class Users:
         """Check the pushes of one member, like a subscriber that never leaves it."""
         async with process.node.naming.subscribe(SERVICE) as services:
             async for service in services:
-                if process.node.is_ready:
+                if process.node.is_serving:
                     listed = {host.ip for host in service.hosts if host.healthy}
                     self._check_list(f"{process.node_id} pushed a list that", listed)
 
@@ -175,7 +175,7 @@ class Users:
         if self._cluster.failures:
             raise Violation("Members Keep Running", self._cluster.failures[0])
         for process in self._cluster.running():
-            if process.node.is_ready:
+            if process.node.is_serving:
                 listed = {host.ip for host in process.node.naming.list(SERVICE).hosts if host.healthy}
                 self._check_list(f"the list of {process.node_id}", listed)
         due = self.value_at(trio.current_time() - STALE_SECONDS)

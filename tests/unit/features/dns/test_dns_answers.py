@@ -38,13 +38,13 @@ class World:
 
     def __init__(self, rng: Callable[[], float] = lambda: 0.5) -> None:
         self.hub = Hub(digest_key=bytes(16), abilities={}, require_tokens=False)
-        self.is_ready = True
+        self.is_serving = True
         self.answers = DnsAnswers(
             lookup=self.hub.naming.find_dotted,
             draw=self.hub.naming.sample_instances,
             has_address=self.hub.naming.has_address,
             own_address=ip_address("192.0.2.53"),
-            is_ready=lambda: self.is_ready,
+            is_serving=lambda: self.is_serving,
             rng=rng,
         )
 
@@ -221,7 +221,7 @@ def test_zone_has_soa_and_ns_records() -> None:
 def test_node_that_is_not_ready_returns_servfail() -> None:
     world = World()
     world.register("orders", at("10.0.0.1"))
-    world.is_ready = False
+    world.is_serving = False
     assert world.code("orders.DEFAULT_GROUP.public.nacos") == "SERVFAIL"
 
 

@@ -138,7 +138,7 @@ async def test_many_datagrams_leave_time_for_other_tasks(query_seconds: float, e
         hub=SimpleNamespace(  # type: ignore[arg-type]
             naming=SimpleNamespace(find_dotted=look_up, sample_instances=None, has_address=None)
         ),
-        is_ready=lambda: True,
+        is_serving=lambda: True,
         rng=lambda: 0.5,
         now=lambda: clock,
         supervisor=Supervisor(is_strict=True),

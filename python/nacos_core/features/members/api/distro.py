@@ -39,7 +39,7 @@ def _consistency(call: Call) -> Consistency:
         return seen
     return msgspec.structs.replace(
         seen,
-        is_serving=context.is_ready(),
+        is_serving=context.is_serving(),
         reason="this node stands alone",
         responsible=[context.cluster.node_id],
     )

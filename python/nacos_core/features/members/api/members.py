@@ -111,7 +111,7 @@ def get_this_member(call: Call) -> MemberDetail | Reply:
 )
 def get_health(call: Call) -> str:
     """Return the state of the member that answers: UP or STARTING."""
-    return "UP" if call.context.is_ready() else "STARTING"
+    return "UP" if call.context.is_serving() else "STARTING"
 
 
 @endpoint(

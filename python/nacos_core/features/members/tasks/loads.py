@@ -40,7 +40,7 @@ class Loads:
         replica: "Replica",
         cluster: "ClusterDriver | None",
         others: Callable[[], list[str]],
-        is_ready: Callable[[], bool],
+        is_serving: Callable[[], bool],
         samples: "Samples",
         standing: "MemberHealth",
     ) -> None:
@@ -49,7 +49,7 @@ class Loads:
         self._node_id = replica.node_id
         self._cluster = cluster
         self._others = others
-        self._is_ready = is_ready
+        self._is_serving = is_serving
         self._samples = samples
         self._standing = standing
         if cluster is not None:
@@ -88,7 +88,7 @@ class Loads:
             await self._cluster.ask(node_id, RedirectClients(takers), limits.OBSERVE_SECONDS)
 
     def _handle_count_clients(self, peer: "Identity", request: CountClients) -> ClientCount:
-        if not self._is_ready():
+        if not self._is_serving():
             raise NotReady("this node is starting or stopping")
         return self._count_local()
 

@@ -113,7 +113,7 @@ class MemoryAdmission:
             while self._waiting:
                 await self._decide()
                 self._host.process_events()
-            is_starting = self._replica.has_to_apply and not self._host.context.is_ready()
+            is_starting = self._replica.has_to_apply and not self._host.context.is_serving()
             if self._is_outdated() and trio.current_time() >= self._rests_until and not is_starting:
                 await self._settle_and_measure()
                 excess_bytes = min(self._measured_bytes - self.limits.room.limit_bytes, self._surplus_bytes)

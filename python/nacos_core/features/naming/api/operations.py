@@ -174,7 +174,7 @@ def set_switch(call: Call, asked: ChangedSwitch) -> Deferred:
 def _read_metrics(context: Context, *, with_counts: bool) -> dict[str, object]:
     """Return the metrics of naming, optionally with the counts."""
     status = context.state[ClusterSwitches].current.overridden_server_status or (
-        "UP" if context.is_ready() else "STARTING"
+        "UP" if context.is_serving() else "STARTING"
     )
     if not with_counts:
         return {"status": status}

@@ -76,7 +76,7 @@ class RolloutDriver:
             self._nursery.start_soon(self._reporter.run)
             while self._rollouts.active:
                 clients_count = 0
-                if self._host.raft.replica.is_leader and self._context.is_ready():
+                if self._host.raft.replica.is_leader and self._context.is_serving():
                     clients_count = await self._drive_all()
                 else:
                     self._keep_watches([])

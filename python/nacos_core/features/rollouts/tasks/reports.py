@@ -39,7 +39,7 @@ class Reporter:
 
     def _update_notes(self) -> None:
         now, active = trio.current_time(), self._rollouts.active
-        if not self._context.is_ready():
+        if not self._context.is_serving():
             self._notes.note_disturbance(now)
         self._notes.note_running(now)
         self._notes.forget_ended()
@@ -51,7 +51,7 @@ class Reporter:
         """Return the clients of this node for the configuration with this key in JSON."""
         context, key = self._context, msgspec.json.decode(text, type=Key)
         rollout, polls = self._rollouts.active.get(key), context.pushes.long_polls
-        if rollout is None or not context.is_ready():
+        if rollout is None or not context.is_serving():
             return []
         notes = self._notes.find(rollout)
         deliveries = context.hub.configs.deliveries(*key, polls=polls.find_requests(*key))
