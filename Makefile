@@ -319,7 +319,7 @@ release: pure-wheel wheel
 docs: .venv/.test-tools
 	$(BIN)/python docs/scripts/manual.py target/manual
 
-## api: write docs/reference/api.md and the tables of options and routes; needed after a change of what they show
+## api: write the generated pages of docs/reference; needed after a change of the code that they show
 api: test-build
 	$(BIN)/python docs/scripts/api.py
 	$(BIN)/python docs/scripts/tables.py

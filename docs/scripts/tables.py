@@ -1,4 +1,4 @@
-"""Writes the tables of the manual that follow from the code. They stand below a mark, at the end of their pages."""
+"""Writes the parts of the reference that follow from the code. They stand below a mark, at the end of their pages."""
 
 from __future__ import annotations
 
@@ -6,6 +6,10 @@ from fnmatch import fnmatch
 from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from reference.commands import list_commands
+from reference.limits import list_limits
+from reference.metrics import list_metrics
 
 from nacos_core.features.accounts.commands import BindRole, PermitRole
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, Transaction
@@ -15,6 +19,7 @@ from nacos_core.features.webhooks.events import Event
 from nacos_core.node.features import FEATURES, ROUTES
 from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION, RELEASES
 from nacos_core.settings import OPTIONS
+from nacos_core.system.trouble_kinds import KINDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -99,7 +104,7 @@ def list_options() -> Iterator[str]:
         yield from ("", f"## {group.title[0].upper()}{group.title[1:]}", "")
         if group.page:
             yield from (f"See [{group.page.partition('#')[0]}]({group.page}).", "")
-        yield from ("| Option | Default | |", "|---|---|---|")
+        yield from ("| Option | Default | Meaning |", "|---|---|---|")
         for each in options:
             yield f"| `{each.flag}` | {each.default} | {'. '.join(filter(None, (each.meaning, each.more)))} |"
 
@@ -113,7 +118,21 @@ def list_routes() -> Iterator[str]:
         yield f"| `{request_type}` | `{response_type}` |"
 
 
-TABLES = {"settings.md": list_options, "compatibility.md": list_routes, "upgrading.md": list_versions}
+def list_troubles() -> Iterator[str]:
+    for heading, kinds in KINDS.items():
+        yield from ("", f"## {heading}", "", "| Kind | Meaning | Remedy |", "|---|---|---|")
+        yield from (f"| `{name}` | {each.meaning} | {each.remedy} |" for name, each in kinds.items())
+
+
+TABLES = {
+    "cli.md": list_commands,
+    "settings.md": list_options,
+    "limits.md": list_limits,
+    "metrics.md": list_metrics,
+    "troubles.md": list_troubles,
+    "routes.md": list_routes,
+    "upgrading.md": list_versions,
+}
 
 
 def render() -> dict[Path, str]:

@@ -15,8 +15,13 @@ def test_reference_page_is_up_to_date() -> None:
     assert script["render"]() == page.read_text(), "run `make api`"
 
 
-def test_tables_of_the_manual_are_up_to_date() -> None:
-    pages = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "scripts" / "tables.py"))["render"]()
+def test_tables_of_the_manual_are_up_to_date(monkeypatch) -> None:
+    """The environment of the test must not change them."""
+    scripts = Path(__file__).parents[2] / "docs" / "scripts"
+    monkeypatch.syspath_prepend(scripts)
+    for name, value in {"COLUMNS": "30", "NACOS_CORE_NAMESPACE": "dev", "NACOS_CORE_PORT": "1"}.items():
+        monkeypatch.setenv(name, value)
+    pages = runpy.run_path(str(scripts / "tables.py"))["render"]()
     assert pages == {page: page.read_text() for page in pages}, "run `make api`"
 
 

@@ -14,6 +14,8 @@ class Family(NamedTuple):
     kind: str
     """gauge or counter."""
     text: str
+    """The help, which ends with "Labels: ..." if there are any. ``make api`` copies it from the source to the manual,
+    so it is a literal, or the variable ``text`` after a literal."""
     samples: list[Sample]
 
 

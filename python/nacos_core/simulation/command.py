@@ -16,8 +16,8 @@ from nacos_core.system.clock import elapsed_seconds
 PROGRESS_SEEDS = 10
 
 
-def main(arguments: Sequence[str]) -> int:
-    """Run the command. Return 0 if all seeds passed, 1 if one failed."""
+def build_parser() -> argparse.ArgumentParser:
+    """Build the parser of the command."""
     parser = argparse.ArgumentParser(
         prog="nacos-core simulate", description="Simulate a cluster with links, disks, clients and faults."
     )
@@ -48,6 +48,12 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument(
         "--history", metavar="FILE", help="write the calls of all clients to FILE, one JSON object per line"
     )
+    return parser
+
+
+def main(arguments: Sequence[str]) -> int:
+    """Run the command. Return 0 if all seeds passed, 1 if one failed."""
+    parser = build_parser()
     args = parser.parse_args(arguments)
     args.level = LEVEL_ALIASES.get(args.level, args.level)
     if args.nodes is None:

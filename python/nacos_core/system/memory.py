@@ -10,7 +10,7 @@ from nacos_core.errors import DataTooLarge
 
 MIB: Final = 1024 * 1024
 STORED_SHARE: Final = 5
-"""Stored data may take this part of the memory. A repair needs it twice; reference/limits.md has the measurements."""
+"""Stored data may take this part of the memory. A repair needs it twice; test_memory_limit.py measures the peaks."""
 _MARGIN_BYTES: Final = 32 * MIB
 """Memory that must stay free during a load, for the next large entry and for the first requests."""
 _UNWATCHED_BYTES: Final = MIB

@@ -7,7 +7,7 @@ class Trouble(msgspec.Struct, frozen=True):
     """A fault that operators should know. ``/health``, ``doctor``, the console and the metrics show the same text."""
 
     kind: str
-    """A fixed name in snake_case."""
+    """A fixed name from ``trouble_kinds``. A newer member may report others."""
     text: str
     """The problem and its remedy. It is a label of a metric and needs no login: no counters, and no secrets."""
     members: tuple[str, ...] = ()

@@ -15,6 +15,7 @@ from nacos_core.errors import CoreMissing, NacosCoreError, SettingsError
 from nacos_core.system.logs import OneLine as OneLine
 from nacos_core.system.logs import log_to_stderr as log_to_stderr
 from nacos_core.tools import SUMMARIES, TOOLS
+from nacos_core.tools.shared.exit_codes import INTERRUPTED
 
 if TYPE_CHECKING:
     import argparse
@@ -26,8 +27,6 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger("nacos_core")
 
-INTERRUPTED: Final = 130
-"""Exit code after Ctrl-C, by the convention of shells: 128 plus the signal number."""
 _EPILOG: Final = """\
 Each option of serve can also be set by NACOS_CORE_<OPTION> in the environment and in the TOML file
 of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; without it, the first start
@@ -106,7 +105,7 @@ def main(arguments: list[str] | None = None, companion: Companion | None = None)
 
     Returns:
         0: success; 1: the node failed, or the core is missing; 2: invalid settings. Commands have their own exit
-        codes (``tools.remote``).
+        codes (``tools.shared.exit_codes``).
     """
     arguments = sys.argv[1:] if arguments is None else arguments
     try:

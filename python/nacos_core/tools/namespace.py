@@ -35,7 +35,7 @@ def build_parser() -> Parser:
     add = command("add", "create a namespace")
     add.add_argument("namespace", metavar="NAMESPACE", help="id of the namespace, as used for --namespace")
     add.add_argument("--name", help="display name (default: the id)")
-    add.add_argument("--description", default="")
+    add.add_argument("--description", default="", help="description of the namespace")
     remove = command("remove", "remove an empty namespace")
     remove.add_argument("namespace", metavar="NAMESPACE")
     remove.add_argument(

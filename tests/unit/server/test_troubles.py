@@ -127,10 +127,7 @@ def test_every_kind_of_trouble_is_in_the_manual_and_has_a_chinese_text() -> None
     root = Path(__file__).parents[3]
     sources = "".join(path.read_text() for path in (root / "python" / "nacos_core").rglob("*.py"))
     kinds = set(re.findall(r'\bTrouble\(\s*"(\w+)"', sources))
-    table = (
-        (root / "docs" / "reference" / "monitoring.md").read_text().partition("## Troubles")[2].partition("\n## ")[0]
-    )
-    documented = {kind for row in re.findall(r"^\| (`.*?`) \|", table, re.M) for kind in re.findall(r"\w+", row)}
+    documented = set(re.findall(r"^\| `(\w+)` \|", (root / "docs" / "reference" / "troubles.md").read_text(), re.M))
     console = (root / "console" / "src" / "shell" / "troubles.tsx").read_text()
     assert len(kinds) > 10
     assert kinds <= documented == set(re.findall(r'^  (\w+): "', console, re.M))

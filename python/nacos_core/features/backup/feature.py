@@ -58,9 +58,7 @@ def _measure(context: Context) -> Iterator[Family]:
     if backups.schedule is None:
         return
     results: list[Sample] = [({"result": "saved"}, backups.saved_count), ({"result": "failed"}, backups.failed_count)]
-    yield Family(
-        "backups_total", "counter", "Scheduled backups of this node since the start, saved or failed.", results
-    )
+    yield Family("backups_total", "counter", "Scheduled backups of this node. Labels: result (saved, failed).", results)
     interval_seconds = backups.schedule.every.total_seconds()
     yield single("backup_interval_seconds", "gauge", "Interval of scheduled backups.", interval_seconds)
     age_seconds = backups.age_seconds

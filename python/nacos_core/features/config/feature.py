@@ -103,7 +103,8 @@ async def _start(host: Host) -> None:
 def _measure(context: Context) -> Iterator[Family]:
     counts = context.own(ClientReports).received_counts
     samples = [({"outcome": str(outcome)}, float(count)) for outcome, count in counts.items()]
-    yield Family("config_reports_total", "counter", "Reports of clients on versions, without repetitions.", samples)
+    text = "Reports of clients to this member on versions, without repetitions. Labels: outcome."
+    yield Family("config_reports_total", "counter", text, samples)
     rejections_count = sum(map(len, context.own(ReportService).find_rejected().values()))
     yield single("config_rejections", "gauge", "Rejections of versions that clients still get.", rejections_count)
 

@@ -39,7 +39,7 @@ def _measure(context: Context) -> Iterator[Family]:
     yield single("encryption_complete", "gauge", text, int(status.state == "encrypted"))
     counts = {"current": status.keys[0].files, "old": status.old_files, "none": status.plain_files}
     samples: list[Sample] = [({"key": name}, count) for name, count in counts.items()]
-    yield Family("encryption_files", "gauge", "Stored files with the current key, an old key, or none.", samples)
+    yield Family("encryption_files", "gauge", "Stored files by their key. Labels: key (current, old, none).", samples)
 
 
 FEATURE: Final = Feature(

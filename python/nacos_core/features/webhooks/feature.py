@@ -47,9 +47,9 @@ def _measure(context: Context) -> Iterator[Family]:
         delivered = [(labels, float(each.delivered_count)) for labels, each in found]
         dropped = [(labels, float(each.dropped_count)) for labels, each in found]
         failing = [(labels, float(bool(each.error))) for labels, each in found]
-        yield Family("webhook_delivered_total", "counter", "Events that a webhook has received.", delivered)
-        yield Family("webhook_dropped_total", "counter", "Events that were given up or shortened.", dropped)
-        yield Family("webhook_failing", "gauge", "1 while attempts to deliver fail.", failing)
+        yield Family("webhook_delivered_total", "counter", "Delivered events. Labels: webhook.", delivered)
+        yield Family("webhook_dropped_total", "counter", "Dropped or shortened events. Labels: webhook.", dropped)
+        yield Family("webhook_failing", "gauge", "1 while attempts to deliver fail. Labels: webhook.", failing)
 
 
 FEATURE: Final = Feature(

@@ -78,7 +78,12 @@ def build_parser() -> Parser:
     add("--name", help="default: the name in the files; for a prompt, that of PATH")
     add("--version", help="default: the version in the files, or the next")
     add("-m", "--message", help="message about the changes in this version")
-    add("--status", choices=("online", "draft", "offline"), default="online", help="(%(default)s)")
+    add(
+        "--status",
+        choices=("online", "draft", "offline"),
+        default="online",
+        help="status of the new version (%(default)s)",
+    )
     add("--overwrite", action="store_true", help="replace the present draft")
     add = command("online", "give a draft or any other version to applications, as the latest").add_argument
     add("version", metavar="VERSION")
@@ -87,16 +92,16 @@ def build_parser() -> Parser:
     add("label", metavar="LABEL")
     add("version", metavar="VERSION", nargs="?", help="without it, the label is removed")
     add = command("set", "change the settings of a resource").add_argument
-    add("--description")
+    add("--description", help="new description")
     add("--tags", help="all tags, separated by commas")
     add("--scope", choices=("public", "private"), type=str.lower, help="private: for its owner and users with a grant")
-    add("--owner", metavar="USER")
+    add("--owner", metavar="USER", help="new owner")
     add("--enabled", choices=("true", "false"), help="whether applications get its online versions")
     add = command("grant", "let a user see or change a resource, or take that back").add_argument
     add("user", metavar="USER")
     add("action", metavar="ACTION", choices=("r", "rw", "none"), help="r, rw or none")
     either = command("remove", "delete a version or a whole resource").add_mutually_exclusive_group(required=True)
-    either.add_argument("--version")
+    either.add_argument("--version", help="delete only this version")
     either.add_argument("--all", action="store_true", help="delete all versions; this cannot be undone")
     return parser
 

@@ -13,14 +13,14 @@ from nacos_core.features.rollouts import checks, plan, survey
 from nacos_core.tools.config import content as config_content
 from nacos_core.tools.config.gray import format_time, key_of, warn_of_releases
 from nacos_core.tools.shared import remote, review_options
+from nacos_core.tools.shared.exit_codes import NEEDS_PERSON, NOT_AS_PLANNED
 from nacos_core.tools.shared.parser import Parser
 from nacos_core.tools.shared.remote import DONE, administer, print_json, print_line, print_table
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
 
-ENDED_EARLY: Final = 5
-NEEDS_PERSON: Final = 6
+ENDED_EARLY: Final = NOT_AS_PLANNED
 OUTAGE_SECONDS: Final = 120
 """How long ``wait`` tries to reach a server, such as during a restart."""
 

@@ -28,9 +28,10 @@ from nacos_core.tools.config.line_ends import to_lf
 from nacos_core.tools.config.plan import APPLY_PATH, Plan, Step, query_of
 from nacos_core.tools.config.values import ValueStep
 from nacos_core.tools.shared import remote, review_options
+from nacos_core.tools.shared.exit_codes import NOT_AS_PLANNED
 from nacos_core.tools.shared.remote import DONE, REFUSED, administer, print_json, print_line, print_table
 
-DIFFERENT: Final = 5
+DIFFERENT: Final = NOT_AS_PLANNED
 """Exit code of ``plan --exit-code`` if there are differences."""
 
 _SIGNS: Final = {"create": "+", "change": "~", "remove": "-"}

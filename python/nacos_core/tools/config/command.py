@@ -75,8 +75,8 @@ def build_parser() -> Parser:
         "--cas", metavar="MD5", default="", help="publish only if the current content has this MD5 or does not exist"
     )
     change.add_argument("--create-only", action="store_true", help="publish only if the configuration does not exist")
-    change.add_argument("--description")
-    change.add_argument("--application")
+    change.add_argument("--description", help="description; an empty one removes it")
+    change.add_argument("--application", help="name of the application; an empty one removes it")
     change.add_argument("--tags", help="separated by commas")
     schema = change.add_mutually_exclusive_group()
     schema.add_argument("--schema", metavar="FILE", type=Path, help="attach the JSON Schema in this file")
@@ -90,7 +90,7 @@ def build_parser() -> Parser:
         "--content", default="", metavar="PATTERN", help="content; * matches any text, as in *password*"
     )
     listing.add_argument("--tags", default="", help="separated by commas")
-    listing.add_argument("--application", default="")
+    listing.add_argument("--application", default="", help="only those of this application")
     listing.add_argument("--type", default="", help="separated by commas")
     command("watch", "print the content now and after each change, until interrupted", "data_id")
     command("delivery", delivery.SUMMARY, "data_id")
@@ -112,7 +112,7 @@ def build_parser() -> Parser:
     export.add_argument("--folder", metavar="DIR", type=Path, help="write files for `config apply` and `dev --seed`")
     export.add_argument("--namespace", help="namespace id (public; with --folder: all)")
     export.add_argument("--group", default="", help="group name (all)")
-    export.add_argument("--data-id", default="")
+    export.add_argument("--data-id", default="", help="only configurations with this data id")
     export.add_argument("--prune", action="store_true", help="delete the folder's configurations that the server lacks")
     finished = "fill in the templates of an archive, as for Nacos; it then has secrets, and the audit log records this"
     export.add_argument("--finished", action="store_true", help=finished)

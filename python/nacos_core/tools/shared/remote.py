@@ -1,8 +1,6 @@
 """Options, exit codes and output functions shared by all commands that connect to a running server.
 
-Results go to stdout, everything else to stderr. Exit codes: 0 success; 1 the server refused the request, or the
-requested object does not exist; 2 invalid arguments; 3 no server answers; 4 the request was sent but its outcome
-is unknown; 130 interrupted.
+Results go to stdout, everything else to stderr. ``exit_codes`` defines the exit codes.
 """
 
 import argparse
@@ -26,8 +24,13 @@ from nacos_core.common.printable import escape_json, to_line
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.features.config import rules
-from nacos_core.tools.cli import INTERRUPTED
 from nacos_core.tools.shared import credentials, signals
+from nacos_core.tools.shared.exit_codes import DONE as DONE
+from nacos_core.tools.shared.exit_codes import INTERRUPTED
+from nacos_core.tools.shared.exit_codes import REFUSED as REFUSED
+from nacos_core.tools.shared.exit_codes import UNKNOWN as UNKNOWN
+from nacos_core.tools.shared.exit_codes import UNREACHABLE as UNREACHABLE
+from nacos_core.tools.shared.exit_codes import USAGE as USAGE
 from nacos_core.tools.shared.own_node import find_own_node
 from nacos_core.tools.shared.parser import Parser
 
@@ -40,12 +43,6 @@ if TYPE_CHECKING:
     from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls
 
-
-DONE: Final = 0
-REFUSED: Final = 1
-USAGE: Final = 2
-UNREACHABLE: Final = 3
-UNKNOWN: Final = 4
 
 NAMESPACES_PATH: Final = "/nacos/v3/admin/core/namespace/list"
 

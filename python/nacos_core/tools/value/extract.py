@@ -26,11 +26,12 @@ from nacos_core.tools.config import plan as config_plan
 from nacos_core.tools.config.plan import APPLY_PATH, Current, query_of
 from nacos_core.tools.config.values import find_secret_texts
 from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.exit_codes import NOT_AS_PLANNED
 from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line
 from nacos_core.tools.value.names import propose_name
 from nacos_core.tools.value.places import RESPELLED, Place, Source
 
-INCOMPLETE: Final = 5
+INCOMPLETE: Final = NOT_AS_PLANNED
 """Exit code if secrets remain that no option has skipped."""
 
 _NAME: Final = "value extract"

@@ -145,8 +145,10 @@ async def test_optional_field_of_a_new_version_is_dropped_until_the_step(
         assert b"why" in node._context.own(Versions).encode(command)
 
 
-def test_manual_lists_each_command_and_field_that_needs_a_version() -> None:
-    tables = runpy.run_path(str(Path(__file__).parents[4] / "docs" / "scripts" / "tables.py"))
+def test_manual_lists_each_command_and_field_that_needs_a_version(monkeypatch) -> None:
+    scripts = Path(__file__).parents[4] / "docs" / "scripts"
+    monkeypatch.syspath_prepend(scripts)
+    tables = runpy.run_path(str(scripts / "tables.py"))
     commands = {tag: each for tag, each in tables["COMMANDS"].items() if each is not FinishUpgrade}
     listed = [tag for patterns in tables["NEWER_COMMANDS"].values() for tag in tables["find_tags"](patterns)]
     assert sorted(listed) == sorted(tag for tag, each in commands.items() if each.min_version)

@@ -116,13 +116,16 @@ def test_dashboard_and_rules_query_exported_metrics(file: str, names: set[str]) 
     assert set().union(*map(metrics_in, queried)) - names == set()
 
 
-def test_manual_explains_every_exported_metric(names: set[str]) -> None:
-    own = MANUAL.partition("## Metrics of a node")[2].partition("## Metrics of the process")[0]
-    rows = re.findall(r"^\| (`.*?`) \|", own, re.MULTILINE)
-    explained = {f"nacos_core_{name}" for row in rows for name in re.findall(r"`(\w+)`", row)}
-    rest = MANUAL.replace(own, "").replace("http_sd_configs", "")
-    others = set(re.findall(r"`((?:nacos|http|grpc|process|system)_\w+)`", rest))
-    assert explained | others == names
+def test_manual_explains_every_exported_metric(exported: str) -> None:
+    page = (ROOT / "docs" / "reference" / "metrics.md").read_text()
+    rows = re.findall(r"^\| `(\w+)` \| (gauge|counter|histogram) \| (.*?) \| (.*) \|$", page, re.MULTILINE)
+    documented = [(name, f"{text} Labels: {labels}." if labels else text, kind) for name, kind, labels, text in rows]
+    assert sorted(documented) == sorted(re.findall(r"^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)", exported, re.MULTILINE))
+
+    listed = {name: set(re.findall(r"\w+", re.sub(r"\(.*?\)", "", labels))) for name, _, labels, _ in rows}
+    for name, labels in re.findall(r"^(\w+)(\{.*\})? ", exported, re.MULTILINE):
+        found = set(re.findall(r'(\w+)="(?:[^"\\]|\\.)*"', labels)) - {"le"}
+        assert found == listed[PARTS_OF_HISTOGRAMS.sub(r"\1", name)], name
 
 
 def test_manual_explains_every_alert() -> None:

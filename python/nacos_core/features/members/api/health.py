@@ -1,4 +1,4 @@
-"""Health of a node for probes, load balancers, clients and people (docs/reference/monitoring.md)."""
+"""Health of a node for probes, load balancers, clients and people (docs/reference/troubles.md)."""
 
 from collections.abc import Iterator
 
@@ -71,7 +71,7 @@ def trouble_metrics(context: Context) -> Iterator[Family]:
     troubles: list[Sample] = [
         ({"kind": each.kind, "text": each.text}, 1) for each in dict.fromkeys(standing.troubles())
     ]
-    yield Family("trouble", "gauge", "1 for each trouble of this node or its cluster.", troubles)
+    yield Family("trouble", "gauge", "1 for each trouble of this node or its cluster. Labels: kind, text.", troubles)
     yield single("current", "gauge", "1 while this node serves clients and learns of all changes.", standing.is_current)
 
 

@@ -25,19 +25,6 @@ _HEADERS: Final[responses.Headers] = (
     *responses.BASE,
     ("Content-Type", "text/plain; version=0.0.4; charset=utf-8"),
 )
-_GAUGES: Final = (
-    ("services", "services", "Services that have or had instances, or were created."),
-    ("instances", "instances", "Instances of all kinds that this node knows."),
-    ("subscribers", "subscriptions", "Subscriptions of gRPC clients of this node to services."),
-    ("connection_publishers", "connection_publishers", "gRPC clients of all nodes that have instances."),
-    ("ephemeral_publishers", "address_publishers", "Addresses with instances that live by heartbeats."),
-    ("persistent_publishers", "persistent_publishers", "Addresses with persistent instances."),
-    ("connections", "connections", "Open connections of clients."),
-    ("clients", "grpc_clients", "gRPC clients of this node."),
-    ("configs", "configs", "Configurations."),
-    ("gray_releases", "gray_releases", "Gray releases of configurations."),
-    ("config_listeners", "config_listeners", "Subscriptions of gRPC clients of this node to configurations."),
-)
 
 
 @endpoint(GET("/nacos/actuator/prometheus"), access="identity", content="text")
@@ -62,16 +49,39 @@ def _lines(context: Context) -> Iterator[str]:
 
 def _stores(context: Context) -> Iterator[Family]:
     counts = context.hub.counts()
-    for key, name, text in _GAUGES:
-        yield single(name, "gauge", text, counts[key])
+    yield single("services", "gauge", "Services that have or had instances, or were created.", counts["services"])
+    yield single("instances", "gauge", "Instances of all kinds that this node knows.", counts["instances"])
+    text = "Subscriptions of gRPC clients of this node to services."
+    yield single("subscriptions", "gauge", text, counts["subscribers"])
+    text = "gRPC clients of all nodes that have instances."
+    yield single("connection_publishers", "gauge", text, counts["connection_publishers"])
+    text = "Addresses with instances that live by heartbeats."
+    yield single("address_publishers", "gauge", text, counts["ephemeral_publishers"])
+    text = "Addresses with persistent instances."
+    yield single("persistent_publishers", "gauge", text, counts["persistent_publishers"])
+    yield single("connections", "gauge", "Open connections of clients.", counts["connections"])
+    yield single("grpc_clients", "gauge", "gRPC clients of this node.", counts["clients"])
+    yield single("configs", "gauge", "Configurations.", counts["configs"])
+    yield single("gray_releases", "gauge", "Gray releases of configurations.", counts["gray_releases"])
+    text = "Subscriptions of gRPC clients of this node to configurations."
+    yield single("config_listeners", "gauge", text, counts["config_listeners"])
     requests: list[Sample] = [({"protocol": each}, counts[f"{each}_requests"]) for each in ("http", "grpc")]
-    yield Family("requests_total", "counter", "Requests of clients since the start.", requests)
+    yield Family("requests_total", "counter", "Requests of clients since the start. Labels: protocol.", requests)
     failed = count_failures(context.hub.connections.request_metrics())
     failures: list[Sample] = [({"protocol": protocol}, count) for protocol, count in failed.items()]
-    yield Family("request_failures_total", "counter", "Requests with a status or error code from 500 to 599.", failures)
+    text = (
+        "Requests with a status or error code from 500 to 599. It starts at 0, so its rate also shows the first "
+        "failure. Labels: protocol."
+    )
+    yield Family("request_failures_total", "counter", text, failures)
     excesses: list[Sample] = [({"budget": name}, count) for name, count in count_excesses(context.hub).items()]
-    yield Family("budget_excesses_total", "counter", "Requests refused and connections closed by a budget.", excesses)
-    yield single("unsent_bytes", "gauge", "Output that waits for slow clients.", context.hub.connections.output_bytes())
+    text = (
+        "Requests refused and connections closed by a budget. The budget requests also counts those that are only "
+        "reported. Labels: budget (output, listeners, subscriptions, instances, requests)."
+    )
+    yield Family("budget_excesses_total", "counter", text, excesses)
+    text = "Output that waits for slow clients. It counts against the budget for output."
+    yield single("unsent_bytes", "gauge", text, context.hub.connections.output_bytes())
     pushes = context.pushes
     tallies = (("service", pushes.service_metrics.ever), ("config", pushes.config_metrics.ever))
     answers: list[Sample] = [
@@ -80,13 +90,14 @@ def _stores(context: Context) -> Iterator[Family]:
         for result, count in (("acknowledged", tally.acknowledged_count), ("failed", tally.failed_count))
     ]
     waited: list[Sample] = [({"kind": kind}, tally.waited_seconds) for kind, tally in tallies]
-    yield Family("pushes_total", "counter", "Pushes to gRPC clients, acknowledged or failed.", answers)
-    yield Family("push_seconds_total", "counter", "Total time until pushes were acknowledged.", waited)
+    text = "Pushes to gRPC clients. Labels: kind (service, config), result (acknowledged, failed)."
+    yield Family("pushes_total", "counter", text, answers)
+    yield Family("push_seconds_total", "counter", "Total time until pushes were acknowledged. Labels: kind.", waited)
     pending: list[Sample] = [
         ({"kind": "service"}, pushes.unacknowledged_services_count),
         ({"kind": "config"}, pushes.unacknowledged_configs_count),
     ]
-    yield Family("pushes_pending", "gauge", "Pushes to gRPC clients that are not acknowledged yet.", pending)
+    yield Family("pushes_pending", "gauge", "Pushes to gRPC clients without an acknowledgement. Labels: kind.", pending)
     yield single(
         "udp_subscriptions",
         "gauge",
@@ -111,8 +122,8 @@ def _raft(context: Context) -> Iterator[Family]:
     yield single("raft_leader", "gauge", "1 on the leader.", state.role == "leader")
     yield single("raft_has_leader", "gauge", "1 if a leader is known.", bool(state.leader_id))
     yield single("raft_last_index", "gauge", "Last entry of the Raft log.", state.last_log_index)
-    yield single("raft_synced_index", "gauge", "Last durable entry.", state.synced_index)
-    yield single("raft_commit_index", "gauge", "Last committed entry.", state.commit_index)
+    yield single("raft_synced_index", "gauge", "Last entry on the disk of this node.", state.synced_index)
+    yield single("raft_commit_index", "gauge", "Last entry on the disks of a majority.", state.commit_index)
     yield single("raft_applied_index", "gauge", "Last entry that was applied.", state.last_applied)
     yield single("raft_snapshot_index", "gauge", "Last entry in a snapshot.", state.snapshot_index)
     full = context.cluster.disk_full
@@ -125,7 +136,9 @@ def _raft(context: Context) -> Iterator[Family]:
     yield single("raft_apply_lag", "gauge", "Committed entries that are not applied yet.", unapplied)
     if state.followers:
         lags: list[Sample] = [({"member": each.address or each.node_id}, each.lag) for each in state.followers]
-        yield Family("raft_follower_lag", "gauge", "Missing entries of a follower.", lags)
+        yield Family(
+            "raft_follower_lag", "gauge", "Entries that a follower lacks. Only on the leader. Labels: member.", lags
+        )
 
 
 def _distro(context: Context) -> Iterator[Family]:
@@ -133,7 +146,7 @@ def _distro(context: Context) -> Iterator[Family]:
         ({"member": each.address or each.node_id, "state": context.cluster.state_of(each.node_id)}, 1)
         for each in context.cluster.members()
     ]
-    yield Family("members", "gauge", "Members with their state as this node sees it.", members)
+    yield Family("members", "gauge", "1 for each member, as this node sees it. Labels: member, state.", members)
     if context.cluster.stands_alone:
         return
     seen = context.distro.consistency()
@@ -143,9 +156,10 @@ def _distro(context: Context) -> Iterator[Family]:
     owners = [(each, {"holder": each.node_id, "boot": str(each.incarnation)}) for each in seen.owners]
     repairs: list[Sample] = [(labels, each.repairs) for each, labels in owners]
     lags: list[Sample] = [(labels, each.lag) for each, labels in owners]
-    yield Family("distro_sent_bytes_total", "counter", "Bytes of instance data sent to a member.", sent)
-    yield Family("distro_repairs_total", "counter", "Repairs of differences from the instances of an owner.", repairs)
-    yield Family("distro_lag", "gauge", "Changes of an owner that have not arrived yet.", lags)
+    yield Family("distro_sent_bytes_total", "counter", "Bytes of instance data sent to a member. Labels: member.", sent)
+    text = "Repairs of differences from the instances of an owner. Labels: holder, boot."
+    yield Family("distro_repairs_total", "counter", text, repairs)
+    yield Family("distro_lag", "gauge", "Changes of an owner that have not arrived yet. Labels: holder, boot.", lags)
 
 
 def _tls(context: Context) -> Iterator[Family]:
@@ -159,8 +173,13 @@ def _node(context: Context) -> Iterator[Family]:
     load = system_load()
     yield single("up", "gauge", "1 while the node is ready.", context.standing.is_ready)
     waited = context.hub.connections.lock_wait_seconds()
-    yield single("thread_wait_seconds_total", "counter", "Time that threads have waited for each other.", waited)
-    yield single("memory_share", "gauge", "Resident memory as a share of the lowest memory limit.", load["mem"])
+    text = "Time that threads have waited for each other. If it grows fast, more --threads will not help."
+    yield single("thread_wait_seconds_total", "counter", text, waited)
+    text = (
+        "Resident memory as a share of the lowest limit: that of the container, the process or the machine. On macOS, "
+        "the peak so far."
+    )
+    yield single("memory_share", "gauge", text, load["mem"])
     silence = context.hub.naming.missed_beats(context.wall_clock(), limits.SILENCE_WITHIN_MS, 0)
     figures: dict[str, int] = msgspec.json.decode(silence)
     yield single("beats_watched", "gauge", "Addresses whose heartbeats this node monitors.", figures["watched"])
@@ -171,15 +190,19 @@ def _node(context: Context) -> Iterator[Family]:
     yield Family(
         "beats_missing",
         "gauge",
-        "Addresses that become unhealthy or are removed within 10 s without a heartbeat.",
+        "Addresses that become unhealthy or are removed within 10 s without a heartbeat. Labels: next.",
         near,
     )
     failures: list[Sample] = [({"task": name}, count) for name, count in sorted(context.own(Sources).failures.items())]
-    yield Family("task_failures_total", "counter", "Unexpected errors by the part of the node that failed.", failures)
+    text = (
+        "Unexpected errors by the part of the node that failed. A series begins with its first error, which increase() "
+        "alone misses: see the alert NacosCoreTaskFailed. Labels: task."
+    )
+    yield Family("task_failures_total", "counter", text, failures)
     yield Family(
         "info",
         "gauge",
-        "Version and id of this node.",
+        "Version and id of this node. Labels: version, node.",
         [({"version": context.version, "node": context.cluster.node_id}, 1)],
     )
 
@@ -187,11 +210,11 @@ def _node(context: Context) -> Iterator[Family]:
 def _process() -> Iterator[Family]:
     use = process_use()
     rows = (
-        ("cpu_seconds_total", "counter", "Processor time of this process.", use.cpu_seconds),
-        ("resident_memory_bytes", "gauge", "Memory of this process.", use.resident_bytes),
-        ("virtual_memory_bytes", "gauge", "Address space of this process.", use.virtual_bytes),
-        ("open_fds", "gauge", "Open file descriptors.", use.open_files),
-        ("max_fds", "gauge", "Maximum number of open file descriptors.", use.open_files_max),
-        ("start_time_seconds", "gauge", "Start of this process in seconds since 1970.", use.started_seconds),
+        ("process_cpu_seconds_total", "counter", "Processor time of this process.", use.cpu_seconds),
+        ("process_resident_memory_bytes", "gauge", "Memory of this process.", use.resident_bytes),
+        ("process_virtual_memory_bytes", "gauge", "Address space of this process.", use.virtual_bytes),
+        ("process_open_fds", "gauge", "Open file descriptors.", use.open_files),
+        ("process_max_fds", "gauge", "Maximum number of open file descriptors.", use.open_files_max),
+        ("process_start_time_seconds", "gauge", "Start of this process in seconds since 1970.", use.started_seconds),
     )
-    yield from (single(f"process_{name}", kind, text, value) for name, kind, text, value in rows if value is not None)
+    yield from (single(name, kind, text, value) for name, kind, text, value in rows if value is not None)

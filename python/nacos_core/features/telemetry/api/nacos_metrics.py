@@ -34,7 +34,8 @@ _OUTCOMES: Final = {2: "SUCCESS", 3: "REDIRECTION", 4: "CLIENT_ERROR", 5: "SERVE
 def nacos_families(context: Context) -> Iterator[Family | HistogramFamily]:
     """Yield the metrics that dashboards for Nacos query."""
     requests = context.hub.connections.request_metrics()
-    yield Family("nacos_monitor", "gauge", "Values by module and name, as in Nacos.", list(_monitor(context, requests)))
+    text = "Values as in Nacos. avgPushCost and maxPushCost are in ms, and -1 without pushes. Labels: module, name."
+    yield Family("nacos_monitor", "gauge", text, list(_monitor(context, requests)))
     yield from _by_protocol(context)
     yield single(
         "system_cpu_usage",
@@ -84,19 +85,19 @@ def _monitor(context: Context, requests: list[tuple[str, str, int, list[int], fl
 
 def _by_protocol(context: Context) -> Iterator[Family]:
     counts, pushes = context.hub.counts(), context.pushes
-    rows = (
-        ("nacos_config_subscriber", "Listeners", len(pushes.long_polls), counts["config_listeners"]),
-        ("nacos_naming_subscriber", "Subscribers", pushes.udp_subscriptions_count, counts["subscribers"]),
-        (
-            "nacos_naming_publisher",
-            "Publishers",
-            counts["ephemeral_publishers"] + counts["persistent_publishers"],
-            counts["connection_publishers"],
-        ),
-    )
-    for name, subject, old, new in rows:
-        text = f"{subject} by version of the protocol: v1 (HTTP and UDP) and v2 (gRPC)."
-        yield Family(name, "gauge", text, [({"version": "v1"}, old), ({"version": "v2"}, new)])
+
+    def by_version(old: int, new: int) -> list[Sample]:
+        return [({"version": "v1"}, old), ({"version": "v2"}, new)]
+
+    text = "Listeners of configurations. Labels: version (v1 for HTTP, v2 for gRPC)."
+    listeners = by_version(len(pushes.long_polls), counts["config_listeners"])
+    yield Family("nacos_config_subscriber", "gauge", text, listeners)
+    text = "Subscribers of services. Labels: version (v1 for UDP, v2 for gRPC)."
+    subscribers = by_version(pushes.udp_subscriptions_count, counts["subscribers"])
+    yield Family("nacos_naming_subscriber", "gauge", text, subscribers)
+    text = "Clients with instances. Labels: version (v1 for HTTP, v2 for gRPC)."
+    addresses_count = counts["ephemeral_publishers"] + counts["persistent_publishers"]
+    yield Family("nacos_naming_publisher", "gauge", text, by_version(addresses_count, counts["connection_publishers"]))
 
 
 def _requests(requests: list[tuple[str, str, int, list[int], float]]) -> Iterator[HistogramFamily]:
@@ -122,10 +123,16 @@ def _requests(requests: list[tuple[str, str, int, list[int], float]]) -> Iterato
             }
             grpc.append(Distribution(labels, buckets, total))
     bounds = _core.duration_bounds()
-    text = "Time from a complete {} request to its response, by route and status."
-    yield HistogramFamily("http_server_requests_seconds", text.format("HTTP"), bounds, http)
-    text = "Time from a complete {} request to its response, by type and error code."
-    yield HistogramFamily("grpc_server_requests_seconds", text.format("gRPC"), bounds, grpc)
+    text = (
+        "Time from a complete HTTP request to its response. uri is the path as in the API document; unknown paths "
+        "share UNKNOWN. Labels: method, uri, status, outcome, exception."
+    )
+    yield HistogramFamily("http_server_requests_seconds", text, bounds, http)
+    text = (
+        "Time from a complete gRPC request to its response. errorCode is 0 for a success. "
+        "Labels: requestClass, success, errorCode, throwableClass, module."
+    )
+    yield HistogramFamily("grpc_server_requests_seconds", text, bounds, grpc)
 
 
 def _module(request_type: str) -> str:

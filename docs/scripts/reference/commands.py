@@ -1,0 +1,171 @@
+"""The text of cli.md, from the parsers of the commands.
+
+It does not use the help of argparse, which differs with the terminal and the version of Python.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import re
+from collections import Counter
+from importlib import import_module
+from typing import TYPE_CHECKING, NamedTuple
+from unittest.mock import patch
+
+from nacos_core.tools import SUMMARIES, TOOLS
+from nacos_core.tools.shared.exit_codes import MEANINGS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+SHARED = {
+    "Server options": "--server --json --username --password --ca-file --cert-file --key-file --timeout",
+    "Namespace options": "--namespace --group --cache",
+    "Review options": "--review --override --draft --request --at",
+}
+"""Options of many commands. A command repeats one only if its text differs from the most frequent one."""
+EVERYWHERE = re.compile(r"NACOS_CORE_SERVER, _NAMESPACE.*?of user nacos\.|Exit codes: 0 success, 1 refused.*?pted\.")
+"""Sentences of most epilogs, which the page states once."""
+LITERAL = re.compile(r"(`[^`]*`)|(\$\{\{.*?}}|\"\$\(.*?\)\"|(?<![\w-])--[a-z][a-z-]*|\bNACOS_CORE_\w+)|([*<|\[])")
+
+
+class Command(NamedTuple):
+    path: str
+    parser: argparse.ArgumentParser
+    summary: str
+    is_listed: bool
+    """False: ``--help`` hides this older name."""
+    below: list[Command]
+
+
+class Row(NamedTuple):
+    flag: str
+    """The long option; empty for an argument."""
+    usage: str
+    text: str
+
+
+def read_command(path: str, parser: argparse.ArgumentParser, summary: str, *, is_listed: bool) -> Command:
+    below = []
+    for action in parser._actions:
+        if isinstance(action, argparse._SubParsersAction):
+            helps = {each.dest: each.help for each in action._choices_actions if each.help != argparse.SUPPRESS}
+            for name, each in action.choices.items():
+                text = helps.get(name) or ""
+                below.append(read_command(f"{path} {name}", each, text, is_listed=is_listed and name in helps))
+    return Command(path, parser, summary, is_listed, below)
+
+
+def read_commands() -> list[Command]:
+    """Return the commands in the order of ``--help``, with the defaults of an empty environment."""
+    modules = {name: import_module(TOOLS[name]) for name in (*SUMMARIES, *TOOLS) if name in TOOLS}
+    with patch.dict(os.environ, clear=True):
+        return [
+            read_command(name, module.build_parser(), SUMMARIES.get(name, ""), is_listed=name in SUMMARIES)
+            for name, module in modules.items()
+        ]
+
+
+def flatten(commands: list[Command]) -> Iterator[Command]:
+    for each in commands:
+        yield each
+        yield from flatten(each.below)
+
+
+def to_markdown(text: str) -> str:
+    """Put options and variables in backticks, and escape the characters that Markdown would interpret."""
+
+    def convert(found: re.Match[str]) -> str:
+        return found[1] or (f"`{found[2]}`" if found[2] else {"<": "&lt;"}.get(found[3], f"\\{found[3]}"))
+
+    return LITERAL.sub(convert, " ".join(text.split()))
+
+
+def to_sentence(text: str) -> str:
+    return to_markdown(text[:1].upper() + text[1:].removesuffix(".")) + "."
+
+
+def show_usage(action: argparse.Action) -> str:
+    name = str(action.metavar or "|".join(map(str, action.choices or ())) or action.dest.upper())
+    forms: dict[object, str] = {0: "", "?": f"[{name}]", "*": f"[{name}...]", "+": f"{name}..."}
+    return " ".join(filter(None, (", ".join(action.option_strings), forms.get(action.nargs, name))))
+
+
+def list_actions(parser: argparse.ArgumentParser) -> list[argparse.Action]:
+    omitted = argparse._HelpAction | argparse._SubParsersAction
+    return [each for each in parser._actions if each.help != argparse.SUPPRESS and not isinstance(each, omitted)]
+
+
+def list_rows(parser: argparse.ArgumentParser) -> list[Row]:
+    """Return the arguments that have a help, and then all options."""
+    actions = sorted(list_actions(parser), key=lambda action: bool(action.option_strings))
+    return [
+        Row(max(each.option_strings, key=len, default=""), show_usage(each), (each.help or "") % vars(each))
+        for each in actions
+        if each.option_strings or each.help
+    ]
+
+
+def show_table(rows: list[Row]) -> Iterator[str]:
+    if rows:
+        yield from ("", "| Argument | Meaning |", "|---|---|")
+    for row in rows:
+        usage = row.usage.replace("|", " / ")  # a bar would end the cell
+        yield f"| `{usage}` | {to_markdown(row.text)} |"
+
+
+def show_shared(rows: list[Row], shared: dict[str, Row]) -> Iterator[str]:
+    """Yield the sentence that names the shared options of a command: a whole group by its heading."""
+    links = []
+    for heading, text in SHARED.items():
+        flags = text.split()
+        names = [f"`{flag}`" for flag in flags if shared[flag] in rows]
+        if names and set(flags) <= {row.flag for row in rows}:
+            names = [heading.lower() if len(names) == len(flags) else f"the other {heading.lower()}"]
+        links += [f"[{name}](#{heading.lower().replace(' ', '-')})" for name in names]
+    if links:
+        yield from ("", f"Also: {', '.join(links)}.")
+
+
+def show_epilog(command: Command) -> Iterator[str]:
+    if rest := EVERYWHERE.sub("", command.parser.epilog or "").strip():
+        yield from ("", to_markdown(rest))
+
+
+def show_command(command: Command, shared: dict[str, Row]) -> Iterator[str]:
+    parser = command.parser
+    yield from ("", f"{'###' if ' ' in command.path else '##'} {command.path}")
+    yield from ("", to_sentence(parser.description or command.summary))
+    if command.below:
+        return
+    rows = list_rows(parser)
+    needed = [show_usage(each) for each in list_actions(parser) if not each.option_strings or each.required]
+    has_options = any(row.flag for row in rows)
+    yield from ("", "```text", " ".join(["nacos-core", command.path, *needed, *["[OPTIONS]"] * has_options]), "```")
+    yield from show_table([row for row in rows if shared.get(row.flag) != row])
+    yield from show_shared(rows, shared)
+    yield from show_epilog(command)
+
+
+def list_commands() -> Iterator[str]:
+    commands = list(flatten(read_commands()))
+    listed = [each for each in commands if each.is_listed]
+    counts = Counter(row for each in listed for row in list_rows(each.parser))
+    flags = " ".join(SHARED.values()).split()
+    shared = {flag: next(row for row, _ in counts.most_common() if row.flag == flag) for flag in flags}
+
+    yield from ("", "| Command | Purpose |", "|---|---|")
+    for name, summary in SUMMARIES.items():
+        yield f"| [`{name}`]({f'#{name}' if name in TOOLS else 'settings.md'}) | {summary} |"
+    yield from ("", "## Exit codes", "", "| Code | Meaning |", "|---|---|")
+    yield from (f"| {code} | {meaning} |" for code, meaning in MEANINGS.items())
+    yield from ("", "## Shared options")
+    for heading, own in SHARED.items():
+        yield from ("", f"### {heading}", *show_table([shared[flag] for flag in own.split()]))
+    for each in listed:
+        yield from show_command(each, shared)
+    if older := [each for each in commands if not each.is_listed and not each.below]:
+        yield from ("", "## Older names", "", "These commands still work, but `--help` does not list them.")
+        yield from ("", "| Command | Purpose |", "|---|---|")
+        yield from (f"| `{each.path}` | {to_markdown(each.parser.description or '')} |" for each in older)

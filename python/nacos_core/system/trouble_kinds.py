@@ -1,0 +1,146 @@
+"""The kinds of troubles, as the manual explains them. ``make api`` writes docs/reference/troubles.md from them."""
+
+from typing import Final, NamedTuple
+
+
+class Kind(NamedTuple):
+    """The explanation of one ``Trouble.kind``, in Markdown."""
+
+    meaning: str
+    remedy: str
+
+
+KINDS: Final = {
+    "Members and their links": {
+        "member_missing": Kind(
+            "No member that this node reaches has heard that member for 3 s.",
+            "Start the member, repair the network to it, or remove it ([guide](../guides/replace-member.md)).",
+        ),
+        "member_without_vote": Kind(
+            "A member does not count for the majority yet.",
+            "It gets its vote once it has caught up. If the trouble lasts, read its log.",
+        ),
+        "link_broken": Kind(
+            "Two running members do not reach each other, in one direction or both.", "Repair the network between them."
+        ),
+        "no_spare": Kind(
+            "Writes work, but the failure of one more member can stop them. This is always so with two members.",
+            "Keep three or more voters running and linked.",
+        ),
+        "no_leader": Kind(
+            "This member knows no leader, so configurations cannot be changed.", "Start more than half of the members."
+        ),
+        "no_majority": Kind(
+            "This member does not hear more than half of the voters, so its instance lists may be out of date.",
+            "Start the members, or repair the network. If they are lost for good, [recover](../guides/recover.md).",
+        ),
+        "leader_unreachable": Kind(
+            "Other members have a leader, but this one does not reach it.", "Repair the network."
+        ),
+        "behind": Kind(
+            "A member has not applied a change that another one applied 5 s ago.", "Check its disk, network and log."
+        ),
+        "removed": Kind(
+            "This node is no member any more, and refuses clients.",
+            "Stop it. To join again, move its data folder aside and start it.",
+        ),
+    },
+    "Disk and memory": {
+        "disk_full": Kind(
+            "The disk is full, so stored data cannot be changed.",
+            "Free some space ([details](operations.md#full-disk)).",
+        ),
+        "disk_hangs": Kind(
+            "A sync of the log has been open for 5 s.", "Check the disk ([details](operations.md#hanging-disk))."
+        ),
+        "folder_damaged": Kind(
+            "This member has a damaged data folder, and waits for a majority to heal from.",
+            "Start the other members ([details](failures.md#no-majority)).",
+        ),
+        "folder_unmended": Kind(
+            "A running node cannot check or repair its files, so its next start may fail.",
+            "Take a backup now. The log names the cause.",
+        ),
+        "disk_unreliable": Kind(
+            "A node has found damage twice within seven days.",
+            "Replace the disk ([details](failures.md#checks-of-a-running-node)).",
+        ),
+        "memory_short": Kind(
+            "Stored data fills more than 80 % of its share of the memory of the smallest member.",
+            "Remove data, or raise the memory of that member ([details](limits.md#stored-data)).",
+        ),
+        "encryption_stalled": Kind(
+            "Files in plain text or with an old key cannot be rewritten, usually because the disk is full.",
+            "`nacos-core key status` names the cause ([details](encryption.md)).",
+        ),
+        "data_key": Kind(
+            "The key file has changed and cannot be used, so the next start may fail.",
+            "`nacos-core key status` names the cause ([details](encryption.md)).",
+        ),
+    },
+    "Clocks": {
+        "clock_differs": Kind(
+            "The clock of a member differs from the time of the cluster by more than 3 s.",
+            "Synchronize the clocks of all members. `nacos_core_clock_offset_seconds` has the difference "
+            "([details](failures.md#clocks)).",
+        ),
+        "clock_needs_upgrade": Kind(
+            "The clocks are behind the time of the cluster, which cannot be set back before the upgrade is finished.",
+            "If the clocks are right, run `nacos-core cluster finish-upgrade` ([details](failures.md#clocks)).",
+        ),
+    },
+    "Data of a member": {
+        "copy_paused": Kind(
+            "The cluster was restored from a backup, so webhooks, scheduled changes and rollouts are paused.",
+            "If it replaces the original, run `nacos-core cluster resume` "
+            "([details](backup.md#a-restored-copy-is-paused)).",
+        ),
+        "old_folder": Kind(
+            "A member was started from an older copy of its data folder. It refuses clients until it has caught up.",
+            "If the trouble lasts, transfer the leadership, or move the folder aside and start the member again.",
+        ),
+        "state_differs": Kind(
+            "The data of a member is wrong. It refuses clients until it has fetched that of the others.",
+            "Wait for the repair, and report the details from its log ([details](failures.md#different-data)).",
+        ),
+        "other_history": Kind(
+            "A member holds acknowledged writes that the others have lost, and refuses clients.",
+            "Keep its data folder, and follow [Two histories](failures.md#two-histories).",
+        ),
+        "state_disputed": Kind(
+            "The data of the members differs, and no majority has confirmed one version.",
+            "Start all members. If that does not help, see [If it is undecided](failures.md#if-it-is-undecided).",
+        ),
+        "command_failed": Kind(
+            "A change failed unexpectedly on this member, and no majority has confirmed its data since.",
+            "Read its log ([details](failures.md#a-change-that-fails)).",
+        ),
+    },
+    "Member lists and data folders": {
+        "not_a_member": Kind(
+            "An address is in the member list, but is no member.",
+            "Move any data folder of that node aside and start it, or take it off the list.",
+        ),
+        "not_listed": Kind(
+            "A member is not in the member list.", "Add it to the list, or remove it with `nacos-core cluster remove`."
+        ),
+        "other_cluster": Kind(
+            "An address in the member list belongs to another cluster.",
+            "Move the data folder of that node aside and start it, or take it off the list.",
+        ),
+        "two_clusters": Kind(
+            "Another cluster has a member at the address of this node.",
+            "The text says what each side holds ([details](clusters.md#rival-data-folders)).",
+        ),
+        "copied_folder": Kind(
+            "A node runs with a copy of the data folder of a member.",
+            "Stop it, move that folder aside, and start it again.",
+        ),
+        "lost_data": Kind(
+            "So many members have returned without data that no majority is left.",
+            "Put their data folders back, or [recover](../guides/recover.md) from one member.",
+        ),
+        "address_taken": Kind("Two members have the same address.", "Give each its own address with `--advertise`."),
+    },
+}
+"""The kinds by the heading of their group."""

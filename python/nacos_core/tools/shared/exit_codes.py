@@ -1,0 +1,25 @@
+"""The exit codes of all commands. ``make api`` writes their table into docs/reference/cli.md."""
+
+from typing import Final
+
+DONE: Final = 0
+REFUSED: Final = 1
+USAGE: Final = 2
+UNREACHABLE: Final = 3
+UNKNOWN: Final = 4
+NOT_AS_PLANNED: Final = 5
+NEEDS_PERSON: Final = 6
+INTERRUPTED: Final = 130
+"""By the convention of shells: 128 plus the number of the signal."""
+
+MEANINGS: Final = {
+    DONE: "done; also after an interrupted `watch`, `subscribe` or `naming register`, and after a node was stopped",
+    REFUSED: "refused, not found or failed; `doctor` has found a problem, or `config delivery` a rejection",
+    USAGE: "invalid arguments or options",
+    UNREACHABLE: "no server answers",
+    UNKNOWN: "the request was sent, but its outcome is unknown",
+    NOT_AS_PLANNED: "`config plan --exit-code` has found differences; `value extract` has left passwords in contents; "
+    "a rollout that the command waited for was taken back or aborted",
+    NEEDS_PERSON: "a rollout that the command waited for, or its review, needs a person",
+    INTERRUPTED: "interrupted",
+}
