@@ -136,10 +136,9 @@ def is_ready(pod: Any) -> bool:
 
 
 def block(page: str, text: str) -> str:
-    """Return the first code block of a page of the manual that contains the text."""
-    blocks = [
-        part.partition("\n")[2] for part in (CHECKOUT / "docs" / "reference" / page).read_text().split("```")[1::2]
-    ]
+    """Return the first code block that contains the text, from the guide or else the reference with this name."""
+    pages = "".join((CHECKOUT / "docs" / folder / page).read_text() for folder in ("guides", "reference"))
+    blocks = [part.partition("\n")[2] for part in pages.split("```")[1::2]]
     found = [each for each in blocks if text in each]
     assert found, f"{page} has no code block with {text!r}"
     return found[0]

@@ -1,4 +1,4 @@
-"""The image on a real Docker engine, with the code blocks of docs/reference/containers.md."""
+"""The image on a real Docker engine, with the code blocks of docs/guides/containers.md."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""The tasks of an operator, typed from the code blocks of docs/reference/kubernetes.md."""
+"""The tasks of an operator, typed from the code blocks of kubernetes.md in docs/guides and docs/reference."""
 
 import json
 

@@ -24,7 +24,7 @@ encryption:
   # Secret with the key file data.key, which encrypts the volumes and the backups (docs/reference/kubernetes.md)
   secret: ""
 
-# True: the pods run no node, so that commands can restore or recover their volumes (docs/reference/kubernetes.md).
+# True: the pods run no node, so that commands can restore or recover their volumes (docs/guides/kubernetes.md).
 maintenance: false
 
 # The revision of the release that may be installed although a pod is down. The refusal names the number.

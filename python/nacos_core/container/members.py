@@ -58,7 +58,7 @@ def translate_members(
         if signs:
             raise SettingsError(
                 f"a cluster is asked for by {', '.join(signs)}, but no members are listed, so each node would have its "
-                "own data. List all members in NACOS_SERVERS or use the Helm chart (docs/reference/kubernetes.md); "
+                "own data. List all members in NACOS_SERVERS or use the Helm chart (docs/guides/kubernetes.md); "
                 "MODE=standalone starts a single node"
             )
         return {}

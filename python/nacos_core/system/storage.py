@@ -263,7 +263,7 @@ def lock_log(folder: Path) -> Iterator[None]:
             except BlockingIOError:
                 raise NacosCoreError(
                     f"a node is running with {folder}: stop it first. In Kubernetes, set maintenance=true "
-                    "(docs/reference/kubernetes.md)"
+                    "(docs/guides/kubernetes.md)"
                 ) from None
         yield
 
