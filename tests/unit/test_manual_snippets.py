@@ -25,8 +25,9 @@ if TYPE_CHECKING:
 ROOT = Path(__file__).parents[2]
 CHINESE = ROOT / "docs" / "zh"
 PAGES = [ROOT / "README.md", *(ROOT / "docs" / page.relative_to(CHINESE) for page in sorted(CHINESE.rglob("*.md")))]
+PAGES.append(ROOT / "docs" / "reference" / "deployment.md")  # for its snippets of systemd and nginx
 TEXT = "\n".join(page.read_text("utf-8") for page in PAGES)
-BLOCK = re.compile(r"^```(\w*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
+BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 SPANS = re.findall(r"`([^`]+)`", BLOCK.sub("", TEXT))
 OPTIONS_OF_GUNICORN = {"--preload"}
 
