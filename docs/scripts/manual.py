@@ -1,7 +1,7 @@
 """Build the manual as a site with search: ``make docs``.
 
 The pages link to files of the checkout, as a Git host shows them. This program copies the pages into one folder,
-makes a page of each linked source file or folder, and runs Zensical there. The README's tables are the navigation.
+makes a page of each linked source file or folder, and runs Zensical there. docs/README.md gives the navigation.
 """
 
 from __future__ import annotations
@@ -20,7 +20,12 @@ from urllib.parse import unquote
 import yaml
 
 SETTINGS = Path(__file__).with_name("manual.yml")
-PLACES = {"docs/start/tutorial.md": "index.md", "README.md": "overview.md", "README.zh-CN.md": "zh/overview.md"}
+PLACES = {
+    "README.md": "index.md",
+    "README.zh-CN.md": "zh/index.md",
+    "docs/README.md": "contents.md",
+    "docs/zh/README.md": "zh/contents.md",
+}
 PICTURES = (".png", ".svg")
 GENERATED = ("package-lock.json", "go.sum")
 CODE_OR_LINK = re.compile(
@@ -28,6 +33,8 @@ CODE_OR_LINK = re.compile(
     r"|\]\((?P<path>[^):#\s]+)(?P<anchor>#[^)]*)?\)",
     re.MULTILINE,
 )
+HIDDEN = re.compile(r"^ *<!--.*?--> *\n", re.MULTILINE | re.DOTALL)
+"""Comments for the tests. Their commands must not be read as Markdown, or be found by the search."""
 NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---\n"
 
 
@@ -36,6 +43,10 @@ def place_of(path: str) -> str:
     if path.endswith((".md", *PICTURES)):
         return PLACES.get(path) or (path.removeprefix("docs/") if path.startswith("docs/") else f"project/{path}")
     return f"source/{path}.md".replace("/.", "/_")  # the generator skips hidden files
+
+
+def _resolve(page: str, link: str) -> str:
+    return posixpath.normpath(posixpath.join(posixpath.dirname(page), unquote(link)))
 
 
 class Pages:
@@ -58,21 +69,34 @@ class Pages:
         if path.endswith(PICTURES):
             shutil.copyfile(self._root / path, copy)
         elif path.endswith(".md"):
-            copy.write_text(CODE_OR_LINK.sub(lambda found: self._adapt(path, found), self._read(path)), "utf-8")
+            text = HIDDEN.sub("", self._read(path))
+            copy.write_text(CODE_OR_LINK.sub(lambda found: self._adapt(path, found), text), "utf-8")
         else:
             copy.write_text(f"{NOT_SEARCHED}# `{path}`\n\n{self._show(path)}", "utf-8")
 
     def list_topics(self) -> list[dict[str, Any]]:
-        """Return the navigation: the tables of the README's manual, then the Chinese pages."""
-        topics: list[dict[str, Any]] = [{"Start": [{"Tutorial": "index.md"}, {"Overview": "overview.md"}]}]
-        manual = self._read("README.md").partition("\n## Manual\n")[2]
-        for title, rows in re.findall(r"^\| ([^|]+) \| \|\n((?:\|.*\n)+)", manual, re.MULTILINE):
-            topics.append({title: [place_of(path) for path in re.findall(r"\]\((.+?)\)", rows) if path not in PLACES]})
-        if chinese := [
-            place_of(path) for path in self.files if re.fullmatch(r"README\.zh-CN\.md|docs/zh/.*\.md", path)
-        ]:
-            topics.append({"中文": sorted(chinese, key=lambda page: manual.find(f"/{posixpath.basename(page)})"))})
-        return topics
+        """Return the navigation: a tab for each part of the contents, and one for all Chinese pages."""
+        topics = self._list_parts("docs/README.md", "")
+        next(iter(topics[0].values()))[:0] = [{"Overview": "index.md"}, "contents.md"]
+        return [
+            *topics,
+            {"中文": [{"简介": "zh/index.md"}, "zh/contents.md", *self._list_parts("docs/zh/README.md", "zh/")]},
+        ]
+
+    def _list_parts(self, contents: str, prefix: str) -> list[dict[str, Any]]:
+        """Return the headings of the contents with their listed pages, as far as their places have the prefix."""
+        parts = []
+        for part in self._read(contents).split("\n## ")[1:]:
+            (title, entries), *groups = (self._list_group(contents, text, prefix) for text in part.split("\n### "))
+            entries += [{name: pages} for name, pages in groups if pages]
+            if entries:
+                parts.append({title: entries})
+        return parts
+
+    def _list_group(self, contents: str, text: str, prefix: str) -> tuple[str, list[dict[str, Any]]]:
+        links = re.findall(r"^- \[(.+?)\]\((.+?)\)", text, re.MULTILINE)
+        places = [(title.replace("`", ""), place_of(_resolve(contents, link))) for title, link in links]
+        return text.partition("\n")[0], [{title: place} for title, place in places if place.startswith(prefix)]
 
     def _read(self, path: str) -> str:
         return (self._root / path).read_text("utf-8")
@@ -85,7 +109,7 @@ class Pages:
             return found[0].replace(r"\|", "|")  # only Git hosts need this escape in code within a table
         if not found["path"]:
             return found[0]
-        path = posixpath.normpath(posixpath.join(posixpath.dirname(page), unquote(found["path"])))
+        path = _resolve(page, found["path"])
         if not self._below(path):
             self.broken.append(f"{page}: {found['path']} is not in the repository")
             return found[0]

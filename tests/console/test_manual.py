@@ -23,9 +23,11 @@ if TYPE_CHECKING:
 BUILD = runpy.run_path(str(Path(__file__).parents[2] / "docs" / "scripts" / "manual.py"))["build"]
 FILES = {
     ".gitignore": "secret.txt\n",
-    "README.md": "# Project\n\n## Manual\n\n| Topic | |\n|---|---|\n| [locks.md](docs/locks.md) | locks |\n",
+    "README.md": "# Project\n\n<!-- run: hidden -->\n[An example](examples/shop), [a workflow](.github/a.yml)\n",
     "README.zh-CN.md": "# 简介\n\n[迁移](docs/zh/moving.md#配置中心)\n",
-    "docs/start/tutorial.md": "# First steps\n\n[An example](../examples/shop), [a workflow](../.github/a.yml)\n",
+    "docs/README.md": "# Contents\n\n## Start\n\n- [A](start/tutorial.md)\n\n## Topic\n\n### B\n\n- [C](locks.md)\n",
+    "docs/zh/README.md": "# 目录\n\n## 指南\n\n- [迁移](moving.md)\n\n## 参考\n\n- [Locks](../locks.md)\n",
+    "docs/start/tutorial.md": "# First steps\n",
     "docs/locks.md": "# Locks\n\nFencing tokens. `[a](b.md)`\n\n```\n[a](c.md)\n```\n\n| A |\n|---|\n| `a\\|b` |\n",
     "docs/zh/moving.md": "# 迁移\n\n## 配置中心\n\n客户端断开后服务端会删除临时实例。[Locks](../locks.md#locks)\n",
     "examples/shop/shop.py": "print('open')\n",
@@ -64,11 +66,15 @@ def home(browser: Browser, address: str) -> Iterator[Page]:
     assert foreign == []
 
 
-def test_site_opens_with_the_tutorial_and_has_topics(home: Page) -> None:
-    expect(home.locator("h1")).to_contain_text("First steps")
+def test_site_opens_with_the_readme_and_has_topics(home: Page) -> None:
+    expect(home.locator("h1")).to_contain_text("Project")
+    assert "run: hidden" not in home.content()
     expect(home.locator(".md-tabs a")).to_have_text(["Start", "Topic", "中文"])
     home.locator(".md-tabs").get_by_text("Topic").click()
     expect(home.locator("article code")).to_have_text(["[a](b.md)", "[a](c.md)", "a|b"])
+    home.locator(".md-tabs").get_by_text("中文").click()
+    expect(home.locator(".md-nav--primary")).to_contain_text("指南")
+    expect(home.locator(".md-nav--primary")).not_to_contain_text("参考")
 
 
 @pytest.mark.parametrize(("link", "code"), [("An example", "print('open')"), ("a workflow", "name: hidden folder")])
@@ -84,13 +90,13 @@ def test_search_finds_words(home: Page, words: str, text: str) -> None:
     expect(home.get_by_role("option")).to_contain_text([text])
 
 
-@pytest.mark.parametrize("target", ["gone.md", "../examples/gone", "../examples/shop/secret.txt"])
+@pytest.mark.parametrize("target", ["gone.md", "../../examples/gone", "../../examples/shop/secret.txt"])
 def test_broken_link_fails_the_build(target: str, tmp_path: Path) -> None:
     with pytest.raises(SystemExit, match=f"docs/start/tutorial.md: {target} is not in the repository"):
         build(tmp_path, FILES | {"docs/start/tutorial.md": f"# First steps\n\n[a]({target})\n"})
 
 
-@pytest.mark.parametrize("target", ["locks.md#gone", "#gone"])
+@pytest.mark.parametrize("target", ["../locks.md#gone", "#gone"])
 def test_broken_anchor_fails_the_build(target: str, tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         build(tmp_path, FILES | {"docs/start/tutorial.md": f"# First steps\n\n[a]({target})\n"})

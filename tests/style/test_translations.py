@@ -42,7 +42,7 @@ def resolve(page: Path, link: str) -> str:
     name, _, anchor = link.partition("#")
     target = (page.parent / name).resolve() if name else page
     assert page not in ENGLISH or target not in ENGLISH.values(), f"link to the translation of {link}"
-    english = ENGLISH.get(target, target)
+    english = ENGLISH.get(target) or Path(target.as_posix().replace("/docs/zh/", "/docs/"))
     if anchor and english in ENGLISH.values():
         headings = [text.partition("\n")[0].lstrip("# ") for text, _ in read_sections(target)]
         anchor = str([re.sub(r"[^\w -]", "", each).lower().replace(" ", "-") for each in headings].index(anchor))
@@ -94,4 +94,5 @@ def test_languages_link_to_each_other(page: Path) -> None:
 def test_translation_is_displayed_as_written(page: Path) -> None:
     text = "\n".join(text for text, _ in read_sections(page))
     assert re.findall(r".+\n(?! *(?:[-|\0]|\d+\. )).+", text) == [], "a line break would appear as a space"
-    assert re.findall(r"[。：，）]\*\*\w", text) == [], "Markdown does not end bold text here"
+    bold = re.findall(r"\*\*.+?\*\*\w?", text)
+    assert [each for each in bold if re.search(r"[。：，）]\*\*\w$", each)] == [], "Markdown does not end bold text here"

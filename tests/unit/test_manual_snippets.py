@@ -1,4 +1,4 @@
-"""Cheap checks of the commands and snippets that no test runs, on the pages that have a translation."""
+"""Cheap checks of the commands and snippets that no test runs, on the pages that most users read."""
 
 from __future__ import annotations
 
@@ -23,9 +23,13 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 ROOT = Path(__file__).parents[2]
-CHINESE = ROOT / "docs" / "zh"
-PAGES = [ROOT / "README.md", *(ROOT / "docs" / page.relative_to(CHINESE) for page in sorted(CHINESE.rglob("*.md")))]
-PAGES.append(ROOT / "docs" / "reference" / "deployment.md")  # for its snippets of systemd and nginx
+PATTERNS = (
+    "start/*",
+    "guides/*",
+    "concepts/*",
+    *(f"reference/{name}" for name in ("deployment", "moving", "python", "spring-files")),
+)
+PAGES = [ROOT / "README.md", *(page for each in PATTERNS for page in sorted((ROOT / "docs").glob(f"{each}.md")))]
 TEXT = "\n".join(page.read_text("utf-8") for page in PAGES)
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 SPANS = re.findall(r"`([^`]+)`", BLOCK.sub("", TEXT))

@@ -1,4 +1,4 @@
-"""The README and the pages under docs/ are correct: examples run, options exist, links have targets."""
+"""The first commands of the README work, and the commands that tests/manual does not run are valid."""
 
 from __future__ import annotations
 
@@ -9,60 +9,35 @@ import subprocess
 import sys
 from importlib import import_module
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from nacos_core import cli, client
 from nacos_core.simulation import command as simulate
-from support.node_process import log_lines
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
 ROOT = Path(__file__).parents[2]
-BLOCK = re.compile(r"^```(\w*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
-DOCUMENTS = (ROOT / "README.md", ROOT / "python" / "README.md", *(ROOT / "docs").glob("[!z]*/*.md"))
-COMMANDS = sorted(
-    {
-        line.partition("#")[0].strip()
-        for path in DOCUMENTS
-        for language, block in BLOCK.findall(path.read_text())
-        for line in block.splitlines()
-        if not language and re.match(r"\S*python -m nacos_core\b|nacos-core\b", line)
-    }
-)
-SETTINGS = (ROOT / "docs" / "reference" / "settings.md").read_text()
-EXAMPLES = re.findall(r"^```python\n(.*?)^```", (ROOT / "README.md").read_text(), re.MULTILINE | re.DOTALL)
+BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
+ARGUMENTS = r"""(?:'[^']*'|"[^"]*"|(?! 2>)[^\n#|&<>;])*"""
+DOCUMENTS = (ROOT / "README.md", ROOT / "python" / "README.md", *(ROOT / "docs").glob("[!z]*/**/*.md"))
 
 
-def test_readme_example_of_node_runs(tmp_path: Path) -> None:
-    example, _ = EXAMPLES
-    command = [sys.executable, "-W", "error", "-c", example]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-    assert (done.returncode, log_lines(done.stderr)) == (0, [])
-    assert re.search(r"127\.0\.0\.1:\d+ greeting: hello .*10\.0\.0\.7", done.stdout)
-    assert list(tmp_path.iterdir()) == [], "the example creates no files"
+def list_commands(page: Path) -> Iterator[str]:
+    """Return the commands in the blocks of a page, up to their first redirection, pipe or comment."""
+    for language, block in BLOCK.findall(page.read_text("utf-8")):
+        is_run = language == "console" and page.parent.name in ("start", "guides")
+        if language in ("", "sh", "console") and not is_run:
+            prompt = r"\$ " if language == "console" else ""
+            pattern = rf"^ *{prompt}((?:\S*python -m nacos_core|nacos-core)(?!\S){ARGUMENTS})"
+            yield from map(str.strip, re.findall(pattern, block.replace("\\\n", " "), re.MULTILINE))
 
 
-def test_readme_example_of_client_runs(tmp_path: Path) -> None:
-    _, example = EXAMPLES
-    with NodeThread(tmp_path / "node") as node:
-        command = [sys.executable, "-W", "error", "-c", example.replace("127.0.0.1:8848", node.url)]
-        done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-    assert (done.returncode, log_lines(done.stderr)) == (0, [])
-    assert done.stdout.startswith("greeting: hi False\n")
-    assert "10.0.0.7" in done.stdout
-    assert (tmp_path / "nacos-cache" / "config").exists()
-
-
-@pytest.mark.slow  # `make check` runs it as well: mypy has its cache then
-def test_examples_pass_the_type_checker(tmp_path: Path) -> None:
-    paths = [tmp_path / f"example_{number}.py" for number in range(len(EXAMPLES))]
-    for path, example in zip(paths, EXAMPLES, strict=True):
-        path.write_text(example)
-    command = [sys.executable, "-m", "mypy", *map(str, paths)]  # with the project's settings and its cache
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=250, check=False)
-    assert done.returncode == 0, done.stdout
+COMMANDS = sorted({line for page in DOCUMENTS for line in list_commands(page)})
 
 
 def test_first_commands_of_readme_work(tmp_path: Path) -> None:
@@ -73,7 +48,10 @@ def test_first_commands_of_readme_work(tmp_path: Path) -> None:
         environment = os.environ | {"NACOS_CORE_SERVER": node.url}
         outputs = [
             subprocess.check_output(
-                [sys.executable, *shlex.split(line)[1:]], env=environment, text=True, timeout=PATIENCE_S
+                [sys.executable, "-m", "nacos_core", *shlex.split(line)[1:]],
+                env=environment,
+                text=True,
+                timeout=PATIENCE_S,
             )
             for line in commands
         ]
@@ -92,6 +70,7 @@ def test_documented_command_is_valid(line: str, monkeypatch: pytest.MonkeyPatch)
     """Only parse the arguments. tests/process runs the commands."""
     arguments = shlex.split(line.partition("nacos_core" if "nacos_core" in line else "nacos-core")[2])
     monkeypatch.setenv("NACOS_CORE_ADMIN_PASSWORD", "as exported in users.md")
+    monkeypatch.setenv("NACOS_CORE_PASSWORD", "of any user")
     tool = cli.TOOLS.get(arguments[0]) if arguments else None
     parser: Any = cli
     if tool is not None:
