@@ -24,8 +24,8 @@ HIDDEN = re.compile(r"^ *<!--.*?-->", re.MULTILINE | re.DOTALL)
 BLOCK = re.compile(r"^ *(`{3,}).*?^ *\1", re.MULTILINE | re.DOTALL)
 NAMED_PAGE = re.compile(r"(?<![\w./}-])(\w[\w./-]*\.md)\b(?:#([\w-]+))?")
 NO_PAGES = {"SKILL.md", "AGENTS.md", "LICENSE.md"}
-OPTIONS = ROOT / "python" / "nacos_core" / "settings.py"
-"""Its texts with links appear only in the reference, so they are relative to that folder."""
+FOR_REFERENCE = {ROOT / "python" / "nacos_core" / name for name in ("settings.py", "system/trouble_kinds.py")}
+"""Their texts with links appear only in the reference, so they are relative to that folder."""
 
 
 @cache
@@ -115,7 +115,7 @@ def test_pages_that_the_product_names_exist() -> None:
     faults = []
     for path, line, name, anchor in list_named_pages():
         pages = [page for page in ENGLISH if page.as_posix().endswith(f"/{name}")]
-        if path == OPTIONS and "/" not in name:
+        if path in FOR_REFERENCE and "/" not in name:
             pages = [DOCS / "reference" / name]
         if len(pages) != 1 or not exists(pages[0], anchor):
             faults.append(f"{path.relative_to(ROOT)}:{line}: {name}#{anchor} fits {len(pages)} pages")
@@ -123,6 +123,6 @@ def test_pages_that_the_product_names_exist() -> None:
 
 
 def test_messages_name_pages_by_their_full_path() -> None:
-    short = [each for each in list_named_pages() if not (ROOT / each[2]).exists() and each[0] != OPTIONS]
+    short = [each for each in list_named_pages() if not (ROOT / each[2]).exists() and each[0] not in FOR_REFERENCE]
     messages = {path: set(list_lines_of_messages(path)) for path in {each[0] for each in short}}
     assert [f"{path.relative_to(ROOT)}:{line}: {name}" for path, line, name, _ in short if line in messages[path]] == []

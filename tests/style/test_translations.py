@@ -95,4 +95,6 @@ def test_translation_is_displayed_as_written(page: Path) -> None:
     text = "\n".join(text for text, _ in read_sections(page))
     assert re.findall(r".+\n(?! *(?:[-|\0]|\d+\. )).+", text) == [], "a line break would appear as a space"
     bold = re.findall(r"\*\*.+?\*\*\w?", text)
-    assert [each for each in bold if re.search(r"[。：，）]\*\*\w$", each)] == [], "Markdown does not end bold text here"
+    assert [each for each in bold if re.search(r"[。：，）]\*\*\w$", each)] == [], (
+        "Markdown does not end bold text here"
+    )

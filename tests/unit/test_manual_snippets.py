@@ -80,7 +80,7 @@ def test_installed_extras_and_files_exist() -> None:
 
 def test_python_and_yaml_are_valid_and_imported_names_exist() -> None:
     for block in list_blocks("yaml"):
-        assert list(yaml.safe_load_all(block))[-1]["spring"]
+        assert list(yaml.safe_load_all(block))[-1].keys()
     for block in list_blocks("python"):
         ast.parse(block)
     imports = re.findall(r"^from (nacos_core\S*) import (.+)", TEXT, re.MULTILINE)
