@@ -61,6 +61,9 @@ NEWER_COMMANDS = {
         "config.apply.folder config.confirm"
     ),
     "correcting the [time of the cluster](failures.md#clocks)": "time.shift",
+    "scheduling a change without a [review](review.md). Until then a changed value does not outdate a request": (
+        "review.schedule review.due.checked"
+    ),
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
 

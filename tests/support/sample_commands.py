@@ -214,6 +214,9 @@ def _reviews(state: StateMachine) -> Iterator[Command]:
     yield review.SaveResourceRequest(0, "ann", "why", None, False, [encode(change)])
     yield review.ApproveRequest(reviews.last_id, "bob", 1, "")
     yield review.Unprotect("dev")
+    at_ms = reviews.get(reviews.last_id).changed_ms + 2500
+    yield review.ScheduleRequest(review.SaveRequest(0, "ann", "why", at_ms, True, [encode(publish("i"))]), [])
+    yield review.RunCheckedRequest(reviews.last_id)
     yield review.Protect("dev")
     yield review.UnprotectAndAnnounce(review.Unprotect("dev"), "nacos")
 

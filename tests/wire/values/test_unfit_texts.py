@@ -63,13 +63,16 @@ def test_each_change_of_a_template_needs_force(admin):
     assert_needs_force(partial(admin.ask, "POST", f"{CONFIG}/import", body, namespaceId="prod"), "prod/G/c.yml:2")
 
 
-def test_request_is_checked_when_it_is_opened_and_approved_and_until_it_is_due(admin, team):
+def test_request_is_checked_when_it_is_opened_and_approved(admin, team):
     done(set_value(admin, "pw", UNFIT))
     refusal(publish_template(team.ann, TEMPLATE, **OPEN))
     id = id_of(publish_template(team.ann, TEMPLATE, reviewAt=round((time.time() + 86_400) * 1000), **OPEN, **FORCE))
     assert_needs_force(lambda **more: team.bob.ask("POST", f"{REQUEST}/approve", id=id, revision=1, **more))
     done(set_value(admin, "pw", "good"))
-    assert_needs_force(lambda **more: set_value(admin, "pw", UNFIT, **more), f"request {id} for prod/G/a.yaml:2")
+    done(set_value(admin, "pw", UNFIT))
+    assert team.bob.show(id)["request"]["isStale"]
+    renewal = {"id": id, "renew": "true", "withoutReview": "true"}
+    assert_needs_force(lambda **more: team.ann.ask("PUT", REQUEST, **renewal, **more))
 
 
 def test_only_a_new_template_gets_the_type_env_by_its_name(admin):

@@ -195,7 +195,7 @@ def test_approval_of_a_template_needs_no_right_to_its_secrets_but_its_values(tea
     second = team.ann.request("a: 1", dataId="c.yaml")
     id_of(publish_template(team.ann, "a: ${{ host }}", dataId="d.yaml", review="open", reviewId=second))
     done(team.ann.ask("DELETE", VALUE, namespaceId="prod", name="host"))
-    assert "missing value" in refusal(team.bob.approve(second, revision=2))
+    assert "uses the value prod/host" in refusal(team.bob.approve(second, revision=2))
     assert team.bob.content(dataId="c.yaml") is None
     assert "is a template" in refusal(team.ann.publish(served(team.ann), **OPEN))
 

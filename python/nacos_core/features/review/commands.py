@@ -307,6 +307,39 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
         return f"request {self.id}", ", ".join(filter(None, named))
 
 
+class ScheduleRequest(ReviewCommand, frozen=True, tag="review.schedule"):
+    """Store a request as approved for its time, unless a protection needs a second person. The outcome is its id."""
+
+    min_version = 4
+
+    change: SaveRequest | SaveResourceRequest | ReviseRequest
+    """It stores a draft with a time."""
+    exempt_namespaces: list[str]
+    """The protected namespaces in which the author has an exempt role."""
+
+    def parts(self, state: "StateMachine") -> Parts:
+        """Return the stored commands with a revision, because no approval will check them."""
+        stored = _find_stored_parts(state, self.change.id) if isinstance(self.change, ReviseRequest) else ()
+        return self.change, *stored
+
+    def growth(self, state: "StateMachine") -> Growth:
+        return self.change.growth(state)
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        parts = (*_find_stored_parts(state, self.change.id), *self.change.parts(state))
+        if namespace := _find_protected(state, parts, self.exempt_namespaces):
+            remedy = "request it with --review MESSAGE --at TIME, or with review=open and reviewAt"
+            raise CommandRefused(f"namespace {namespace} is protected, so a second person must approve this: {remedy}")
+        outcome = self.change.apply(state, index, now_ms)
+        if isinstance(outcome, int):
+            request = replace(_find(state, outcome, PENDING), stage="scheduled")
+            _publish(state, request, "review.decided", "is scheduled without a review", now_ms)
+        return outcome
+
+    def describe(self) -> tuple[str, str]:
+        return f"request {self.change.id}", f"time {self.change.at_ms}"
+
+
 class _Decision(ReviewCommand, frozen=True):
     id: int
     user: str
@@ -336,7 +369,8 @@ class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         request = self._decide(state, "scheduled", now_ms, ("open",))
         if state[Reviews].is_stale(request):
-            raise CommandRefused(f"the base of request {request.id} has changed: {request.author} must renew it")
+            why = state[Reviews].explain_stale(request, f"the base of request {request.id}")
+            raise CommandRefused(f"{why}: {request.author} must renew it")
         if request.at_ms <= now_ms:
             return _carry_out(state, request, index, now_ms) or "applied"
         _publish(state, request, "review.decided", f"was approved by {self.user} and is scheduled", now_ms)
@@ -364,7 +398,7 @@ class WithdrawRequest(_Decision, frozen=True, tag="review.withdraw"):
         if _find(state, self.id, PENDING).stage == "draft":
             state[Reviews].delete(self.id)
         else:
-            _publish(state, request, "review.decided", f"was withdrawn by {self.user}", now_ms)
+            _publish(state, request, "review.decided", f"was withdrawn by {self.user or 'somebody'}", now_ms)
         return "withdrawn"
 
 
@@ -391,10 +425,10 @@ class RunDueRequest(ReviewCommand, frozen=True, tag="review.due"):
             return "deleted"
         if now_ms - request.at_ms > REQUEST_LATE_MS_MAX:
             why = "the cluster did not run at its time or in the following day"
-        elif self.lost_reviewer == request.reviewer:
-            why = f"{request.reviewer} has lost the right to approve it"
+        elif obstacle := self._find_obstacle(state, request):
+            why = obstacle
         elif reviews.is_stale(request):
-            why = "its base has changed"
+            why = reviews.explain_stale(request)
         elif not isinstance(outcome := _carry_out(state, request, index, now_ms), NotApplied):
             return outcome or "applied"
         elif outcome.kind.startswith("quota."):
@@ -404,6 +438,32 @@ class RunDueRequest(ReviewCommand, frozen=True, tag="review.due"):
         request = replace(request, stage="open", reviewer="", comment=f"not applied: {why}", changed_ms=now_ms)
         _publish(state, request, "review.requested", f"needs a new approval, because it was {request.comment}", now_ms)
         return "open"
+
+    def _find_obstacle(self, state: "StateMachine", request: Request) -> str:
+        if request.is_unreviewed:
+            return "the rights of its author were not checked"
+        return f"{request.reviewer} has lost the right to approve it" if self.lost_reviewer == request.reviewer else ""
+
+
+class RunCheckedRequest(RunDueRequest, frozen=True, tag="review.due.checked"):
+    """Apply a scheduled request, of which the leader has also checked the author."""
+
+    min_version = 4
+
+    obstacle: str = ""
+    """The right that the author lacks."""
+    exempt_namespaces: list[str] = msgspec.field(default_factory=list)
+    """See ``ScheduleRequest``."""
+    reviewer: str = ""
+
+    def for_older_members(self) -> Command | None:
+        return RunDueRequest(self.id, self.reviewer if self.obstacle else self.lost_reviewer)
+
+    def _find_obstacle(self, state: "StateMachine", request: Request) -> str:
+        if self.obstacle or not request.is_unreviewed:
+            return self.obstacle or super()._find_obstacle(state, request)
+        namespace = _find_protected(state, state[Reviews].decode(request), self.exempt_namespaces)
+        return namespace and f"namespace {namespace} is protected"
 
 
 class ForgetRequests(Command, frozen=True, tag="requests.forget"):
@@ -428,6 +488,12 @@ class ForgetRequests(Command, frozen=True, tag="requests.forget"):
 def _find_stored_parts(state: "StateMachine", id: int) -> Parts:
     request = state[Reviews].get(id)
     return (_REQUESTS,) if request is None else (_REQUESTS, *state[Reviews].decode(request))
+
+
+def _find_protected(state: "StateMachine", parts: Parts, exempt_namespaces: list[str]) -> str:
+    """Return a namespace whose protection demands a review of these commands; empty if there is none."""
+    blocking = (it for each in parts if isinstance(each, Command) for it in state[Reviews].find_blocking(each))
+    return next((each.namespace for each in blocking if each.namespace not in exempt_namespaces), "")
 
 
 def find_person(state: "StateMachine", user: str) -> str:
@@ -564,7 +630,8 @@ def _carry_out(state: "StateMachine", request: Request, index: int, now_ms: int)
         if isinstance(outcome, Incomplete):
             incomplete = outcome
     request = replace(request, stage="applied", changed_ms=now_ms)
-    _publish(state, request, "review.decided", f"was approved by {request.reviewer} and applied", now_ms)
+    news = f"was approved by {request.reviewer} and applied" if request.reviewer else "was applied at its time"
+    _publish(state, request, "review.decided", news, now_ms)
     return incomplete
 
 
@@ -580,7 +647,8 @@ def _publish(state: "StateMachine", request: Request, type: EventType, news: str
         "message": request.message,
     }
     for namespace in request.namespaces:
-        text = f"Request {request.id} of {request.author} for namespace {namespace} {news}: {request.message}"
+        author = request.author and f" of {request.author}"
+        text = f"Request {request.id}{author} for namespace {namespace} {news}: {request.message}"
         state[Webhooks].announce(Event(type, now_ms, namespace, text, details))
 
 
@@ -594,9 +662,11 @@ COMMANDS: Final = (
     SaveRequest,
     SaveResourceRequest,
     ReviseRequest,
+    ScheduleRequest,
     ApproveRequest,
     RejectRequest,
     WithdrawRequest,
     RunDueRequest,
+    RunCheckedRequest,
     ForgetRequests,
 )

@@ -12,9 +12,11 @@ from nacos_core.features.config import commands as config
 from nacos_core.features.config.attributes import ATTRIBUTES, Omitted, by_api_name
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.releases import find_release, find_unchanged
+from nacos_core.features.config.value_uses import list_new_references
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command, walk
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView, GrayView
@@ -36,6 +38,9 @@ Action: TypeAlias = Literal[
 
 REQUESTS_BYTES_MAX: Final = 64 * 1024 * 1024
 """Commands and differences of all requests. Closed ones make room for new ones."""
+
+USED_VALUES_VERSION: Final = 4
+"""The first cluster version whose requests record the values that they use."""
 
 DATA_KEY: Final = "encryptedDataKey"
 
@@ -68,7 +73,7 @@ class Version(msgspec.Struct, frozen=True, array_like=True):
     """Type, attributes, and the rule of a gray release, by their names in the API. None of them is empty."""
 
 
-class Edit(msgspec.Struct, frozen=True, array_like=True):
+class Edit(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True):
     """The difference that a command makes to one configuration. For a gray release: as its clients see it.
 
     With the action ``ai.change`` it is about a resource of the AI registry (``resources``). With ``value.set`` and
@@ -81,6 +86,9 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
     """Name of the gray release, or empty."""
     before: Version | None
     after: Version | None
+    used_values: tuple[tuple[str, int], ...] = ()
+    """Full name and revision of each value of the new version. They belong to the base. Members of 0.3.0 lack this
+    field, so it is not encoded while it is empty."""
 
     @property
     def resource_kind(self) -> str:
@@ -113,7 +121,8 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
     def bytes_count(self) -> int:
         """The size of its texts."""
         versions = [each for each in (self.before, self.after) if each is not None]
-        return sum(map(len, self.key)) + sum(len(it.content) + sum(map(len, it.fields.values())) for it in versions)
+        names = (*self.key, *(reference for reference, _ in self.used_values))
+        return sum(map(len, names)) + sum(len(it.content) + sum(map(len, it.fields.values())) for it in versions)
 
 
 def permission_key(namespace: str, kind: str, name: str) -> tuple[str, str, str]:
@@ -161,10 +170,22 @@ def find_running(configs: "Configs", edits: Sequence[Edit]) -> Iterator[list[str
         yield find_unchanged(configs, each.key, changed) if is_formal else []
 
 
+def find_revision(values: Values, reference: str) -> int:
+    """Return the revision of a value, or 0 if it is missing. Each change gives it a new one, and none comes back."""
+    value = values.get(reference)
+    return 0 if value is None else value.current.revision
+
+
 def _find_edits_of(state: "StateMachine", command: Command) -> Iterator[Edit]:
     if isinstance(command, ApplyChanges):
         yield from (_find_value_edit(state[Values], each) for each in command.values)
-    yield from (_find_edit(state.hub.configs, each) for each in find_plain(state, command))
+    configs, records_values = state.hub.configs, state[VersionState].used >= USED_VALUES_VERSION
+    for each in find_plain(state, command):
+        edit = _find_edit(configs, each)
+        if records_values and edit.after is not None and (references := list_new_references(configs, each)):
+            used = tuple((reference, find_revision(state[Values], reference)) for reference in references)
+            edit = msgspec.structs.replace(edit, used_values=used)
+        yield edit
 
 
 def _find_value_edit(values: Values, change: ValueChange) -> Edit:

@@ -10,8 +10,9 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.config.commands import CONFIGURATION, PublishConfig
 from nacos_core.features.namespaces.commands import RemoveNamespace
-from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, needs_no_review
+from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, find_revision, needs_no_review
 from nacos_core.features.review.resources import ResourceChange
+from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Refusal, find_resources, walk
 from nacos_core.replication.versions import VersionState
 
@@ -84,9 +85,14 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
         return sorted({each.key[0] for each in self.edits})
 
     @property
+    def is_unreviewed(self) -> bool:
+        """Whether its author has scheduled it without a second person."""
+        return self.stage in ("scheduled", "applied") and not self.reviewer
+
+    @property
     def origin(self) -> str:
         """The end of the messages of its changes, once it is approved."""
-        return f" (request {self.id}, approved by {self.reviewer})"
+        return f" (request {self.id}, {f'approved by {self.reviewer}' if self.reviewer else 'scheduled'})"
 
     @property
     def due_ms(self) -> int:
@@ -158,8 +164,9 @@ class Reviews:
         )
 
     def list_scheduled(self) -> "list[tuple[str, Command]]":
-        """Return the commands of the approved requests that are not yet due, with the names of those."""
-        return [(f"request {each.id}", it) for each in self if each.stage == "scheduled" for it in self.decode(each)]
+        """Return the commands of the scheduled requests that a changed value does not outdate, with their names."""
+        waiting = (each for each in self if each.stage == "scheduled" and not any(it.used_values for it in each.edits))
+        return [(f"request {each.id}", it) for each in waiting for it in self.decode(each)]
 
     def decode(self, request: Request) -> "list[Command]":
         """Return the commands of a request."""
@@ -173,9 +180,17 @@ class Reviews:
         try:
             if request.edits[0].resource_kind and isinstance(commands[0], ChangeResource):
                 return ResourceChange(self._state, commands[0]).list_edits() != request.edits
-            return find_edits(self._state, commands) != request.edits
+            edits = find_edits(self._state, commands)
         except CommandRefused:
             return True
+        return len(edits) != len(request.edits) or any(map(_differs, request.edits, edits))
+
+    def explain_stale(self, request: Request, base: str = "its base") -> str:
+        """Return what has changed for a stale request: one of its values, or else ``base``."""
+        values = self._state[Values]
+        used = (each for edit in request.edits for each in edit.used_values)
+        changed = next((name for name, revision in used if revision != find_revision(values, name)), None)
+        return f"{base} has changed" + ("" if changed is None else f" (it uses the value {changed})")
 
     def find_blocking(self, command: "Command", reach: Reach | None = None) -> list[Protection]:
         """Return the protections that a command needs a review or an exempt role for.
@@ -300,6 +315,11 @@ class Reviews:
                 if command.namespace in each.namespaces:
                     self.delete(each.id)
         return outcome
+
+
+def _differs(stored: Edit, present: Edit) -> bool:
+    """Compare two edits. One that was stored before the upgrade was finished has recorded no values."""
+    return stored != (present if stored.used_values else msgspec.structs.replace(present, used_values=()))
 
 
 def explain_protection(namespace: str, command: "Command") -> str:

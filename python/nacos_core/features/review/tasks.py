@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.accounts.external import LDAP, OIDC
-from nacos_core.features.review.commands import REQUEST_LATE_MS_MAX, RunDueRequest
+from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces, find_lost_reviewer
+from nacos_core.features.review.commands import REQUEST_LATE_MS_MAX, RunCheckedRequest, RunDueRequest
 from nacos_core.features.review.state import Request, Reviews
 
 if TYPE_CHECKING:
@@ -38,7 +38,7 @@ async def run_schedule(context: "Context", writes: "Proposer", is_leader: Callab
         # A log that is this far ahead would take the request for missed. It waits for the correction.
         if seconds <= 0 and is_leader() and clock() - clock.agreed_ms() < REQUEST_LATE_MS_MAX // 2:
             try:
-                stage = await writes.apply(RunDueRequest(request.id, _find_lost_reviewer(context, request)))
+                stage = await writes.apply(_build_run(context, request))
             except NacosCoreError as error:
                 _logger.debug("cannot apply request %d now: %s", request.id, error)
             else:
@@ -52,9 +52,11 @@ async def run_schedule(context: "Context", writes: "Proposer", is_leader: Callab
             await changed.wait()
 
 
-def _find_lost_reviewer(context: "Context", request: Request) -> str:
-    """Return the reviewer if that user may no longer approve. Only a login shows the rights of an external user."""
-    user, denial_reason = request.reviewer, context.hub.access.denial_reason
-    if request.stage != "scheduled" or context.authenticator is None or user.startswith((f"{OIDC} ", f"{LDAP} ")):
-        return ""
-    return user if any(denial_reason(user, "w", "config", *each.permission_key) for each in request.edits) else ""
+def _build_run(context: "Context", request: Request) -> RunDueRequest:
+    if request.stage != "scheduled":
+        return RunDueRequest(request.id)
+    lost_reviewer, obstacle = find_lost_reviewer(context, request), find_author_obstacle(context, request)
+    if not obstacle and not request.is_unreviewed:
+        return RunDueRequest(request.id, lost_reviewer)
+    exempt = find_exempt_namespaces(context, request.author)
+    return RunCheckedRequest(request.id, lost_reviewer, obstacle, exempt, request.reviewer)

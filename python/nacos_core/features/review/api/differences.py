@@ -11,6 +11,7 @@ from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import rules
 from nacos_core.features.config import hiding
 from nacos_core.features.config.difference import unified
+from nacos_core.features.review.api.used_values import ReviewedValue
 from nacos_core.features.review.edits import DATA_KEY, Action, Edit, Version
 from nacos_core.features.review.resources import read_files
 
@@ -44,6 +45,8 @@ class ReviewedChange(msgspec.Struct, rename="camel"):
     """The kind of a resource; empty for a configuration."""
     running_releases: list[str] = []
     """While the request is pending: gray releases whose clients will not get this change. A removal ends them."""
+    used_values: list[ReviewedValue] = []
+    """The values that the new version refers to. If one changes, the request is outdated."""
 
 
 def measure(edit: Edit) -> int:

@@ -4,6 +4,7 @@
 """
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -17,19 +18,24 @@ from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.commands import ConfigEdit, Refill
 from nacos_core.features.config.rules import read_message
+from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace
+from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.features.review.api.later_rights import find_exempt_namespaces
 from nacos_core.features.review.commands import (
     REQUEST_CHANGES_COUNT_MAX,
     Override,
     Permit,
     SaveRequest,
     SaveResourceRequest,
+    ScheduleRequest,
 )
-from nacos_core.features.review.edits import find_edits, find_plain, find_running, permission_key
+from nacos_core.features.review.edits import USED_VALUES_VERSION, find_edits, find_plain, find_running, permission_key
 from nacos_core.features.review.state import RESOURCES_VERSION, Protection, Reach, Reviews, explain_protection
+from nacos_core.features.values.state import Value
 from nacos_core.replication.commands import Command, encode
-from nacos_core.replication.versions import VersionState
-from nacos_core.server.authorization import ANY, REFUSED, check, may
+from nacos_core.replication.versions import MembersTooOld, VersionState
+from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
 from nacos_core.server.background import BUSY
 from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_terms, wants_review
 from nacos_core.server.writes import PlainWrites, Write
@@ -138,11 +144,16 @@ class ReviewGate:
     async def _submit(self, request: "Request", commands: Sequence[Command]) -> Submitted:
         context, terms = self._context, read_terms(request)
         stage = terms.get("review", "")
-        if stage not in ("open", "draft"):
-            allowed = "open or draft, or override without reviewAt and reviewId"
+        if stage not in ("open", "draft", "scheduled"):
+            allowed = "open or draft, scheduled with reviewAt, or override without reviewAt and reviewId"
             raise ConfigRefused(f"parameter 'review' is {stage[:40]!r}, it must be {allowed}")
-        user = require_user(context, request)
+        if stage == "scheduled" and context.authenticator is None:
+            user = author_of(context, request, terms.get("srcUser") or terms.get("src_user")) or ""
+        else:
+            user = require_user(context, request)
         id, at_ms = _read_number(terms, "reviewId") or 0, _read_number(terms, "reviewAt")
+        if stage == "scheduled" and not at_ms:
+            raise ConfigRefused("a scheduled change needs its time: parameter 'reviewAt', in milliseconds since 1970")
         check_time(context, at_ms)
         message = read_message(terms.get("changeMessage")) if id else _require_message(terms, "why it is needed")
         changes: list[Command] = []
@@ -162,18 +173,24 @@ class ReviewGate:
             if id or not isinstance(command, ConfigEdit) or not find_edits(context.state, [command])[0].is_empty:
                 changes.append(command)
 
+        await use_version(context, USED_VALUES_VERSION)
         await context.writes.confirm()
+        await check_references(context, request, commands)  # again: this member may have lacked a change of a value
         await context.background.for_each(commands, add)
         encoded = list(map(encode, changes[: REQUEST_CHANGES_COUNT_MAX + 1]))
         if len(encoded) > REQUEST_CHANGES_COUNT_MAX or sum(map(len, encoded)) > REQUEST_BYTES_MAX:
             limits = f"{REQUEST_CHANGES_COUNT_MAX} configurations and {REQUEST_BYTES_MAX // 1024**2} MiB"
             raise ConfigRefused(f"a request has at most {limits}: split the change")
         save = SaveResourceRequest if changes and isinstance(changes[0], ChangeResource) else SaveRequest
-        saved = await context.writes.proposer("client").apply(save(id, user, message, at_ms, stage == "draft", encoded))
+        saving = save(id, user, message, at_ms, stage != "open", encoded)
+        command = ScheduleRequest(saving, find_exempt_namespaces(context, user)) if stage == "scheduled" else saving
+        saved = await context.writes.proposer("client").apply(command)
         assert isinstance(saved, int), "refusals are raised"
         context.note(request, "review.save", f"request {saved}", f"{stage}: {message}" if message else stage)
         if stage == "draft":
             news = f"is a draft; `nacos-core review submit {saved}` asks for its review"
+        elif stage == "scheduled":
+            news = f"is scheduled; `nacos-core review withdraw {saved}` cancels it"
         else:
             news = f"waits for a second person: nacos-core review show {saved}"
         return Submitted(saved, stage, f"request {saved} {news}{self._warn_of_releases(saved)}")
@@ -183,6 +200,27 @@ class ReviewGate:
         edits = [each for each in saved.edits if each.action != "remove"] if saved else []
         count = sum(map(len, find_running(self._context.hub.configs, edits)))
         return f" (the clients of {count} gray release{'s' * (count > 1)} will not get the change)" if count else ""
+
+
+async def check_references(context: "Context", request: "Request", commands: Sequence[Command]) -> None:
+    """Raise ``Denied`` if commands refer to a secret that the sender of a request may not use."""
+
+    def refuse(secret: Value | None) -> None:
+        if secret is not None:
+            raise Denied(f"{REFUSED} User {explain_forbidden(request.user, secret)}.")
+
+    if context.authenticator is not None:
+        rights = partial(may, context, request)
+        found = (secret for each in commands for secret in find_forbidden(context.state, each, rights))
+        await context.background.for_each(found, refuse)
+
+
+async def use_version(context: "Context", version: int) -> None:
+    """Let the members apply the log by the rules of a version. A new cluster has no upgrade to finish for that."""
+    versions = context.state[VersionState]
+    if versions.used < version and versions.allows(version, context.cluster.founding_version):
+        with suppress(MembersTooOld):
+            await context.writes.proposer("client").apply(FinishUpgrade(version))
 
 
 def reviews_resources(context: "Context") -> bool:

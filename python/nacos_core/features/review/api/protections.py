@@ -1,6 +1,5 @@
 """Endpoints that protect namespaces (docs/reference/review.md). Nacos has none."""
 
-from contextlib import suppress
 from typing import Final
 
 import msgspec
@@ -9,11 +8,9 @@ from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.namespaces.service import NamespaceService
-from nacos_core.features.replicas.commands import FinishUpgrade
-from nacos_core.features.review.api.gate import require_user, reviews_resources
+from nacos_core.features.review.api.gate import require_user, use_version
 from nacos_core.features.review.commands import Protect, ProtectWithAi, Unprotect, UnprotectAndAnnounce
 from nacos_core.features.review.state import RESOURCES_VERSION, Reviews
-from nacos_core.replication.versions import MembersTooOld, VersionState
 from nacos_core.server.authorization import may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, PUT, endpoint
@@ -70,10 +67,7 @@ async def protect_namespace(call: Call, asked: NewProtection) -> Deferred:
     if not context.hub.configs.count(namespace) and namespace not in context.state[Reviews].protections:
         context.own(NamespaceService).find(namespace)  # a mistyped id must not pass for a protection
     roles, groups = _read_names(asked.roles), _read_names(asked.groups)
-    if reviews_resources(context) and context.state[VersionState].used < RESOURCES_VERSION:
-        # A new cluster has no upgrade to finish, but the members check resources only once the log has this version.
-        with suppress(MembersTooOld):
-            await context.writes.proposer("client").apply(FinishUpgrade(RESOURCES_VERSION))
+    await use_version(context, RESOURCES_VERSION)
     if asked.covers_ai is None:
         return call.propose(Protect(namespace, roles, groups))
     return call.propose(ProtectWithAi(namespace, roles, groups, asked.covers_ai))

@@ -11,12 +11,20 @@ from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.review.api import differences
-from nacos_core.features.review.api.gate import check_not_early, check_time, require_user
-from nacos_core.features.review.commands import ApproveRequest, RejectRequest, ReviseRequest, WithdrawRequest
+from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
+from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
+from nacos_core.features.review.api.used_values import show_values
+from nacos_core.features.review.commands import (
+    ApproveRequest,
+    RejectRequest,
+    ReviseRequest,
+    ScheduleRequest,
+    WithdrawRequest,
+)
 from nacos_core.features.review.edits import find_running
 from nacos_core.features.review.state import PENDING, Request, Reviews, Stage
 from nacos_core.features.review.visibility import Viewer, find_own_edits
-from nacos_core.features.values.state import Values
+from nacos_core.features.values.state import Values, reference_of
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_read_all
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
@@ -48,7 +56,7 @@ class ReviewRequest(msgspec.Struct, rename="camel"):
     revision: int
     state: Stage
     is_stale: bool
-    """Its base has changed, so its author must renew it."""
+    """Its base or a value that it uses has changed, so its author must renew it."""
     author: str
     message: str
     namespaces: list[str]
@@ -59,6 +67,7 @@ class ReviewRequest(msgspec.Struct, rename="camel"):
     scheduled_time: int
     """0: it is applied when it is approved."""
     reviewer: str
+    """Empty for a scheduled or applied request that needed no review."""
     comment: str
 
 
@@ -120,11 +129,16 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
         for _, object, detail in request.describe_edits():
             call.note("config.reveal", object, detail)
     summary, why = _summarize(call, request), _find_why_not_reviewer(call, request)
-    changes = []
+    changes, values = [], call.context.state[Values]
+    own = {
+        reference_of(*it.key[::2]): "secret" in it.after.fields for it in request.edits if it.is_of_value and it.after
+    }
     for each, releases in zip(request.edits, find_running(call.context.hub.configs, request.edits), strict=True):
         if each.action != "value.fill":
-            known = call.context.state[Values].secret_texts(each.key[0])
+            known = values.secret_texts(each.key[0])
             changes.append(await call.compute(differences.measure(each), differences.show, each, asked.reveal, known))
+            reads = all(may(call.context, call.request, action, "config", each.key) for action in ("r", "w"))
+            changes[-1].used_values = show_values(values, each, own, reads=reads)
         elif _viewer(call).may_view(each):
             changes.append(differences.show(each, reveals=True))
         else:
@@ -141,24 +155,42 @@ class Revision(Parameters):
         "scheduledTime", "Milliseconds since 1970; 0: when it is approved (default: unchanged).", default=None
     )
     is_draft: bool | None = optional_flag("draft", "False asks for the review of a draft (default: unchanged).")
-    renews: bool = flag("renew", "Make the present state of its configurations its base.")
+    renews: bool = flag("renew", "Make the present state of its configurations and values its base.")
+    is_unreviewed: bool | None = optional_flag(
+        "withoutReview", "Apply it at its time without an approval, if no protection needs one (default: unchanged)."
+    )
 
 
 @endpoint(PUT(*_paths()), access="permission", response=ReviewRequest, statuses=(404, 409))
 async def revise_request(call: Call, asked: Revision) -> Deferred:
-    """Change, submit or renew a pending request of the user. It then needs a new approval."""
-    request, user = await _find_latest(call, asked.id)
-    if user != request.author or not _may_all(call, request, "r", "w"):
+    """Change, submit or renew a pending request of the user. It then needs a new approval, if it needs one at all."""
+    context = call.context
+    request, user = await _find_latest(call, asked.id, needs_user=False)
+    is_unreviewed = request.is_unreviewed and not asked.is_draft if asked.is_unreviewed is None else asked.is_unreviewed
+    if context.authenticator is None and is_unreviewed:
+        user = request.author
+    elif require_user(context, call.request) != request.author or not _may_all(call, request, "r", "w"):
         raise Denied(f"{REFUSED} Only its author changes a request, with the right to write its configurations.")
-    check_time(call.context, asked.at_ms)
+    check_time(context, asked.at_ms)
     if asked.renews:
-        await call.context.writes.check(call.context.state[Reviews].decode(request))
+        commands = context.state[Reviews].decode(request)
+        await check_references(context, call.request, commands)
+        await context.writes.check(commands)
     is_draft = request.stage == "draft" if asked.is_draft is None else asked.is_draft
     message = read_message(asked.message)
     command = ReviseRequest(
         request.id, user, request.revision, message=message, at_ms=asked.at_ms, is_draft=is_draft, renews=asked.renews
     )
-    return _propose(call, request, command)
+    if not is_unreviewed:
+        return _propose(call, request, command)
+    at_ms = request.at_ms if asked.at_ms is None else asked.at_ms
+    if asked.is_draft or at_ms <= context.log_clock.agreed_ms():
+        raise ConfigRefused("a change without a review is no draft, and needs a 'scheduledTime' in the future")
+    if not asked.renews and context.state[Reviews].is_stale(request):
+        why = context.state[Reviews].explain_stale(request, f"the base of request {request.id}")
+        raise RequestError(409, CONFLICT, f"{why}: renew it")
+    draft = msgspec.structs.replace(command, at_ms=at_ms, is_draft=True)
+    return _propose(call, request, ScheduleRequest(draft, find_exempt_namespaces(context, user)))
 
 
 class Approval(Parameters):
@@ -176,6 +208,8 @@ async def approve_request(call: Call, asked: Approval) -> Deferred:
     if asked.revision > request.revision:  # the rights were checked for the known one
         raise RequestError(409, CONFLICT, f"request {request.id} has no revision {asked.revision}")
     check_not_early(call.context, request.at_ms)
+    if request.stage == "open" and (why := find_author_obstacle(call.context, request)):
+        raise RequestError(409, CONFLICT, f"request {request.id} cannot be approved: {why}")
 
     def record(stage: "Result") -> None:
         if stage == "applied":
@@ -203,9 +237,9 @@ async def reject_request(call: Call, asked: Closing) -> Deferred:
 
 @endpoint(POST(*_paths("/withdraw")), access="permission", response=ReviewRequest, statuses=(404, 409))
 async def withdraw_request(call: Call, asked: Closing) -> Deferred:
-    """Withdraw a pending request, as its author or an administrator."""
-    request, user = await _find_latest(call, asked.id)
-    if user != request.author and not _is_administrator(call):
+    """Withdraw a pending request, as its author or an administrator. Without authentication, anybody may."""
+    request, user = await _find_latest(call, asked.id, needs_user=False)
+    if call.context.authenticator is not None and user != request.author and not _is_administrator(call):
         raise Denied(f"{REFUSED} Only its author or an administrator withdraws a request.")
     return _propose(call, request, WithdrawRequest(request.id, user, request.revision, read_message(asked.comment)))
 
@@ -240,8 +274,9 @@ def _find(call: Call, id: int, action: "Right") -> Request:
     raise Denied(f"{REFUSED} There is no request {id} that user '{call.request.user}' may see.")
 
 
-async def _find_latest(call: Call, id: int) -> tuple[Request, str]:
-    user = require_user(call.context, call.request)
+async def _find_latest(call: Call, id: int, *, needs_user: bool = True) -> tuple[Request, str]:
+    """Return a request and the user. Unless ``needs_user``, the user is empty while authentication is off."""
+    user = require_user(call.context, call.request) if needs_user or call.context.authenticator is not None else ""
     await call.context.writes.confirm()
     return _find(call, id, "w"), user
 
