@@ -25,7 +25,7 @@ from support.web_applications import serve
 
 ROOT = Path(__file__).parents[2]
 PAGE = ROOT / "docs" / "reference" / "testing-other-languages.md"
-SHOWN = re.findall(r"^\[`[^`]+`\]\(\.\./examples/([^)]+)\):\n\n```\w+\n(.*?)^```$", PAGE.read_text(), re.M | re.S)
+SHOWN = re.findall(r"^\[`[^`]+`\]\((?:\.\./)+examples/([^)]+)\):\n\n```\w+\n(.*?)^```$", PAGE.read_text(), re.M | re.S)
 ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"
 
 
@@ -36,7 +36,9 @@ def command_path(tmp_path: Path) -> str:
 
 
 def test_manual_shows_the_files_of_the_examples() -> None:
-    assert {name.partition("/")[0] for name, _ in SHOWN} == {"spring-boot", "go", "node", "github-actions"}
+    linked = set(re.findall(r"\.\./examples/([\w-]+)/", PAGE.read_text()))
+    assert linked == {"spring-boot", "go", "node", "github-actions"}
+    assert SHOWN
     for name, text in SHOWN:
         assert text == (EXAMPLES / name).read_text(), name
 

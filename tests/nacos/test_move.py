@@ -1,4 +1,4 @@
-"""The move and the way back with each version of Nacos, by the commands that `docs/reference/moving.md` prints."""
+"""The move and the way back with each version of Nacos, by the commands that the guide to a move prints."""
 
 from __future__ import annotations
 
@@ -34,17 +34,16 @@ if TYPE_CHECKING:
     Expect = Callable[[Callable[[], bool]], None]
     """Lets `--follow` work until a condition holds."""
 
-MANUAL = (Path(__file__).parents[2] / "docs" / "reference" / "moving.md").read_text(encoding="utf-8")
+MANUAL = (Path(__file__).parents[2] / "docs" / "guides" / "move-from-nacos.md").read_text(encoding="utf-8")
 NEW_PASSWORD = "of the new cluster"
 ATTRIBUTES = {"type": "yaml", "appName": "shop", "desc": "订单: all", "configTags": "x"}
 
 pytestmark = pytest.mark.releases("1", "2", "3")
 
 
-def read_section(title: str) -> list[str]:
-    """Return the lines of a section that run `migrate` or set its passwords."""
-    text = MANUAL.partition(f"\n## {title}\n")[2].partition("\n## ")[0]
-    return re.findall(r"^(?:export .* # .*|python -m nacos_core migrate .*)$", text, re.MULTILINE)
+def read_commands() -> list[str]:
+    """Return the commands of the guide that run `migrate` or set its passwords."""
+    return re.findall(r"^\$ (export .* # .*|nacos-core migrate .*)$", MANUAL, re.MULTILINE)
 
 
 class Terminal:
@@ -53,7 +52,7 @@ class Terminal:
     def __init__(self, nacos: Nacos, members: str) -> None:
         self.nacos, self.members = nacos, members
         self.variables: dict[str, str] = {}
-        self._lines = iter(read_section("The move") + read_section("Back to Nacos"))
+        self._lines = iter(read_commands())
 
     def type_next(self, meanwhile: Callable[[Expect], None] | None = None) -> str:
         """Run the next command, which must succeed and refuse nothing. Return its output."""
@@ -62,9 +61,9 @@ class Terminal:
                 password = self.nacos.password if line.endswith("on old") else NEW_PASSWORD
                 self.variables[line.split()[1].partition("=")[0]] = password
         assert ("--follow" in line) == (meanwhile is not None), line
-        line = line.replace("new1:8848,new2:8848,new3:8848", self.members)
+        line = line.replace("$NEW", self.members)
         self.nacos.settle()
-        code, printed = self.run(line.replace("old:8848", self.nacos.url.removeprefix("http://")), meanwhile)
+        code, printed = self.run(line.replace("$OLD", self.nacos.url.removeprefix("http://")), meanwhile)
         assert (code, re.findall("^(?:refused|failed).*", printed, re.MULTILINE)) == (0, []), printed
         return printed
 
@@ -84,7 +83,7 @@ class Terminal:
             redirect_stdout(io.StringIO()) as out,
             redirect_stderr(out),
         ):
-            return cli.main(shlex.split(line)[3:]), out.getvalue()
+            return cli.main(shlex.split(line)[1:]), out.getvalue()
 
 
 class Shell(Terminal):

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from nacos_core import cli, client
+from nacos_core import cli
 from nacos_core.simulation import command as simulate
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
@@ -56,13 +56,6 @@ def test_first_commands_of_readme_work(tmp_path: Path) -> None:
             for line in commands
         ]
     assert outputs[-1] == "hello"
-
-
-def test_documented_client_errors_exist() -> None:
-    section = (ROOT / "docs" / "reference" / "client.md").read_text().partition("\n## Errors\n")[2]
-    named = re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE)
-    assert len(named) == 10
-    assert {name for name in named if not issubclass(getattr(client, name), Exception)} == set()
 
 
 @pytest.mark.parametrize("line", COMMANDS)

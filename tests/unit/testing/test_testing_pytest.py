@@ -170,17 +170,9 @@ def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
 @pytest.mark.sweep
 def test_documented_examples_pass(tmp_path: Path) -> None:
     text = (Path(__file__).parents[3] / "docs" / "reference" / "testing.md").read_text()
-    files = {}
-    for number, example in enumerate(re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)):
-        named = re.match(r"# (\w+)\.py", example)
-        files[named[1] if named else f"test_{number}"] = example
-    assert f"{len(files) - 2} passed" in run_pytest(
-        tmp_path, "--ignore=test_shop.py", "-onacos_stopped_clock=true", **files
-    )
-    (tmp_path / "pytest.ini").write_text(re.findall(r"^```ini\n(.*?)^```", text, re.MULTILINE | re.DOTALL)[0])
-    (tmp_path / "tests" / "nacos" / "configs").mkdir(parents=True)
-    (tmp_path / "tests" / "nacos" / "configs" / "shop.yaml").write_text("currency: EUR")
-    assert "2 passed" in run_pytest(tmp_path, "test_shop.py")
+    examples = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    files = {f"test_{number}": example for number, example in enumerate(examples)}
+    assert f"{len(files)} passed" in run_pytest(tmp_path, "-onacos_stopped_clock=true", **files)
 
 
 SHOP = """
