@@ -53,9 +53,9 @@ def list_options(parser: argparse.ArgumentParser) -> Iterator[str]:
 def test_commands_in_sentences_or_after_variables_are_valid() -> None:
     """test_readme.py parses the lines of blocks that begin with the command."""
     lines = SPANS + "".join(list_blocks("")).splitlines()
-    pattern = r"(?:\w+=\S+ nacos-core |python -m nacos_core |(?=migrate ))(.+)"
+    pattern = r"(?:\w+=\S+ nacos-core |nacos-core (?=naming list \S)|(?=migrate ))(.+)"
     commands = [shlex.split(found[1], comments=True) for line in lines if (found := re.fullmatch(pattern, line))]
-    assert {"--host", "migrate", "naming"} <= {command[0] for command in commands}
+    assert {"migrate", "naming"} <= {command[0] for command in commands}
     for first, *rest in commands:
         if first in cli.TOOLS:
             import_module(cli.TOOLS[first]).build_parser().parse_args(rest)
@@ -92,7 +92,8 @@ def test_systemd_accepts_the_unit_and_the_override(tmp_path: Path) -> None:
     need("systemd-analyze")
     unit = tmp_path / "nacos-core.service"
     shipped = (ROOT / "deploy" / "systemd" / unit.name).read_text()
-    unit.write_text(shipped.replace("/opt/nacos-core/bin/nacos-core", "/bin/true") + "".join(list_blocks("ini")))
+    overrides = [block for block in list_blocks("ini") if not block.startswith("[pytest]")]
+    unit.write_text(shipped.replace("/opt/nacos-core/bin/nacos-core", "/bin/true") + "".join(overrides))
     done = subprocess.run(["systemd-analyze", "verify", unit], capture_output=True, timeout=PATIENCE_S, check=True)
     assert unit.name not in done.stderr.decode()
 

@@ -1,4 +1,4 @@
-"""Parts for other libraries and frameworks (reference/python.md). Each module imports its library only when it is used."""
+"""Parts for other libraries and frameworks (reference/python.md). Each module imports its library on first use."""
 
 from importlib import import_module
 from typing import TYPE_CHECKING
