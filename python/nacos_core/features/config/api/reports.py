@@ -9,6 +9,7 @@ from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.printable import to_line
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.api.queries import CLIENT_KEY
+from nacos_core.features.config.api.reasons import ReasonFilter
 from nacos_core.features.config.reports import BATCH_COUNT_MAX, REASON_CHARACTERS_MAX, ClientReport, Outcome
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.tasks.reports import ReportService
@@ -40,14 +41,16 @@ def report_version(call: Call, asked: ReportVersion) -> bool:
     The member keeps the report for 10 minutes, so repeat it every minute.
     """
     ip, application = _shorten(asked.ip or call.request.client_ip), _shorten(asked.application)
-    outcome = _read_outcome(asked.outcome)
+    outcome, md5 = _read_outcome(asked.outcome), _read_md5(asked.md5)
+    reason = asked.reason if outcome == "rejected" else ""
+    reason = ReasonFilter(call.context, call.request, asked.key[0]).hide(asked.key, md5, reason)
     report = ClientReport(
         f"{ip} {application} {_shorten(asked.name)}",
         ip,
-        _read_md5(asked.md5),
+        md5,
         outcome,
         call.context.log_clock(),
-        _read_reason(outcome, asked.reason),
+        _shorten(reason, REASON_CHARACTERS_MAX),
         application,
     )
     call.context.own(ReportService).add(asked.key, report)
@@ -84,13 +87,15 @@ def report_versions(call: GrpcCall, asked: ReportedVersions) -> None:
     for each in asked.reports:
         key, outcome = (namespace_of(asked.tenant), each.group, each.data_id), _read_outcome(each.outcome)
         check_key(*key)
-        md5, reason = _read_md5(each.md5 or _ABSENT), _read_reason(outcome, each.reason)
+        md5, reason = _read_md5(each.md5 or _ABSENT), each.reason if outcome == "rejected" else ""
         checked.append((key, ClientReport(client, ip, md5, outcome, now_ms, reason, application, True, name)))
     permitted = [(key, report) for key, report in checked if may(context, request, "r", "config", key)]
     if not permitted:
         check(context, request, "r", "config", checked[0][0] if checked else (namespace_of(asked.tenant), ANY, ANY))
+    reasons = ReasonFilter(context, request, namespace_of(asked.tenant))
     for key, report in permitted:
-        context.own(ReportService).add(key, report)
+        reason = _shorten(reasons.hide(key, report.md5, report.reason), REASON_CHARACTERS_MAX)
+        context.own(ReportService).add(key, msgspec.structs.replace(report, reason=reason))
     call.answer(clientName=name)
 
 
@@ -108,11 +113,7 @@ def _read_outcome(text: str) -> Outcome:
     return "applied" if text == "applied" else "rejected"
 
 
-def _read_reason(outcome: Outcome, text: str) -> str:
-    """Return the reason of a rejection. A long one is cut, because a refusal would lose the rejection."""
-    return _shorten(text, REASON_CHARACTERS_MAX) if outcome == "rejected" else ""
-
-
 def _shorten(text: str, characters_max: int = _NAME_CHARACTERS_MAX) -> str:
+    """Return one printable line. A long text is cut, because a refusal would lose the report."""
     line = to_line(text[: characters_max + 1])
     return line if len(line) <= characters_max else f"{line[: characters_max - 1]}…"
