@@ -28,6 +28,7 @@ from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, expla
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls, http_context
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
+from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config.difference import content_name, unified
 
@@ -241,8 +242,13 @@ class Admin:
             raise NotFound(f"there is no event {id} of {data_id}")
         return _parse_event(found)
 
-    async def roll_back(self, data_id: str, id: str, *, group: str = DEFAULT_GROUP, message: str = "") -> str | None:
+    async def roll_back(
+        self, data_id: str, id: str, *, group: str = DEFAULT_GROUP, message: str = "", values: bool = True
+    ) -> str | None:
         """Restore the version before an event, in one command. Return its MD5; None: the configuration was removed.
+
+        Args:
+            values: False also restores a version from before values were extracted, with the passwords of its time.
 
         Raises:
             NotFound: the configuration has no such event.
@@ -252,6 +258,8 @@ class Admin:
         parameters = {"dataId": data_id, "groupName": group, "namespaceId": self._namespace, "nid": id}
         if message:
             parameters["changeMessage"] = message
+        if not values:
+            parameters["values"] = "false"
         try:
             with _report_missing_event(data_id, id):
                 done = await self._send("POST", _ROLLBACK, form=parameters)
@@ -429,8 +437,9 @@ class Admin:
             policy: handling of configurations that already exist: ABORT, SKIP or OVERWRITE.
 
         Raises:
-            OutcomeUnknown: the request was sent but not confirmed.
-            Unreachable, ServerRefused.
+            OutcomeUnknown: the request was sent but not confirmed, or the outcome of some configurations is unknown.
+            ServerRefused: nothing was written, unless its code is 20500. Then its data names the written ones.
+            Unreachable.
         """
         http_timeout = httpx.Timeout(self._timeout.connect, read=CLIENT_TRANSFER_SECONDS)
         body, content_type = _multipart(content)
@@ -605,6 +614,8 @@ def _parse_response(status: int, body: bytes) -> Any:
         raise NotFound(text, code)
     if code in _ACCESS_DENIED:
         raise AccessDenied(text, code)
+    if code == PartlyWritten.code[0] and status == 504:
+        raise OutcomeUnknown(text)
     raise ServerRefused(text, code, data)
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
 import msgspec
 import trio
 
+from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.errors import NacosCoreError
 from nacos_core.server.background import BUSY
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
@@ -55,7 +56,7 @@ class Call(msgspec.Struct, eq=False):
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
-        if isinstance(error, Submitted):  # it has the same form in all versions
+        if isinstance(error, Submitted | PartlyWritten):  # they have the same form in all versions
             self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
         else:
             self._send(self.style.failure(error, self.request.path, self.context.wall_clock()))

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Protocol, TypeVar
 
 import msgspec
 
+from nacos_core.common.partial_writes import explain_stop
 from nacos_core.errors import AlreadyExists, ConfigRefused, InvalidParameter, NacosCoreError, OverQuota
 
 if TYPE_CHECKING:
@@ -113,7 +114,8 @@ async def write(
         explain: returns the message for a configuration that exceeds a quota.
 
     Raises:
-        NacosCoreError: the whole write was refused, or a part failed for another reason than its own configuration.
+        NacosCoreError: the whole write was refused. Nothing was written.
+        PartlyWritten: a part failed for another reason than its own configuration.
     """
     # ABORT must write one by one: nothing after the first failure may be written.
     aborts = policy is Policy.ABORT
@@ -138,12 +140,13 @@ async def write(
                 copied.fail_data.append(Name(name.data_id, name.group, str(explain(result))))
             case ConfigRefused():  # it would remove a protection
                 copied.fail_data.append(Name(name.data_id, name.group, str(result)))
-            case NacosCoreError():
-                raise result
             case _:
                 copied.succ_count += 1
 
     results = await runner.apply_all(map(prepare, taken_from(commands)), 1 if aborts else CONCURRENT_COUNT, is_last)
+    for each in results:
+        if isinstance(each, NacosCoreError) and not isinstance(each, _OF_ONE_CONFIG):
+            raise explain_stop(each, [(f"{it.group}/{it.data_id}",) for it in names], results)
     rest = taken_from(names)
     await runner.for_each(taken_from(results), count)
     await runner.for_each(rest, copied.skip)

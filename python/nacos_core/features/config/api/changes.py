@@ -4,6 +4,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
+from nacos_core.common.partial_writes import explain_stop, is_error
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.bulk_writes import apply_bulk
@@ -23,7 +24,7 @@ from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.server.authorization import config_reader
+from nacos_core.server.authorization import config_reader, may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, CLIENT, CONSOLE, DELETE, POST, PUT, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, optional_text, text
@@ -32,6 +33,7 @@ from nacos_core.server.responses import NOT_FOUND, VALIDATION, RestResult, rest_
 from nacos_core.server.streaming import each_found
 
 if TYPE_CHECKING:
+    from nacos_core._core import ConfigView
     from nacos_core.replication.proposals import Result
 
 _WRITES_AT_ONCE_COUNT: Final = 64
@@ -227,15 +229,18 @@ async def remove_configs_by_ids(call: Call, asked: RemovedConfigs) -> RestResult
     _refuse_gray_removal(call)
     background = call.context.background
     search = await find_by_ids(call, "w", asked.namespace, asked.ids)
-    commands = (
-        RemoveConfig(
-            namespace, group, data_id, source_user=asked.author, source_ip=call.request.client_ip, message=asked.message
-        )
-        for namespace, group, data_id, _ in each_found(search)
-    )
-    for result in await apply_bulk(call, "removal", asked.author, commands, _WRITES_AT_ONCE_COUNT):
+    names: list[tuple[str]] = []
+
+    def build(found: "tuple[str, str, str, ConfigView]") -> RemoveConfig:
+        key = found[:3]
+        names.append(("/".join(key) if may_view(call.context, call.request, key) else f"id {found[3].id}",))
+        return RemoveConfig(*key, source_user=asked.author, source_ip=call.request.client_ip, message=asked.message)
+
+    commands = map(build, each_found(search))
+    results = await apply_bulk(call, "removal", asked.author, commands, _WRITES_AT_ONCE_COUNT, is_error)
+    for result in results:
         if isinstance(result, NacosCoreError):
-            raise result
+            raise explain_stop(result, names, results)
     await background.run_in_thread(search.release)
     return rest_result(True)
 

@@ -1,22 +1,29 @@
 """Preview of an import: which configurations of an archive are new, changed, equal or refused."""
 
+from functools import partial
 from typing import Final, Literal
 
 import msgspec
+import trio
 
-from nacos_core.errors import InvalidParameter
+from nacos_core.errors import CommandRefused, ConfigRefused, InvalidParameter
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
 from nacos_core.features.config.api.hidden import find_known_secrets
+from nacos_core.features.config.commands import PublishConfig, check_fillings
 from nacos_core.features.config.protections import check_protections
+from nacos_core.features.config.tasks.places import PlaceGuard, asks_for_force
+from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
 from nacos_core.server import responses
-from nacos_core.server.authorization import check
+from nacos_core.server.authorization import check, may
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.response_styles import RequestError
 
 _CONTENT_BYTES_MAX: Final = 4 * 1024 * 1024
+_SEARCH_SECONDS: Final = 10.0
+"""Time for finding out which configurations fail the checks of their contents."""
 
 State = Literal["new", "changed", "equal", "refused"]
 
@@ -41,6 +48,8 @@ class ImportPreview(msgspec.Struct, rename="camel"):
     configs: list[ImportedConfig]
     unrecognized: list[str]
     """Files that are not configurations."""
+    refusal: str = ""
+    """Why an import that overwrites would be refused as a whole, and write nothing."""
 
 
 @endpoint(
@@ -72,6 +81,8 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
     found = [ImportedConfig(each.group, each.data_id, "refused", each.why) for each in unpacked.refused]
     rest_bytes = _CONTENT_BYTES_MAX
     compared: list[tuple[ImportedConfig, str, str, str]] = []
+    accepted: list[tuple[ImportedConfig, PublishConfig]] = []
+    refusals: list[str] = []
 
     def add(each: archive.ArchivedConfig) -> None:
         nonlocal rest_bytes
@@ -83,8 +94,13 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
         check_write(call, command)
         key = command.namespace, command.group, command.data_id
         check(call.context, call.request, "r", "config", key)  # "equal" would confirm a guess of the content
-        if lost := check_protections(call.context.hub, msgspec.structs.replace(command, create_only=False)):
+        command = msgspec.structs.replace(command, create_only=False)
+        if lost := check_protections(call.context.hub, command):
             found.append(ImportedConfig(each.group, each.data_id, "refused", str(lost)))
+            return
+        if why := _explain_values(call, command):
+            found.append(ImportedConfig(each.group, each.data_id, "refused", why))
+            refusals.append(why)
             return
         current = configs.get(*key)
         state: State = "new" if current is None else "changed"
@@ -94,6 +110,7 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
         if state == "changed" and rest_bytes > 0:
             shown, rest_bytes = each.content, rest_bytes - len(each.content)
         found.append(ImportedConfig(each.group, each.data_id, state, "", shown))
+        accepted.append((found[-1], command))
         if current is not None and shown is not None:
             compared.append((found[-1], current.text, current.type, command.type))
             rest_bytes -= len(current.content)
@@ -106,4 +123,36 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
             len(old) + len(new), hiding.hide_pair, old, new, type, each.data_id, old_type, known
         )
         each.hidden = None if hidden == (old, new) else hidden
-    return ImportPreview(found, unpacked.unrecognized)
+    refusals.append(await _check_contents(call, accepted))
+    return ImportPreview(found, unpacked.unrecognized, refusals[0])
+
+
+def _explain_values(call: Call, command: PublishConfig) -> str:
+    """Return why a publication is refused for its references, or for lacking them; empty if it is not."""
+    context, request = call.context, call.request
+    try:
+        if secret := next(find_forbidden(context.state, command, partial(may, context, request))):
+            return f"user {explain_forbidden(request.user, secret)}"
+        check_fillings([command], context.state)
+    except CommandRefused as error:
+        return str(error)
+    return ""
+
+
+async def _check_contents(call: Call, accepted: list[tuple[ImportedConfig, PublishConfig]]) -> str:
+    """Return the refusal that the import would get for masks, syntax, schemas or places, and mark its causes."""
+
+    async def find_refusal(commands: list[PublishConfig]) -> str:
+        try:
+            await call.context.writes.check(commands)
+            await call.context.own(PlaceGuard).inspect(commands, is_forced=asks_for_force(call.request))
+        except (ConfigRefused, CommandRefused) as error:
+            return str(error)
+        return ""
+
+    if refusal := await find_refusal([command for _, command in accepted]):
+        with trio.move_on_after(_SEARCH_SECONDS):
+            for shown, command in accepted:
+                if why := await find_refusal([command]):
+                    shown.state, shown.reason = "refused", why
+    return refusal

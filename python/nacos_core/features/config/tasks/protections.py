@@ -2,8 +2,8 @@
 
 from typing import TYPE_CHECKING
 
-from nacos_core.errors import ConfigRefused
-from nacos_core.features.config.commands import find_config_edits
+from nacos_core.errors import CommandRefused, ConfigRefused
+from nacos_core.features.config.commands import ConfigEdit, check_fillings, find_config_edits
 from nacos_core.features.config.protections import check_protections
 
 if TYPE_CHECKING:
@@ -29,7 +29,12 @@ class Protections:
         return True
 
     async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
-        """Leave out the parts of a bulk write that would remove a protection."""
+        """Leave out the parts of a bulk write that would remove a protection.
+
+        Raises:
+            CommandRefused: a part cannot be filled in, or would replace a template. The log would refuse it only after
+                other parts were written.
+        """
         await self._background.for_each(writes, self._mark)
 
     def _mark(self, write: "Write") -> None:
@@ -37,3 +42,9 @@ class Protections:
             self.check(write)
         except ConfigRefused as error:
             write.refusal = error.with_traceback(None)
+            return
+        if isinstance(write.command, ConfigEdit):  # an apply is one command, and checks its own edits
+            try:
+                check_fillings([write.command], self._state)
+            except CommandRefused as error:
+                raise CommandRefused(f"{error}. Nothing was written") from None

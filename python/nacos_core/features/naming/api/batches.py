@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.common.partial_writes import explain_stop, is_error
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming.api.instances import build_update, find_registered, read_instances
 from nacos_core.features.naming.api.parameters import (
@@ -129,6 +130,7 @@ async def change_selected(call: Call, asked: Selected) -> str:
     if not 0 < len(asked.instances) <= SELECTED_COUNT_MAX:
         raise RequestError(400, VALIDATION, f"Param 'instances' must list 1 to {SELECTED_COUNT_MAX} instances.")
     commands: list[ChangeMetadata | DeregisterPersistent] = []
+    addresses: list[str] = []
 
     def add(listed: _ListedInstance) -> None:
         name = InstanceName(listed.ip, listed.port, listed.cluster_name or DEFAULT_CLUSTER)
@@ -139,16 +141,20 @@ async def change_selected(call: Call, asked: Selected) -> str:
         else:
             change = build_update(call, name, own, asked.operation == "enable", None, None)
             commands.append(ChangeMetadata(*asked.service, encode_change(change, VALIDATION)))
+        addresses.extend([f"{name.cluster_name}/{name.ip}:{name.port}"] * (len(commands) - len(addresses)))
 
     await call.context.background.for_each(asked.instances, add)
     context, by = call.context, read_operator(call)
     joined: Sequence[Command] = commands
+    names = [[each] for each in addresses]
     if context.state[VersionState].allows(ChangeInstances.min_version, context.cluster.founding_version):
         starts = range(0, len(commands), EDITS_COUNT_MAX)
         joined = [ChangeInstances(*by, commands[start : start + EDITS_COUNT_MAX]) for start in starts]
-    for result in await context.writes.apply_all(joined, call.request, _WRITES_AT_ONCE_COUNT):
+        names = [addresses[start : start + EDITS_COUNT_MAX] for start in starts]
+    results = await context.writes.apply_all(joined, call.request, _WRITES_AT_ONCE_COUNT, is_error)
+    for result in results:
         if isinstance(result, NacosCoreError):
-            raise result
+            raise explain_stop(result, names, results)
     return "ok"
 
 
