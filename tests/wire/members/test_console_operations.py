@@ -59,6 +59,7 @@ def test_namespaces_have_the_number_of_their_resources(node: NodeThread) -> None
         "isCreated": True,
         "configs": 1,
         "services": 1,
+        "values": 0,
     }
     assert (found[used]["isCreated"], found[used]["services"]) == (False, 1)
     assert found["public"]["isCreated"] is False

@@ -229,3 +229,15 @@ def test_secret_appears_in_no_view_for_people(team, server):
     ] == []
     found = admin.do("GET", f"{CONFIG}/list", namespaceId="prod", configDetail="second-secret", pageNo=1, pageSize=9)
     assert [each["dataId"] for each in found["pageItems"]] == ["copied.yaml"]
+
+
+def test_value_for_an_unknown_namespace_gets_a_warning(admin):
+    warning, typo = "there is no namespace prdo", {"namespaceId": "prdo"}
+    for fields in ({"dryRun": "true"}, {}, OPEN):
+        assert warning in set_value(admin, "a", str(fields), **typo, **fields).text
+    body = {"values": [{"name": "b", "revision": 0, "value": "1"} | typo]}
+    assert warning in done(admin.ask("POST", APPLY, json.dumps(body).encode()))["warnings"][0]
+    usage = admin.do("GET", "/nacos/v3/console/core/namespace/usage")["namespaces"]
+    assert [(each["namespace"], each["values"]) for each in usage] == [("public", 0), ("prod", 1), ("prdo", 2)]
+    done(admin.publish("a: 1", namespaceId="used"))
+    assert not any("warnings" in done(set_value(admin, "c", "1", namespaceId=it)) for it in ("prod", "public", "used"))

@@ -23,6 +23,7 @@ from nacos_core.features.config.change_sets import (
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder, records_folders
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.config.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.namespaces.rules import check_id
 from nacos_core.features.values.state import Values
 from nacos_core.server.authorization import ANY, REFUSED, check, check_administrator, config_reader, may, may_view
@@ -118,6 +119,8 @@ class ApplySummary(msgspec.Struct, rename="camel"):
     undone_by: int | None
     """The apply that has taken this one back."""
     values_count: int
+    warnings: list[str] = []
+    """Only in the response to the apply: namespaces of its values that do not exist."""
 
 
 class ApplyDetails(msgspec.Struct, rename="camel"):
@@ -339,7 +342,9 @@ async def apply_checked(call: Call, command: ApplyChanges) -> ApplySummary:
         )
     assert isinstance(result, int), "the outcome is the id of the record"
     record = _find(call, result) or Applied(result, context.wall_clock(), command.source_user, command.message, [])
-    return (await _describe(call, record)).summary
+    summary = (await _describe(call, record)).summary
+    summary.warnings = warn_of_namespaces(context.state, command)
+    return summary
 
 
 async def _refuse_conflicts(call: Call, command: ApplyChanges) -> None:

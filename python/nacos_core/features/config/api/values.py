@@ -16,6 +16,7 @@ from nacos_core.features.config.api.value_changes import WantedValue, build_chan
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.releases import find_unchanged
 from nacos_core.features.config.tasks.places import PlaceGuard, asks_for_force
+from nacos_core.features.config.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
@@ -96,7 +97,7 @@ class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
     users: list[ValueUser]
     users_count: int
     warnings: list[str] = []
-    """Places at which some applications would read another text."""
+    """Places at which some applications would read another text, and a namespace that does not exist."""
 
 
 def _read_namespace(call: Call, text: str | None) -> str:
@@ -250,6 +251,7 @@ async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> Chan
     command = await prepare_apply(call, ApplyWithValues([], asked.message, asked.author, values=[change]))
     users, users_count = await _find_users(call, change.reference)
     warnings = await call.context.own(PlaceGuard).inspect([command], is_forced=asks_for_force(call.request))
+    warnings += warn_of_namespaces(call.context.state, command)
     if asked.is_dry_run:
         await call.context.writes.check([command])
         return ChangedValue(None, users, users_count, warnings)

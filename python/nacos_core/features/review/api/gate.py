@@ -18,6 +18,7 @@ from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.commands import ConfigEdit, Refill
 from nacos_core.features.config.rules import read_message
+from nacos_core.features.config.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
@@ -193,7 +194,8 @@ class ReviewGate:
             news = f"is scheduled; `nacos-core review withdraw {saved}` cancels it"
         else:
             news = f"waits for a second person: nacos-core review show {saved}"
-        return Submitted(saved, stage, f"request {saved} {news}{self._warn_of_releases(saved)}")
+        warnings = "".join(f" ({text})" for each in changes for text in warn_of_namespaces(context.state, each))
+        return Submitted(saved, stage, f"request {saved} {news}{self._warn_of_releases(saved)}{warnings}")
 
     def _warn_of_releases(self, id: int) -> str:
         saved = self._context.state[Reviews].get(id)
