@@ -54,6 +54,21 @@ def test_secret_that_spring_would_resolve_gets_a_warning(nacos: Commands, text: 
     assert (printed.code, "Spring" in printed.err, read(nacos)["word"]) == (0, warns, text.decode())
 
 
+def test_mistyped_namespace_gets_a_warning(nacos: Commands) -> None:
+    printed = nacos.run("value", "set", "db.password", "--secret", "--namespace", "prdo", stdin=b"new-secret")
+    assert (printed.code, "there is no namespace prdo" in printed.err) == (0, True)
+
+
+def test_rollback_ends_a_template_only_with_no_values(nacos: Commands) -> None:
+    nacos.ok("config", "set", "b.yaml", "word: retired")
+    nacos.ok("config", "set", "b.yaml", "--values", TEMPLATE)
+    event = str(nacos.run("config", "history", "b.yaml", "--json").json()[0]["id"])
+    printed = nacos.run("config", "rollback", "b.yaml", event)
+    assert (printed.code, "--no-values" in printed.err, read(nacos, "b.yaml")["word"]) == (1, True, SECRET)
+    nacos.ok("config", "rollback", "b.yaml", event, "--no-values")
+    assert read(nacos, "b.yaml") == {"word": "retired"}
+
+
 def test_first_values_and_template_reach_a_client(nacos: Commands) -> None:
     nacos.ok("value", "set", "db.host", "10.0.0.5", "--namespace", "prod")
     nacos.ok("value", "set", "db.password", "--secret", "--namespace", "prod", stdin=b'a": #\\\n')

@@ -98,6 +98,8 @@ def build_parser() -> Parser:
     history.add_argument("--count", type=int, default=100, help="maximum number of events (%(default)s)")
     rollback = command("rollback", "publish the version that `get --event` prints", "data_id")
     rollback.add_argument("event", metavar="EVENT", type=_event_number)
+    help = "also restore a version from before values were extracted, with the passwords of its time"
+    rollback.add_argument("--no-values", dest="values", action="store_false", help=help)
     compares = (
         "compare the version before an event (for the event that created the configuration: the first version) "
         "with another version or the current content"
@@ -382,7 +384,9 @@ async def _history(args: argparse.Namespace) -> int:
 
 async def _roll_back(args: argparse.Namespace) -> int:
     async with administer(args, args.namespace) as admin:
-        md5 = await admin.roll_back(args.data_id, args.event, group=args.group, message=args.message)
+        md5 = await admin.roll_back(
+            args.data_id, args.event, group=args.group, message=args.message, values=args.values
+        )
         await gray.warn_of_releases(admin, args, "config rollback")
     if args.json:
         print_json({"md5": md5})

@@ -17,7 +17,7 @@ from nacos_core.server.authorization import ANY, check, may
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
 from nacos_core.server.numbers import PAGE_NO, PAGE_SIZE, integer
-from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag
+from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, optional_flag
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import Page, page
 from nacos_core.server.streaming import Parts
@@ -156,6 +156,9 @@ async def list_configs_of_namespace(call: Call, asked: ConfigsOfNamespace) -> De
 class RollBack(OneEvent):
     author: str | None = AUTHOR
     message: str = MESSAGE
+    keeps_values: bool | None = optional_flag(
+        "values", "False restores also a version from before values were extracted, with the passwords of its time."
+    )
 
 
 @endpoint(
@@ -164,14 +167,21 @@ class RollBack(OneEvent):
     response=dict[str, str],
     statuses=(403, 404),
 )
-def roll_back(call: Call, asked: RollBack) -> Deferred:
+async def roll_back(call: Call, asked: RollBack) -> Deferred:
     """Restore the content and the attributes that an event shows, and return the MD5.
 
     An event shows the version before it; the event that created the configuration shows its first version.
     """
+    await call.context.writes.confirm()  # another member may have answered the extraction
     event = require_event(call, asked.key, asked.id)
     if event.gray is not None:
         raise RequestError(400, responses.VALIDATION, _OF_GRAY)
+    if asked.keeps_values is not False:
+        from nacos_core.features.config.extractions import find_suspect  # its patterns would delay the start
+
+        may_read = may(call.context, call.request, "r", "config", asked.key)
+        if suspect := find_suspect(call.context.state, event, may_read=may_read):
+            await call.compute(len(event.config.content), suspect.check)
 
     def explain(error: NacosCoreError) -> Exception:
         if type(error) is CommandRefused:  # the event was removed from the history since it was found above

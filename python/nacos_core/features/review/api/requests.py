@@ -8,7 +8,9 @@ import msgspec
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
 from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
+from nacos_core.features.config.extractions import find_suspect
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.review.api import differences
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
@@ -176,6 +178,7 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
         commands = context.state[Reviews].decode(request)
         await check_references(context, call.request, commands)
         await context.writes.check(commands)
+        await _check_rollbacks(call, request, commands)
     is_draft = request.stage == "draft" if asked.is_draft is None else asked.is_draft
     message = read_message(asked.message)
     command = ReviseRequest(
@@ -191,6 +194,16 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
         raise RequestError(409, CONFLICT, f"{why}: renew it")
     draft = msgspec.structs.replace(command, at_ms=at_ms, is_draft=True)
     return _propose(call, request, ScheduleRequest(draft, find_exempt_namespaces(context, user)))
+
+
+async def _check_rollbacks(call: Call, request: Request, commands: "list[Command]") -> None:
+    """Raise ``ConfigRefused`` for a rollback that would undo an extraction of values, which may be newer than it."""
+    state = call.context.state
+    for each in commands:
+        event = state.hub.configs.history_event(each.event_id) if isinstance(each, RollbackConfig) else None
+        if event is not None and (suspect := find_suspect(state, event, may_read=True)):
+            remedy = f"repeat the rollback with --no-values --request {request.id}"
+            await call.compute(len(event.config.content), suspect.check, remedy)
 
 
 class Approval(Parameters):
