@@ -61,6 +61,8 @@ NEWER_COMMANDS = {
         "config.apply.folder config.confirm"
     ),
     "correcting the [time of the cluster](failures.md#clocks)": "time.shift",
+    "one id for each [change](changes.md), and imports, clones and bulk removals as one change": "change.part",
+    "a [rollout](rollouts.md) of several configurations or of values": "rollout.start.change",
     "scheduling a change without a [review](review.md). Until then a changed value does not outdate a request": (
         "review.schedule review.due.checked"
     ),

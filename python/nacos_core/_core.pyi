@@ -15,6 +15,7 @@ __all__ = [
     "DELETE_TIMEOUT_MS_DEFAULT",
     "DISTRO_NODES_COUNT",
     "FAILURE_FIELDS",
+    "GRAYS_PER_CONFIG_COUNT_MAX",
     "HISTORY_EVENTS_PER_KEY_MAX",
     "HISTORY_KEEP_COUNT",
     "INPUT_BYTES_MAX",
@@ -92,6 +93,7 @@ __all__ = [
 ]
 
 __version__: str
+GRAYS_PER_CONFIG_COUNT_MAX: int
 HISTORY_KEEP_COUNT: int
 """Number of history events kept per existing configuration, regardless of age."""
 HISTORY_EVENTS_PER_KEY_MAX: int
@@ -1186,6 +1188,8 @@ class Configs:
 
         Raise ValueError if the rule is invalid.
         """
+    def move_gray(self, key: tuple[str, str, str], name: str, kind: str, rule: str) -> bool:
+        """Give a gray release another rule, without an event. Return False if it does not exist."""
     def remove_gray(
         self,
         namespace: str,
@@ -1257,6 +1261,8 @@ class Configs:
         """Return the number of events of a config, and up to `count` of them after the first `skip_count`, the newest
         first.
         """
+    def reserve_id(self) -> int:
+        """Return an id that no event will get. Changes and events are numbered together."""
     def annotate(self, after_id: int, message: str) -> None:
         """Attach a message to the events after the event `after_id`."""
     def history_event(self, id: int) -> HistoryEvent | None: ...
@@ -1266,8 +1272,8 @@ class Configs:
         """Return the event of a config before the event `id`. The id of the config itself returns the latest event."""
     @property
     def last_event_id(self) -> int:
-        """Id of the newest event ever recorded; 0 if there was none. The id of a config is the id of the event that
-        created it.
+        """The newest id that an event has got, or that was reserved; 0 if there is none. The id of a config is the id
+        of the event that created it.
         """
     def history_size(self) -> tuple[int, int]:
         """Return the number of events, and their estimated memory in addition to the configs."""

@@ -3,9 +3,10 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.change_sets import Applies, ApplyChanges, Change, add_values, build_undo, revision_of
-from nacos_core.features.values.changes import ValueChange
+from nacos_core.features.config.change_sets import ApplyChanges, Change, add_values, build_reversals, revision_of
+from nacos_core.features.values.changes import ValueChange, build_reversal
 from nacos_core.features.values.state import Values
 from support.sample_commands import Log
 
@@ -59,9 +60,12 @@ def build(state, step):
         case "rollback", key if events := configs.history(*key, 0, 1)[1]:
             return config.RollbackConfig(*key, events[0].id)
         case "undo", _:
-            record = state[Applies].records[-1]
-            undone = [each.build_undo(state[Values], record.id) for each in state[Applies].values.get(record.id, ())]
-            return add_values(build_undo(state.hub, record, "", None, None), undone)
+            log = state[ChangeLog]
+            record = log.find(f"apply-{(number := log.last_number('apply'))}")
+            undone = [build_reversal(state[Values], log, each, number) for each in record.values]
+            return add_values(
+                ApplyChanges(build_reversals(state.hub, record.configs, None, None), undoes=number), undone
+            )
         case _, key:
             return config.DescribeConfig(*key, "text", None)
 

@@ -10,7 +10,8 @@ import pytest
 import trio
 from msgspec.structs import replace
 
-from nacos_core.features.config.change_sets import Applies, ApplyChanges
+from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.review import commands as review
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts import commands as rollouts
@@ -106,7 +107,7 @@ def skip_the_removals_of_an_apply(patch: pytest.MonkeyPatch) -> None:
 
 
 def acknowledge_refused_applies(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, ApplyChanges.apply, "return refusal", "return state[Applies].add(now_ms, self, [])")
+    rewrite(patch, ApplyChanges.apply, "return refusal", 'return state[ChangeLog].take_number("apply")')
 
 
 def refuse_after_applying(patch: pytest.MonkeyPatch) -> None:
@@ -120,7 +121,7 @@ def refuse_after_applying(patch: pytest.MonkeyPatch) -> None:
 
 
 def applies_missing_in_snapshots(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Applies, "restore", lambda self, saved: None)
+    patch.setattr(ChangeLog, "restore", lambda self, saved: None)
 
 
 # --- rollouts ---------------------------------------------------------------------------------------------------------

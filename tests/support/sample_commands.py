@@ -8,11 +8,11 @@ from nacos_core import _core
 from nacos_core.features.accounts import commands as accounts
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, Version
-from nacos_core.features.changes.commands import UndoChange
+from nacos_core.features.change_log.commands import NoteBulkWrite, PartOf
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.bulk_writes import NoteBulkWrite
-from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, Change, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, Change, UndoChange, revision_of
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder
 from nacos_core.features.locks import commands as locks
 from nacos_core.features.locks.model import Claimant, Link
@@ -92,7 +92,9 @@ def tell_story(state: StateMachine) -> Iterator[Command]:
     yield naming.DeregisterPersistent(*SERVICE, INSTANCE)
     yield naming.RegisterPersistent(*SERVICE, INSTANCE)
     yield instance_log.ChangeInstances("ann", "", [naming.DeregisterPersistent(*SERVICE, INSTANCE)])
-    yield instance_log.RestoreInstances("bob", "", 1, SERVICE, state[instance_log.InstanceLog].records[0].edits)
+    yield instance_log.RestoreInstances(
+        "bob", "", 1, SERVICE, instance_log.read_edits(state[ChangeLog].find("instance-1").instances)
+    )
     yield instance_log.NoteRemoval("ann", "", SERVICE, InstanceName("10.0.0.2", 80, "DEFAULT"))
     yield naming.SetSwitch("clientBeatInterval", "6000")
     yield ShiftTime(1)
@@ -115,6 +117,7 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield config.RemoveConfig(*key)
     yield NoteBulkWrite("removal", "ann", "", [(configs.last_event_id, configs.last_event_id)])
     yield UndoChange([Change(publish("undone"), "")], change_id="bulk-1")
+    yield PartOf(publish("imported"), "action-1", "import", "ann")
     yield config.TrimHistory(2**40, 0, 0, 100)
     yield config.SetQuotaDefaults(True, 1000, 100, 1000)
     yield config.SetConfigQuota("dev", "G", 50, None)
@@ -187,6 +190,11 @@ def _rollouts(state: StateMachine) -> Iterator[Command]:
     yield rollouts.StartCheckedRollout(release("c", b"checked"), [100], 1, 0, checks)
     yield rollouts.DecideWithEvidence(rollouts.NoteRollout(*survey()), Evidence(checks, clients_count=1))
     yield rollouts.AbortRollout(key, 0, "ann")
+    edits = [Change(publish("c", b"3"), revision_of(state.hub.configs.get(*key))), Change(publish("staged"), "")]
+    changes = ApplyWithValues(edits, values=[ValueChange("dev", "token", "t0ken", True, (), 0)])
+    yield rollouts.StartChangeRollout(changes, [100], 1, 0, Checks(), "why")
+    yield rollouts.BeginRound(*survey(), step=1, threshold=10_000, baseline=Baseline())
+    yield rollouts.EndRollout(*survey(), ending="finished", reason="all are healthy")
 
 
 def _reviews(state: StateMachine) -> Iterator[Command]:

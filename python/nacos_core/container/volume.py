@@ -51,9 +51,7 @@ def check_replaces_database(data: Path, database: list[str]) -> str:
     )
     remedy = f"Mount a named volume there: `volumes: [nacos:{data}]` in a compose file, or `-v nacos:{data}`"
     if (data / IDENTITY_FILE).exists():
-        return (
-            f"{problem}. {remedy}. Save a backup first, and restore it into that volume (docs/guides/containers.md)"
-        )
+        return f"{problem}. {remedy}. Save a backup first, and restore it into that volume (docs/guides/containers.md)"
     raise SettingsError(f"{problem}. {remedy}. If the data may be lost, remove these settings")
 
 

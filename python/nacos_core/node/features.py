@@ -9,6 +9,7 @@ from nacos_core.features.accounts import feature as accounts
 from nacos_core.features.ai import feature as ai
 from nacos_core.features.audit import feature as audit
 from nacos_core.features.backup import feature as backup
+from nacos_core.features.change_log import feature as change_log
 from nacos_core.features.changes import feature as changes
 from nacos_core.features.clocks import feature as clocks
 from nacos_core.features.config import feature as config
@@ -39,6 +40,7 @@ FEATURES: Final = (
     replicas.FEATURE,
     memory.FEATURE,
     clocks.FEATURE,
+    change_log.FEATURE,
     namespaces.FEATURE,
     naming.FEATURE,
     values.FEATURE,

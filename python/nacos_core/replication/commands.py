@@ -86,6 +86,9 @@ class Command(msgspec.Struct, frozen=True, array_like=True, tag_field="command",
     """The first version that knows this command. A new command sets it to the present number of ``versions.VERSION``,
     and gets a row in docs/scripts/tables.py."""
 
+    best_version: ClassVar[int] = 0
+    """A later version that does more with this command. The command uses it if that needs no step of the operator."""
+
     need: ClassVar[Literal["room", "reserve", "nothing"]] = "room"
     """Its need of the memory for stored data (docs/reference/limits.md). Commands that keep applications and accounts
     working may use the reserve. Removals and upkeep of a bounded size need nothing."""

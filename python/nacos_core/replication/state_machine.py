@@ -60,6 +60,17 @@ class Interceptor(Protocol):
         """Refuse a command, or pass it to ``StateMachine.apply_command``."""
 
 
+@runtime_checkable
+class EntryObserver(Protocol):
+    """A part of the state that sees where each entry begins and ends, except the publications that the core applies."""
+
+    def begin_entry(self) -> None:
+        """Prepare for the command of an entry."""
+
+    def end_entry(self, now_ms: int) -> None:
+        """Conclude an entry, which was applied or refused."""
+
+
 class StateMachine:
     """The replicated state. ``state[Locks]`` returns the part of this class.
 
@@ -67,7 +78,7 @@ class StateMachine:
 
     Args:
         parts: create the parts. Those that are a ``snapshot.Stored`` are saved in snapshots. One may be an
-            ``Interceptor``.
+            ``Interceptor``, and any an ``EntryObserver``.
         fatal_entries: None: no entry has stopped this node, and none is remembered.
     """
 
@@ -106,6 +117,7 @@ class StateMachine:
         if len(interceptors) > 1:
             raise TypeError("only one part of the state can intercept commands")
         self._interceptor = interceptors[0] if interceptors else None
+        self._observers = [each for each in self._parts.values() if isinstance(each, EntryObserver)]
 
     def __getitem__(self, kind: type[AnyPart]) -> AnyPart:
         return cast("AnyPart", self._parts[kind])
@@ -165,7 +177,12 @@ class StateMachine:
         try:
             command = self.decode_command(encoded)
             apply = self.apply_command if self._interceptor is None else self._interceptor.intercept
-            outcome = apply(command, index, self._time.date(stamped_ms))
+            now_ms = self._time.date(stamped_ms)
+            for observer in self._observers:
+                observer.begin_entry()
+            outcome = apply(command, index, now_ms)
+            for observer in self._observers:
+                observer.end_entry(now_ms)
             if not versions.needed and not command.was_refused(outcome):
                 versions.note_change(command.needed_version())
         except ApplyFailed:

@@ -90,6 +90,10 @@ class Background:
 
         await self.run_in_slices(piece)
 
+    async def run_steps(self, steps: Iterable[object]) -> None:
+        """Run a generator to its end, in slices."""
+        await self.for_each(steps, lambda _: None)
+
     async def run_in_thread(self, call: Callable[[*Arguments], Returned], *arguments: *Arguments) -> Returned:
         """Run a slow function in a worker thread. It must not access the node."""
         async with self._threads:

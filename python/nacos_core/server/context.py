@@ -112,6 +112,12 @@ class Context(msgspec.Struct, kw_only=True):
     auditor: Auditor | None = None
     objects: dict[type, object] = {}
     """The objects that features keep for their handlers, by class."""
+    actions_count: int = 0
+
+    def name_action(self) -> str:
+        """Return a name for the writes of one action that no other action of this cluster has."""
+        self.actions_count += 1
+        return f"action-{self.cluster.node_id}-{self.wall_clock()}-{self.actions_count}"
 
     def own(self, kind: type[T]) -> T:
         """Return the object of this class that the caller's feature keeps (``Host.keep``)."""

@@ -18,9 +18,9 @@ class Submitted(NacosCoreError, Coded):
     status = 202
     code = (20202, "submitted for review")
 
-    def __init__(self, id: int, state: str, text: str) -> None:
+    def __init__(self, id: int, state: str, change_id: str, text: str) -> None:
         super().__init__(text)
-        self.data = {"id": id, "state": state}
+        self.data = {"id": id, "state": state, "changeId": change_id}
 
 
 def wants_review(request: HttpRequest | GrpcRequest) -> bool:

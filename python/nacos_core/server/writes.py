@@ -25,6 +25,7 @@ from nacos_core.replication.versions import unwrap_entry
 
 if TYPE_CHECKING:
     from nacos_core.server.background import Background
+    from nacos_core.server.plans import RolloutPlan
 
 Request: TypeAlias = HttpRequest | GrpcRequest
 
@@ -41,6 +42,8 @@ STAGES: Final[Mapping[str, Sequence[Origin]]] = {
     # Refuses references to secrets without the right to them, masks that would replace stored secrets, and texts that
     # their places in templates cannot carry. It comes first, because review may keep the write.
     "secrets": ("request", "client", "embedded"),
+    # Turns an apply that has a plan into the start of its rollout.
+    "steps": ("request",),
     # Lets a change of a protected namespace pass, refuses it, or stores it for review. A write of another origin gets
     # no permit, so the state refuses it when it is applied.
     "review": ("request", "consequence"),
@@ -65,6 +68,7 @@ STAGES: Final[Mapping[str, Sequence[Origin]]] = {
 }
 """The stages in their order, each with the origins whose writes pass it."""
 
+Label: TypeAlias = Callable[[Command], Command]
 Handle: TypeAlias = Callable[["Write"], bool]
 CheckAll: TypeAlias = Callable[[Request | None, Sequence["Write"]], Awaitable[None]]
 
@@ -118,6 +122,10 @@ class Write(msgspec.Struct, eq=False):
     """Why this part of a bulk write is left out."""
     is_forced: bool = False
     """Stands for the parameter ``force`` if it has no request."""
+    plan: "RolloutPlan | None" = None
+    """The steps in which it is to reach the clients."""
+    label: Label | None = None
+    """Wraps the command for the log, so that it names the change that it belongs to."""
 
     def proceed(self) -> None:
         """Pass the remaining steps, until one refuses or holds this write. The log is a step that holds it."""
@@ -239,16 +247,20 @@ class Writes:
         request: Request,
         at_once_count: int,
         is_last: Callable[[Result], bool] = lambda result: False,
+        *,
+        plan: "RolloutPlan | None" = None,
+        label: Label | None = None,
     ) -> list[Result]:
         """Check all commands of a request, then apply up to ``at_once_count`` at a time, and return their results.
 
         Args:
             is_last: returns True for a result after which no further command is started. Those have no result.
+            plan, label: as in ``Write``.
 
         Raises:
             NacosCoreError: a step has refused them all, or stored them for review. None was applied.
         """
-        waiting = await self._check_all(commands, "request", request)
+        waiting = await self._check_all(commands, "request", request, plan, label)
         waiting.reverse()  # each write is freed once it is made: freeing all at once would block other tasks
         results: list[Result] = []
         has_ended = False
@@ -266,18 +278,25 @@ class Writes:
                 nursery.start_soon(apply_some)
         return results
 
-    async def check(self, commands: Iterable[Command]) -> None:
+    async def check(self, commands: Iterable[Command], request: Request | None = None) -> None:
         """Raise the error with which a bulk write of these commands would be refused, apart from their review."""
-        for write in await self._check_all(commands, "client", None):
+        for write in await self._check_all(commands, "client", request):
             if write.refusal is not None:
                 raise write.refusal
 
-    async def _check_all(self, commands: Iterable[Command], origin: Origin, request: Request | None) -> list[Write]:
+    async def _check_all(
+        self,
+        commands: Iterable[Command],
+        origin: Origin,
+        request: Request | None,
+        plan: "RolloutPlan | None" = None,
+        label: Label | None = None,
+    ) -> list[Write]:
         writes: list[Write] = []
         later = self._after_bulk_checks[origin]
 
         def add(command: Command) -> None:
-            writes.append(Write(command, origin, request, _ignore, iter(later)))
+            writes.append(Write(command, origin, request, _ignore, iter(later), plan=plan, label=label))
 
         await self._background.for_each(commands, add)
         for check_all in self._bulk_checks[origin]:

@@ -432,6 +432,10 @@ impl Configs {
         self.lock().configs().last_event_id()
     }
 
+    fn reserve_id(&self) -> u64 {
+        self.lock().configs_mut().reserve_id()
+    }
+
     fn annotate(&self, after_id: u64, message: &str) {
         self.lock().configs_mut().annotate(after_id, message);
     }

@@ -140,6 +140,11 @@ impl Configs {
         Ok(outcome(published))
     }
 
+    fn move_gray(&self, key: (String, String, String), name: &str, kind: &str, rule: &str) -> PyResult<bool> {
+        let rule = self::rule(kind, rule)?;
+        Ok(self.lock().configs_mut().move_gray((&key.0, &key.1, &key.2), name, rule))
+    }
+
     #[pyo3(signature = (namespace, group, data_id, name, *, now_ms, source_user = None, source_ip = None))]
     #[expect(clippy::too_many_arguments, reason = "the release, and user, ip and time of the change")]
     fn remove_gray(

@@ -28,17 +28,15 @@ if TYPE_CHECKING:
 COMMANDS = {each for feature in FEATURES for each in feature.commands}
 PIECES = {
     "service": "persistent_instances service_metadata",
-    "apply": "applies applied_values undone_changes",
-    "bulk write": "bulk_writes",
-    "instance log": "instance_records",
+    "record": "applies applied_values undone_changes bulk_writes instance_records",
     "folder": "folder_marks",
-    "value": "values",
+    "value": "values tried_secrets",
     "history": "history_setbacks",
     "quota": "quotas quota_defaults",
     "switch": "switches",
     "user": "administrator",
     "lock": "locks claimed_locks lock_waiters",
-    "rollout": "rollouts ended_rollouts rollout_evidence",
+    "rollout": "rollouts ended_rollouts rollout_evidence staged_changes",
     "protection": "protections protected_registries",
     "request": "review_requests last_review_id",
     "token": "token_creators",
@@ -66,7 +64,8 @@ def observe(state: StateMachine) -> dict[ResourceKey, object]:
         found[ResourceKey(CONFIGURATION, event.namespace, event.group, event.data_id)] = event.id
     for key in [each for each in found if each.kind == CONFIGURATION]:  # a changed value leaves no event
         served = configs.served(key.namespace, key.group, key.name)
-        found[key] = found[key], served and served.md5
+        rules = [each.rule for each in configs.grays(key.namespace, key.group, key.name)]  # nor does a step
+        found[key] = found[key], served and served.md5, rules
     return found
 
 
@@ -88,7 +87,7 @@ def check_story() -> set[type[Command]]:
         for changed in find_changes(before, observe(log.state)):
             if changed.kind in (CONFIGURATION, AI_RESOURCE, NAMESPACE):
                 assert changed in declared, f"{command} does not declare {changed}"
-            else:
+            elif changed.kind != "record":  # any command may leave a record of its change
                 assert changed.kind in {each.kind for each in declared}, f"{command} does not declare {changed}"
             effective.add(type(command))
     return effective

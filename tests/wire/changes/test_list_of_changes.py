@@ -6,8 +6,8 @@ import json
 
 import pytest
 
+from nacos_core.features.change_log import state as change_log
 from nacos_core.features.changes.api import changes as endpoints
-from nacos_core.features.config import change_sets
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.server.writes import Writes
 from support.changes import (
@@ -19,6 +19,7 @@ from support.changes import (
     import_configs,
     list_changes,
     show_change,
+    undo,
 )
 from support.reviews import CONFIG, KEY, REQUEST, id_of
 from support.values import done, publish_template, refusal, set_value
@@ -122,18 +123,18 @@ def test_scan_skips_the_events_of_a_large_import(admin, monkeypatch):
 def test_publications_between_the_parts_of_an_import_stay_their_own(team, monkeypatch):
     apply_all = Writes.apply_all
 
-    async def interleave(self, commands, request, *more):
+    async def interleave(self, commands, request, *more, **named):
         results = []
         for command in commands:
-            results += await apply_all(self, [command], request, *more)
+            results += await apply_all(self, [command], request, *more, **named)
             await self.proposer("node").apply(PublishConfig("prod", "G", "other", command.content, "text"))
         return results
 
     with monkeypatch.context() as patch:
         patch.setattr(Writes, "apply_all", interleave)
         done(import_configs(team.ann, THREE))
-    assert [each["name"] for each in find_change(team.ann, "import")["items"]] == ["z", "y", "x"]
-    assert [each["id"] for each in list_changes(team.ann, kind="config")] == [f"event-{id}" for id in (7, 5, 3, 1)]
+    assert [each["name"] for each in find_change(team.ann, "import")["items"]] == ["x", "y", "z"]
+    assert [each["id"] for each in list_changes(team.ann, kind="config")] == [f"event-{id}" for id in (8, 6, 4, 1)]
 
 
 def test_user_sees_only_the_items_that_it_may_view(story):
@@ -176,16 +177,15 @@ def test_copied_message_does_not_hide_a_change_in_a_request(team, server):
     server.advance(seconds=1)
     done(team.ann.publish("threads: 3\n", changeMessage=f"more threads (request {id}, approved by bob)"))
     assert summarize(team.bob)[:2] == [("config", "ann", 1), ("request", "ann", 1)]
-    assert find_change(team.bob, "request")["items"][0]["eventId"] == 2
+    assert find_change(team.bob, "request")["items"][0]["eventId"] == list_changes(team.bob)[0]["number"] - 1
 
 
-def test_apply_stays_one_row_when_its_record_is_gone(admin, server, monkeypatch):
-    monkeypatch.setattr(change_sets, "APPLIES_KEPT_COUNT", 1)
-    done(apply_contents(admin, THREE, changeMessage="old"))
+def test_events_are_single_changes_once_their_record_is_gone(admin, server, monkeypatch):
+    monkeypatch.setattr(change_log, "RECORDS_COUNT_MAX", 1)
+    old = done(apply_contents(admin, THREE, changeMessage="old"))["changeId"]
     done(apply_contents(admin, {"p": "1"}, changeMessage="new"))
-    old = list_changes(admin, name="y")[0]
-    assert (old["id"], old["kind"], old["itemsCount"]) == ("event-2", "apply", 3)
-    assert show_change(admin, "event-3")["change"]["id"] == "event-2"
+    assert [(each["kind"], each["itemsCount"]) for each in list_changes(admin)[1:4]] == [("config", 1)] * 3
+    assert undo(admin, old).status == 404, "the id of the whole must not name one of its events"
 
 
 def test_only_current_changes_have_clients(admin, server):
@@ -200,7 +200,7 @@ def test_only_current_changes_have_clients(admin, server):
         counts = {each["id"]: each["clients"] for each in list_changes(admin, clients="true")}
     assert {id: each and each["count"] for id, each in counts.items()} == {
         "apply-2": 1,
-        "event-2": 1,
+        "event-3": None,
         "apply-1": None,
         "event-1": None,
     }

@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from nacos_core.features.change_log import state as change_log
 from nacos_core.features.config import change_sets
 from nacos_core.features.naming import instance_log
 from nacos_core.features.webhooks.state import Webhooks
@@ -46,7 +47,7 @@ def test_import_is_taken_back_and_then_made_again(team):
     ann = team.ann
     done(import_configs(ann, NEW))
     assert show_change(ann, "bulk-1")["obstacle"] is None
-    assert done(undo(team.bob, "bulk-1", changeMessage="wrong archive")) == {"id": "apply-1"}
+    assert done(undo(team.bob, "bulk-1", changeMessage="wrong archive"))["id"] == "apply-1"
     assert read_both(ann) == (OLD, None)
     row = find_change(ann, "apply")
     assert (row["user"], row["message"], row["undoes"]) == ("bob", "wrong archive", "bulk-1")
@@ -63,8 +64,9 @@ def test_later_change_of_one_item_refuses_the_whole_undo(admin):
     assert find_obstacle(admin, "bulk-1") == "changed"
     assert show_change(admin, "bulk-1")["obstacle"]["names"] == ["prod/G/b"]
     assert read_both(admin) == (NEW["a.yaml"], "fixed")
-    done(undo(admin, "event-4"))
-    assert show_change(admin, "event-4")["change"]["undoneBy"] == "apply-1"
+    fix = list_changes(admin)[0]["changeId"]
+    done(undo(admin, fix))
+    assert show_change(admin, fix)["change"]["undoneBy"] == "apply-1"
     done(undo(admin, "bulk-1"))
     assert read_both(admin) == (OLD, None)
 
@@ -132,7 +134,7 @@ def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
     (row,) = list_changes(bob, user="ann")
     assert (row["id"], row["isOpen"], row["reviewer"]) == ("rollout-1", True, "bob")
     assert "needs no review" in refusal(undo(bob, "rollout-1", **OPEN))
-    assert done(undo(bob, "request-1")) == {"id": "rollout-1"}
+    assert done(undo(bob, "request-1"))["id"] == "rollout-1"
     assert (find_change(bob, "rollout")["state"], find_obstacle(bob, "rollout-1")) == ("aborted", "no-effect")
 
     server.advance(seconds=1)
@@ -153,16 +155,21 @@ def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
     assert ann.content() == OLD
 
 
-def test_gray_release_is_stopped_and_its_promotion_is_one_row(admin):
+def test_changes_of_a_gray_release_are_taken_back(admin):
     done(admin.publish("gray", grayPercent=10))
     stopped = done(undo(admin, "event-2"))["id"]
     assert admin.do("GET", f"{CONFIG}/gray/list", **KEY) == []
-    assert (find_obstacle(admin, "event-2"), find_obstacle(admin, stopped)) == ("changed", "unsupported")
-    done(admin.publish("gray", grayPercent=10))
+    assert find_obstacle(admin, "event-2") == "undone"
+    done(undo(admin, stopped))
+    before = admin.do("GET", f"{CONFIG}/gray/list", **KEY)
+    done(admin.publish("darker", grayPercent=50))
+    done(undo(admin, list_changes(admin)[0]["changeId"]))
+    (release,) = admin.do("GET", f"{CONFIG}/gray/list", **KEY)
+    assert (release["md5"], release["grayRule"]) == (before[0]["md5"], before[0]["grayRule"])
     admin.do("POST", f"{CONFIG}/gray/promote", **KEY, grayName="percent")
     promotion = list_changes(admin)[0]
-    assert (promotion["id"], promotion["kind"], promotion["itemsCount"]) == ("event-5", "config", 1)
-    done(undo(admin, "event-6"))
+    assert (promotion["kind"], promotion["itemsCount"]) == ("config", 1)
+    done(undo(admin, f"event-{promotion['number'] + 1}"))
     assert admin.content() == OLD
 
 
@@ -183,7 +190,7 @@ def test_changes_of_an_instance_are_taken_back_in_reverse_order(team, ephemeral)
     done(ann.ask("PUT", f"{INSTANCE}/metadata/batch", namespaceId="prod", serviceName="orders", metadata="zone=b"))
     assert find_obstacle(ann, "instance-1") == "changed"
     assert find_obstacle(team.add("reader", all="r"), "instance-2") == "denied"
-    assert done(undo(team.bob, "instance-2")) == {"id": "instance-3"}
+    assert done(undo(team.bob, "instance-2"))["id"] == "instance-3"
     assert read_instances(ann) == [(False, 2.0, {"zone": "a"})]
     done(undo(ann, "instance-1"))
     done(ann.ask("POST", INSTANCE, **ADDRESS, ephemeral=ephemeral, weight=7))
@@ -231,13 +238,13 @@ def test_removal_of_an_ephemeral_instance_is_only_listed(admin):
 
 
 def test_records_of_instances_are_limited(admin, monkeypatch):
-    monkeypatch.setattr(instance_log, "RECORDS_KEPT_COUNT", 2)
+    monkeypatch.setattr(change_log, "RECORDS_COUNT_MAX", 2)
     monkeypatch.setattr(instance_log, "EDITS_COUNT_MAX", 1)
     for port in (80, 81):
         done(admin.ask("POST", INSTANCE, **ADDRESS | {"port": port}))
         done(admin.ask("PUT", INSTANCE, **ADDRESS | {"port": port}, weight=5))
     done(admin.ask("PUT", f"{INSTANCE}/metadata/batch", namespaceId="prod", serviceName="orders", metadata="a=b"))
-    assert [each["id"] for each in list_changes(admin, kind="instance")] == ["instance-3", "instance-2"]
+    assert [each["id"] for each in list_changes(admin, kind="instance")] == ["instance-3"]
     assert find_obstacle(admin, "instance-3") == "too-large"
 
 

@@ -107,7 +107,8 @@ def test_no_route_changes_a_protected_namespace(server: Server, team: Team) -> N
     protected = in_node(server, lambda node: node.state_machine.freeze().encode())
 
     def stores() -> object:
-        return in_node(server, lambda node: node.hub.freeze().digests()["configurations"])
+        """Return the events. The digest of the store also has the counter that numbers requests."""
+        return in_node(server, lambda node: [each.id for each in node.hub.configs.events_before(2**62, 1000)])
 
     def changes(snapshot: bytes, work: Callable[[], object]) -> bool:
         in_node(server, lambda node: node.state_machine.restore(snapshot))

@@ -215,7 +215,7 @@ class Orders:
 @pytest.mark.parametrize("seed", range(3))
 def test_no_order_of_operations_gives_away_a_secret(server, team, seed):
     orders = Orders(server, team, seed)
-    for _ in range(200):
+    for _ in range(300):
         orders.step()
     assert min(orders.counts.values()) > 0, orders.counts
     assert orders.counts["applied"]

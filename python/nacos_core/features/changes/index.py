@@ -1,25 +1,25 @@
-"""All changes in one order: the records of the features, and the events of the history that belong to none."""
+"""All changes in one order: the records, and the events of the history that are changes by themselves."""
 
-from bisect import bisect_right
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core.features.changes import sources
-from nacos_core.features.changes.commands import Undos
-from nacos_core.features.changes.model import Change
-from nacos_core.features.config.bulk_writes import BulkWrites
-from nacos_core.features.config.change_sets import Applies
+from msgspec.structs import replace
+
+from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX
+from nacos_core.common.names import Key
+from nacos_core.features.change_log.records import Record
+from nacos_core.features.change_log.state import ChangeLog, is_number, read_event_id
+from nacos_core.features.changes.items import find_items
+from nacos_core.features.changes.model import Change, rank_of
+from nacos_core.features.changes.released import ReleasedChanges, is_promotion
 from nacos_core.features.config.history import Setbacks, read_events
-from nacos_core.features.naming.instance_log import InstanceLog
 from nacos_core.features.review.state import Reviews
-from nacos_core.features.rollouts.state import Rollout, Rollouts
+from nacos_core.features.rollouts.state import Rollouts
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
-    from nacos_core.common.names import Key
     from nacos_core.replication.state_machine import StateMachine
 
-_NUMBER_CHARACTERS_MAX: Final = 18
 _SKIPPED_COUNT_MIN: Final = 100
 """Events are read in portions, so skipping fewer saves nothing."""
 
@@ -39,7 +39,7 @@ class Cursor(NamedTuple):
     def parse(cls, text: str) -> "Cursor | None":
         """Return the cursor with this text, or None."""
         parts = text.split(".", 6)
-        if not (1 < len(parts) <= 6 and all(map(_is_number, parts))):
+        if not (1 < len(parts) <= 6 and all(map(is_number, parts))):
             return None
         return cls(int(parts[0]), tuple(map(int, parts[1:])))
 
@@ -48,124 +48,118 @@ class Index:
     """The changes at one moment. The caller runs ``build`` to its end before it uses them."""
 
     def __init__(self, state: "StateMachine") -> None:
-        self._state, self._configs = state, state.hub.configs
-        self.start = Cursor(0, ())
-        self._records: list[Change] = []
-        self._by_id: dict[str, Change] = {}
-        """An apply or a rollout that a request has started is one change with it, which has both ids."""
-        self._approvals: dict[int, list[tuple[Change, set[Key]]]] = {}
-        """The applied requests with their configurations, by their time."""
-        self._rollouts: dict[Key, list[tuple[Rollout, Change]]] = {}
-        self._ranges: list[tuple[int, int, Change]] = []
-        """The first and the last id of events of a change."""
-        self._undone_by: dict[str, str] = {}
+        self._state, self._configs, self._log = state, state.hub.configs, state[ChangeLog]
+        self._released = ReleasedChanges(state)
+        self._rollouts = {each.id: each for each in state[Rollouts]}
+        self.start = Cursor(self._configs.last_event_id + 1, (2,))
+        self._ranked: list[tuple[tuple[int, ...], Record]] = []
+        """The lowest rank first."""
+        self._undone_by: dict[str, Record] = {}
+        self._fillings: dict[Key, Record] = {}
 
     def build(self) -> Iterator[None]:
         """Read the records in small steps."""
-        state, configs = self._state, self._configs
-        self.start = Cursor(configs.last_event_id + 1, (2,))
-        requests, rollouts, undos = list(state[Reviews]), list(state[Rollouts]), state[Undos].changes
-        applies, values = list(state[Applies].records), dict(state[Applies].values)
-        bulk_writes, instances = list(state[BulkWrites].records), list(state[InstanceLog].records)
-        for request in requests:
-            change = self._add(sources.read_request(configs, request))
-            if request.stage == "applied":
-                self._approvals.setdefault(request.changed_ms, []).append((change, {it.key for it in request.edits}))
+        stored = list(self._log)
+        yield from self._released.build()
+        guessed = self._released.records
+        for record in (*stored, *(each for name, each in guessed.items() if name == each.names[0])):
+            if guessed.get(record.names[0], record) is record:
+                self._ranked.append((rank_of(record), record))
             yield
-        for applied in applies:
-            change = sources.read_apply(applied, values.get(applied.id, ()))
-            change.undoes = undos.get(applied.id, change.undoes)
-            self._add_apply(change)
+        self._ranked.sort(key=lambda each: each[0])
+        undos = [each for _, each in self._ranked if each.undoes and each.state == "done"]
+        for undo in sorted(undos, key=lambda each: each.number and each.last_id)[::-1]:
+            if undo.id not in self._undone_by and (undone := self._find_record(undo.undoes)) is not None:
+                self._undone_by.setdefault(undone.id, undo)
             yield
-        for rollout in rollouts:
-            self._add_rollout(rollout)
-            yield
-        for bulk_write in bulk_writes:
-            change = self._add(sources.read_bulk_write(configs, bulk_write))
-            self._ranges += [(*ids, change) for ids in bulk_write.ranges]
-            yield
-        for record in instances:
-            self._add(sources.read_instances(record))
-            yield
-        self._ranges.sort(key=lambda each: each[0])
-        self._records = sorted(dict.fromkeys(self._by_id.values()), key=lambda each: each.rank, reverse=True)
-        for change in self._records:
-            self._link_undo(change)
-            yield
-
-    def _add(self, change: Change) -> Change:
-        self._by_id[change.id] = change
-        return change
-
-    def _add_apply(self, change: Change) -> None:
-        assert change.applied is not None, "it is the change of an apply"
-        id, changes = change.id, change.applied.changes
-        for approval, _ in self._approvals.get(change.time_ms, ()):
-            if approval.request and change.message.endswith(approval.request.origin):
-                approval.applied, approval.find_items = change.applied, change.find_items
-                approval.undoes, approval.last_event_id = change.undoes, change.last_event_id
-                change = approval
-                break
-        self._by_id[id] = change
-        if changes:
-            self._ranges.append((changes[0].event_id, changes[-1].event_id, change))
-
-    def _add_rollout(self, rollout: Rollout) -> None:
-        change = self._add(sources.read_rollout(self._configs, rollout))
-        self._rollouts.setdefault(rollout.key, []).append((rollout, change))
-        for approval, keys in self._approvals.get(rollout.started_ms, ()):
-            if keys == {rollout.key} and approval.user == change.user and approval.applied is None:
-                change.reviewer, change.message = approval.reviewer, change.message or approval.message
-                self._by_id[approval.id] = change
-
-    def _link_undo(self, change: Change) -> None:
-        """Note a change as the undo of another, unless a newer one has taken it back. Call it for the newest first."""
-        change.undone_by = self._undone_by.get(change.id)
-        if change.undoes is not None:
-            change.undoes = self._by_id[change.undoes].id if change.undoes in self._by_id else change.undoes
-            if change.undone_by is None:
-                self._undone_by.setdefault(change.undoes, change.id)
 
     def find(self, id: str) -> Change | None:
-        """Return the change with this id. The id of any event finds the change that it belongs to."""
-        prefix, _, number = id.partition("-")
-        if prefix != "event" or not _is_number(number):
-            return self._by_id.get(id)
-        if (event := self._configs.history_event(int(number))) is None:
+        """Return the change with any of its ids, or with that of one of its events."""
+        record = self._find_record(id)
+        return None if record is None else self._read(record)
+
+    def read_fillings(self) -> Iterator[None]:
+        """Find for each template the latest change of its values, in small steps. ``find_cause`` needs them."""
+        done = (each for _, each in self._ranked if each.values and each.state == "done")
+        for record in sorted(done, key=lambda each: each.number and each.last_id):
+            self._fillings.update(dict.fromkeys(self._read(record).filled, record))
+            yield
+
+    def find_cause(self, key: Key) -> str | None:
+        """Return the id of the change that has made the finished content of a formal version as it is."""
+        config = self._configs.get(*key)
+        if config is None or (event := self._configs.history_event_before(*key, config.id)) is None:
             return None
-        if (owner := self._find_owner(event)) is not None:
-            return owner
-        while (newer := self._configs.history_event(event.id + 1)) and self._continues(event, newer):
-            event = newer
-        return next(self._read_runs(event.id + 1, 0))[1]
+        fill = self._fillings.get(key)
+        if fill is not None and (fill.last_id >= event.id if fill.number else fill.time_ms >= event.stamped_ms):
+            return fill.id
+        return (self._find_owner(event) or _record_event(event)).id
 
-    def scan(self, cursor: Cursor, since_ms: int) -> Iterator[tuple[Change | None, Cursor]]:
-        """Yield the changes after a cursor, each with the cursor after it. None is an event of a record.
+    def scan(self, cursor: Cursor, since_ms: int, key: Key | None) -> Iterator[tuple[Change | None, Cursor]]:
+        """Yield the changes after a cursor, each with the cursor after it. None is an event of another change.
 
-        Open changes come first, however old they are. Others that are older than ``since_ms`` are left out.
+        Open changes come first, however old they are. Others that are older than ``since_ms`` are left out. With a
+        key, many changes that do not concern this configuration are left out too.
         """
         event_id, rank = cursor
-        records = [it for it in reversed(self._records) if it.rank < rank and (it.is_open or it.time_ms >= since_ms)]
-        for event, change in self._read_runs(event_id, since_ms):
-            while records and records[-1].rank >= (0, event.stamped_ms, event.id):
-                rank = records[-1].rank
-                yield records.pop(), Cursor(event_id, rank)
-            event_id = event.id if change is None else change.number
-            yield change, Cursor(event_id, rank)
-        yield from ((each, Cursor(0, each.rank)) for each in reversed(records))
+        if key is not None:
+            yield from self._scan_config(key, rank, since_ms)
+            return
+        records = [it for it in self._ranked if it[0] < rank and (it[1].is_open or it[1].time_ms >= since_ms)]
+        for event in self._read_events(event_id, since_ms):
+            while records and records[-1][0] >= (0, event.stamped_ms, event.id):
+                rank, record = records.pop()
+                yield self._read(record), Cursor(event_id, rank)
+            event_id = event.id
+            is_own = self._find_owner(event) is None
+            yield self._read(_record_event(event)) if is_own else None, Cursor(event_id, rank)
+        yield from ((self._read(record), Cursor(0, rank)) for rank, record in reversed(records))
 
-    def _read_runs(self, before_id: int, since_ms: int) -> "Iterator[tuple[HistoryEvent, Change | None]]":
-        """Yield the newest event of each run of joined events with their change, and each event of a record."""
-        events = self._read_events(before_id, since_ms)
-        event = next(events, None)
-        while event is not None:
-            run, is_free = [event], self._find_owner(event) is None
-            while (event := next(events, None)) and is_free and self._continues(run[-1], event):
-                run.append(event)
-            change = sources.read_run(run) if is_free else None
-            if change is not None:
-                change.undone_by = self._undone_by.get(change.id)
-            yield run[0], change
+    def _scan_config(self, key: Key, rank: tuple[int, ...], since_ms: int) -> Iterator[tuple[Change, Cursor]]:
+        events = self._configs.history(*key, 0, HISTORY_EVENTS_PER_KEY_MAX)[1]
+        records = [self._find_owner(each) or _record_event(each) for each in events]
+        records += [it for _, it in self._ranked if it.values or it.find_number("request") or it.is_open]
+        for own_rank, record in sorted({rank_of(each): each for each in records}.items(), reverse=True):
+            if own_rank < rank and (record.is_open or record.time_ms >= since_ms):
+                yield self._read(record), Cursor(0, own_rank)
+
+    def _find_record(self, id: str) -> Record | None:
+        if (record := self._released.records.get(id) or self._log.find(id)) is not None:
+            return self._released.records.get(record.names[0], record)
+        event = self._configs.history_event(read_event_id(id))
+        return None if event is None else self._find_owner(event) or _record_event(event)
+
+    def _find_owner(self, event: "HistoryEvent") -> Record | None:
+        if found := self._log.find_range(event.id):
+            return self._find_record(found[2])
+        if (owner := self._released.find_owner(event)) or event.gray is None:
+            return owner
+        older = self._configs.history_event(event.id - 1)
+        return self._find_record(f"event-{older.id}") if older and is_promotion(older, event) else None
+
+    def _read(self, record: Record) -> Change:
+        request = self._state[Reviews].get(record.find_number("request"))
+        rollout = self._rollouts.get(record.find_number("rollout"))
+
+        def find_events() -> "Iterator[HistoryEvent]":
+            if not record.number:
+                yield from self._released.find_events(request, rollout)
+            for first, last in record.ranges:
+                for start in range(first, last + 1, _SKIPPED_COUNT_MIN):
+                    yield from list(read_events(self._configs, start, min(last, start + _SKIPPED_COUNT_MIN - 1)))[::-1]
+
+        filled = record.filled if record.number else self._released.find_filled(record)
+        if request is not None and record.state != "done" and rollout is None:
+            filled = tuple({each.key: None for each in request.edits if each.action == "value.fill"})
+        return Change(
+            record if rollout is None else replace(record, reason=rollout.reason),
+            lambda: find_items(record, request, find_events()),
+            filled,
+            request,
+            rollout,
+            undoes=self._find_record(record.undoes) if record.undoes else None,
+            undone_by=self._undone_by.get(record.id),
+        )
 
     def _read_events(self, before_id: int, since_ms: int) -> "Iterator[HistoryEvent]":
         """Yield events, the newest first, but only the first of a long range that belongs to one record."""
@@ -176,34 +170,22 @@ class Index:
                     last_id = max((id for id in self._state[Setbacks].event_ids if id < event.id), default=0)
                     break
                 yield event
-                if (found := self._find_range(event.id)) and event.id - found[0] >= _SKIPPED_COUNT_MIN:
+                if (found := self._log.find_range(event.id)) and event.id - found[0] >= _SKIPPED_COUNT_MIN:
                     last_id = found[0] - 1
                     break
             else:
                 return
 
-    def _continues(self, event: "HistoryEvent", other: "HistoryEvent") -> bool:
-        return sources.are_joined(event, other) and self._find_owner(other) is None
 
-    def _find_range(self, event_id: int) -> tuple[int, int, Change] | None:
-        at = bisect_right(self._ranges, event_id, key=lambda each: each[0])
-        return self._ranges[at - 1] if at and event_id <= self._ranges[at - 1][1] else None
-
-    def _find_owner(self, event: "HistoryEvent") -> Change | None:
-        if found := self._find_range(event.id):
-            return found[2]
-        key = sources.key_of(event)
-        for rollout, change in self._rollouts.get(key, ()):
-            if sources.is_of_rollout(rollout, event):
-                return change
-        for change, keys in self._approvals.get(event.stamped_ms, ()):
-            assert change.request is not None, "it is the change of a request"
-            if key in keys and sources.is_of_request(
-                change.request, event.stamped_ms, event.source_user, event.message
-            ):
-                return change
-        return None
-
-
-def _is_number(text: str) -> bool:
-    return text.isascii() and text.isdecimal() and len(text) <= _NUMBER_CHARACTERS_MAX
+def _record_event(event: "HistoryEvent") -> Record:
+    """Return the record of an event that is a change by itself."""
+    return Record(
+        (f"event-{event.id}",),
+        "config" if event.gray is None else "gray",
+        event.stamped_ms,
+        event.source_user,
+        event.message,
+        number=event.id,
+        last_id=event.id,
+        ranges=((event.id, event.id),),
+    )

@@ -1,4 +1,4 @@
-"""A change as people see it: one action, with everything that it has changed."""
+"""A change as people see it: its record, with its items and the working state of its review or its rollout."""
 
 from collections.abc import Callable, Iterable
 from typing import Final, Literal, TypeAlias, get_args
@@ -6,33 +6,15 @@ from typing import Final, Literal, TypeAlias, get_args
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.config.bulk_writes import BulkWrite
-from nacos_core.features.config.change_sets import Applied
-from nacos_core.features.naming.instance_log import InstanceEdit, InstanceRecord
+from nacos_core.features.change_log.records import Kind, Record
+from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import Request
 from nacos_core.features.rollouts.state import Rollout
 
-Kind: TypeAlias = Literal[
-    "config", "gray", "apply", "value", "request", "rollout", "import", "clone", "removal", "instance"
-]
-State: TypeAlias = Literal[
-    "done",
-    "draft",
-    "open",
-    "scheduled",
-    "rejected",
-    "withdrawn",
-    "running",
-    "paused",
-    "waiting",
-    "taken-back",
-    "aborted",
-]
 ItemType: TypeAlias = Literal["config", "value", "instance", "resource"]
 
 KINDS: Final[tuple[Kind, ...]] = get_args(Kind)
-_OPEN: Final = ("draft", "open", "scheduled", "running", "paused", "waiting")
 
 
 class Item(msgspec.Struct, frozen=True):
@@ -54,37 +36,34 @@ class Item(msgspec.Struct, frozen=True):
 class Change(msgspec.Struct, eq=False):
     """A change. Its items can be many, so they are found when they are needed."""
 
-    id: str
-    kind: Kind
-    number: int
-    """The id of its request, rollout, apply, record or first event."""
-    time_ms: int
-    user: str | None
-    message: str
+    record: Record
     find_items: Callable[[], Iterable[Item]]
-    last_event_id: int = 0
-    """Orders the changes of one millisecond, as far as it is known."""
-    state: State = "done"
-    reviewer: str = ""
-    reason: str = ""
-    percent: int | None = None
-    undoes: str | None = None
-    undone_by: str | None = None
+    filled: Iterable[Key] = ()
+    """The other templates that its values were or would be filled into."""
     request: Request | None = None
     rollout: Rollout | None = None
-    applied: Applied | None = None
-    bulk_write: BulkWrite | None = None
-    instances: InstanceRecord | None = None
+    undoes: Record | None = None
+    """None also if that change is no longer kept."""
+    undone_by: Record | None = None
 
     @property
-    def is_open(self) -> bool:
-        """Whether it waits for a review, or is still rolled out."""
-        return self.state in _OPEN
+    def id(self) -> str:
+        """The id that people see."""
+        return self.record.id
 
     @property
-    def rank(self) -> tuple[int, ...]:
-        """Its place in the list, which begins with the highest. No two changes have the same."""
-        return int(self.is_open), self.time_ms, self.last_event_id, KINDS.index(self.kind), self.number
+    def kind(self) -> Kind:
+        """The kind. One that was rolled out or reviewed is named after that."""
+        record = self.record
+        return (
+            "rollout" if record.find_number("rollout") else "request" if record.find_number("request") else record.kind
+        )
+
+
+def rank_of(record: Record) -> tuple[int, ...]:
+    """Return the place of a change in the list, which begins with the highest. No two changes have the same."""
+    own_number = record.number or int(record.released_id.partition("-")[2])
+    return int(record.is_open), record.time_ms, record.last_id, KINDS.index(record.kind), own_number
 
 
 def operation_of(before: object, after: object) -> str:

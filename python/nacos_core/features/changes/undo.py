@@ -4,14 +4,17 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.changes.commands import UndoChange
+from nacos_core.features.change_log.records import ConfigItem, InstanceItems
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.config import change_sets
-from nacos_core.features.config.change_sets import Applied, AppliedChange, Applies, ApplyChanges, revision_of
-from nacos_core.features.config.commands import RemoveGray
+from nacos_core.features.config.change_sets import ApplyChanges, UndoChange, revision_of
+from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate, RemoveGray
 from nacos_core.features.config.releases import find_release
-from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, InstanceRecord, RestoreInstances
+from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, RestoreInstances, read_edits
 from nacos_core.features.rollouts.commands import AbortRollout
+from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.features.values.changes import build_reversal
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command
 
@@ -20,7 +23,7 @@ if TYPE_CHECKING:
     from nacos_core.common.names import Key
     from nacos_core.replication.state_machine import StateMachine
 
-Code: TypeAlias = Literal["changed", "expired", "undone", "no-effect", "too-large", "unsupported", "denied"]
+Code: TypeAlias = Literal["changed", "expired", "undone", "no-effect", "too-large", "unsupported", "denied", "refused"]
 
 NAMED_COUNT_MAX: Final = 10
 _WITHOUT_EFFECT: Final = {
@@ -68,21 +71,21 @@ class Undo:
         Raises:
             Obstacle: the change cannot be taken back.
         """
-        change = self._change
-        if why := _WITHOUT_EFFECT.get(change.state):
+        change, record = self._change, self._change.record
+        if why := _WITHOUT_EFFECT.get(record.state):
             raise Obstacle("no-effect", change, why)
-        if change.instances is not None:
-            return self._restore_instances(change.instances)
-        if change.kind == "rollout" and change.is_open:
-            return AbortRollout(self._items[0].key, change.number, self._user)
+        if record.instances is not None:
+            return self._restore_instances(record.instances)
+        if change.rollout is not None and record.is_open:
+            return AbortRollout(change.rollout.key, change.rollout.id, self._user)
         if any(each.type == "resource" for each in self._items):
             raise Obstacle("unsupported", change, "it is a change of the AI registry, so use `nacos-core ai`")
         if self._count > change_sets.CHANGES_COUNT_MAX:
             why = f"it has {self._count} configurations, and one step changes at most {change_sets.CHANGES_COUNT_MAX}"
             raise Obstacle("too-large", change, why)
         if change.kind != "rollout" and any(each.release for each in self._items):
-            return self._stop_release()
-        command = self._undo_events() if change.applied is None else self._undo_apply(change.applied)
+            return self._restore_release()
+        command = self._undo_apply() if record.find_number("apply") else self._undo_events()
         try:
             command.check_limits()
         except ConfigRefused:
@@ -93,53 +96,79 @@ class Undo:
     def check_outdated(self, names: Sequence[str]) -> None:
         """Raise ``Obstacle`` if anything is named as changed since."""
         if names and (by := self._change.undone_by):
-            raise Obstacle("undone", self._change, f"{by} has done that already")
+            raise Obstacle("undone", self._change, f"{by.id} has done that already", names)
         if names:
             raise Obstacle("changed", self._change, "this has changed since", names)
 
-    def _undo_apply(self, record: Applied) -> ApplyChanges:
-        state = self._state
+    def _undo_apply(self) -> ApplyChanges:
+        state, record = self._state, self._change.record
+        number = record.find_number("apply")
         try:
-            values = [each.build_undo(state[Values], record.id) for each in state[Applies].values.get(record.id, ())]
-            command = change_sets.build_undo(state.hub, record, self._message, self._user, self._ip)
-        except ConfigRefused:
-            raise Obstacle("expired", self._change, "an old version is no longer kept") from None
-        return change_sets.add_values(command, values)
+            values = [build_reversal(state[Values], state[ChangeLog], each, number) for each in record.values]
+            changes = change_sets.build_reversals(state.hub, record.configs, self._user, self._ip)
+        except ConfigRefused as error:
+            raise Obstacle("expired", self._change, str(error)) from None
+        return change_sets.add_values(ApplyChanges(changes, self._message, self._user, undoes=number), values)
 
     def _undo_events(self) -> ApplyChanges:
         change = self._change
         if change.kind == "rollout" and self._items[0].release:
             why = "its own publication is not in the history: it has expired, or somebody else has made it"
             raise Obstacle("expired", change, why)
-        written_count = sum(last - first + 1 for first, last in change.bulk_write.ranges) if change.bulk_write else 0
-        if self._expired or self._count < written_count:
+        if self._expired or (change.kind != "rollout" and not self._has_all_events()):
             raise Obstacle("expired", change, "its history has expired, at least in part", self._expired)
         applied = []
         for key, events in self._events.items():
             first, last = min(events, key=lambda each: each.id), max(events, key=lambda each: each.id)
-            applied.append(AppliedChange(key, first.operation, first.id, revision_of(last.updated)))
-        changes = self._undo_apply(Applied(0, change.time_ms, change.user, "", applied)).changes
-        return UndoChange(changes, self._message, self._user, change_id=change.id)
+            applied.append(ConfigItem(key, first.operation, first.id, revision_of(last.updated)))
+        changes = change_sets.build_reversals(self._state.hub, applied, self._user, self._ip)
+        return UndoChange(changes, self._message, self._user, change_id=change.record.released_id)
 
-    def _stop_release(self) -> RemoveGray:
-        item = self._items[0]
-        if self._count > 1 or item.operation != "I":
-            why = "it has changed or stopped a gray release, so publish that again with `nacos-core config gray`"
-            raise Obstacle("unsupported", self._change, why)
+    def _has_all_events(self) -> bool:
+        """Return whether the history has all events. Otherwise the items that they named would be left out."""
+        ids = (id for first, last in self._change.record.ranges for id in range(first, last + 1))
+        return self._change.request is not None or all(self._configs.history_event(id) for id in ids)
+
+    def _restore_release(self) -> PublishGray | RemoveGray:
+        change, item = self._change, self._items[0]
+        if self._count > 1 or (item.release == RELEASE and item.operation != "I"):
+            raise Obstacle("unsupported", change, "publish its gray releases again with `nacos-core config gray`")
         if self._expired:
-            raise Obstacle("expired", self._change, "its history has expired")
+            raise Obstacle("expired", change, "its history has expired")
         (event,), release = self._events[item.key], find_release(self._configs, item.key, item.release)
         now = release and (revision_of(release.config), (release.name, release.priority, release.kind, release.rule))
-        is_same = now == (revision_of(event.updated), event.gray)
+        is_same = now == (None if item.operation == "D" else (revision_of(event.updated), event.gray))
         self.check_outdated([] if is_same else [f"the gray release {item.release} of {'/'.join(item.key)}"])
-        return RemoveGray(*item.key, item.release, self._user, self._ip, self._message)
+        if item.operation == "I":
+            return RemoveGray(*item.key, item.release, self._user, self._ip, self._message)
+        # An event has the rule after its change.
+        earlier = event if item.operation == "D" else self._configs.history_event_before(*item.key, event.id)
+        if earlier is None or earlier.gray is None:
+            raise Obstacle("expired", change, "its history has expired")
+        old, (name, priority, kind, rule) = event.config, earlier.gray
+        return (PublishGrayTemplate if old.values else PublishGray)(
+            *item.key,
+            name,
+            priority,
+            kind,
+            rule,
+            old.content,
+            old.type,
+            cas_md5=release.config.md5 if release else "",
+            encrypted_data_key=old.encrypted_data_key,
+            application=old.application,
+            source_user=self._user,
+            source_ip=self._ip,
+            message=self._message,
+        )
 
-    def _restore_instances(self, record: InstanceRecord) -> RestoreInstances:
-        change, naming, first = self._change, self._state.hub.naming, record.edits[0]
-        if not record.is_complete:
+    def _restore_instances(self, items: InstanceItems) -> RestoreInstances:
+        change, naming, edits = self._change, self._state.hub.naming, read_edits(items)
+        if not items.is_complete:
             raise Obstacle("too-large", change, f"it has changed more than {EDITS_COUNT_MAX} instances")
-        if first.after is None and first.registration is None:
+        if edits[0].after is None and edits[0].registration is None:
             raise Obstacle("unsupported", change, "only its application can register an ephemeral instance again")
-        command = RestoreInstances(self._user, self._message, record.id, record.service, record.edits)
+        number = change.record.find_number("instance")
+        command = RestoreInstances(self._user, self._message, number, items.service, edits)
         self.check_outdated(list(command.find_outdated(naming)))
         return command

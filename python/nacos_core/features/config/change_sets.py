@@ -1,7 +1,7 @@
-"""Sets of publications and removals that take effect all or nothing, and their records (docs/reference/git.md)."""
+"""Sets of publications and removals that take effect all or nothing (docs/reference/git.md)."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Final
 
@@ -9,6 +9,8 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused, ConfigRefused
+from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem, ValueItem
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import (
     FINISHED_BYTES_MAX,
@@ -20,8 +22,9 @@ from nacos_core.features.config.commands import (
     fill_all,
     report_part,
 )
+from nacos_core.features.config.releases import is_step
 from nacos_core.features.namespaces.commands import CreateNamespace
-from nacos_core.features.values.changes import AppliedValue, ValueChange, check_together
+from nacos_core.features.values.changes import ValueChange, check_together
 from nacos_core.features.values.filling import Filler, Filling
 from nacos_core.features.values.state import VALUES_VERSION, Values
 from nacos_core.replication.commands import (
@@ -52,10 +55,6 @@ It is the size of the largest publication, whose delay the election timeout allo
 """
 GUARDS_COUNT_MAX: Final = 10_000
 """Configurations that a set requires to be unchanged, besides those that it changes."""
-APPLIES_KEPT_COUNT: Final = 200
-"""Records of applied sets. All members must use the same limits for them."""
-APPLIED_CHANGES_KEPT_COUNT: Final = 20_000
-"""Changes in all records."""
 
 
 def revision_of(config: "ConfigView | None") -> str:
@@ -74,93 +73,20 @@ class Change(msgspec.Struct, frozen=True, array_like=True):
     base: str
     """The revision that the caller has read."""
 
-
-class AppliedChange(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A change in a record. The history has its contents."""
-
-    key: Key
-    operation: str
-    """I, U or D, as in the history."""
-    event_id: int
-    revision: str
-    """After the change."""
-
-
-class Applied(msgspec.Struct, frozen=True, array_like=True):
-    """The record of an applied set."""
-
-    id: int
-    applied_ms: int
-    user: str | None
-    message: str
-    changes: list[AppliedChange]
-    undoes: int = 0
-    """Id of the set that this one has taken back."""
-
-
-class SavedApplies(msgspec.Struct):
-    """The pieces of a snapshot."""
-
-    applies: list[Applied] = []
-    applied_values: dict[int, list[AppliedValue]] = {}
-
-
-class Applies:
-    """The records of the latest sets, the oldest first."""
-
-    saved_type = SavedApplies
-
-    def __init__(self) -> None:
-        self.records: list[Applied] = []
-        self.values: dict[int, list[AppliedValue]] = {}
-        """The changes of values, by the id of their record."""
-
     @property
-    def next_id(self) -> int:
-        """The id of the next record."""
-        return self.records[-1].id + 1 if self.records else 1
-
-    def get(self, id: int) -> Applied | None:
-        """Return the record with this id, or None."""
-        return next((each for each in self.records if each.id == id), None)
-
-    def add(self, now_ms: int, command: "ApplyChanges", changes: list[AppliedChange]) -> int:
-        """Add a record, forget the oldest ones beyond the limits, and return the new id."""
-        id = self.next_id
-        if command.values:
-            self.values[id] = [AppliedValue(it.namespace, it.name, it.operation, it.base) for it in command.values]
-        self.records.append(
-            Applied(
-                id,
-                applied_ms=now_ms,
-                user=command.source_user,
-                message=command.message,
-                changes=changes,
-                undoes=command.undoes,
-            )
-        )
-        count = sum(len(each.changes) for each in self.records) + sum(map(len, self.values.values()))
-        while len(self.records) > APPLIES_KEPT_COUNT or (count > APPLIED_CHANGES_KEPT_COUNT and len(self.records) > 1):
-            oldest = self.records.pop(0)
-            count -= len(oldest.changes) + len(self.values.pop(oldest.id, ()))
-        return id
-
-    def save(self) -> SavedApplies:
-        """See ``snapshot.Stored``."""
-        return SavedApplies(list(self.records), dict(self.values))
-
-    def restore(self, saved: SavedApplies) -> None:
-        """See ``snapshot.Stored``."""
-        self.records, self.values = list(saved.applies), dict(saved.applied_values)
+    def operation(self) -> str:
+        """I, U or D, as in the history."""
+        return "D" if isinstance(self.command, RemoveConfig) else "U" if self.base else "I"
 
 
 class ApplyChanges(Command, frozen=True, tag="config.apply"):
     """Apply all changes, or none if a configuration is not as the caller has read it, or a quota would be exceeded.
 
-    The outcome is the id of the record. A refusal for a changed configuration is ``CasMismatch``.
+    The outcome is the number of the apply. A refusal for a changed configuration is ``CasMismatch``.
     """
 
     min_version = 2
+    best_version = RECORDS_VERSION
     need = "nothing"
 
     changes: list[Change]
@@ -182,7 +108,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         return ()
 
     def parts(self, state: "StateMachine") -> Parts:
-        return *self._creations(), *self.edits(), *self._find_refills(state), ResourceKey("apply")
+        return *self._creations(), *self.edits(), *self._find_refills(state)
 
     def _find_refills(self, state: "StateMachine") -> list[Refill]:
         """Return the stored templates that its values change, except those that it replaces or removes."""
@@ -190,7 +116,10 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         if not references:
             return []
         replaced = {(*each.key, "") for each in self.edits()}
-        return [Refill(*user) for user in state.hub.configs.find_users(references) if user not in replaced]
+        configs = state.hub.configs
+        templates = (each for each in configs.find_users(references) if each not in replaced)
+        # The release of a step has the values of its own change. Its rollout ends if one of the others changes.
+        return [Refill(*each) for each in templates if not (each[3] and is_step(configs, each[:3], each[3]))]
 
     def fill_all(self, state: "StateMachine") -> Iterator[tuple[ConfigEdit, Filling | None]]:
         """Yield its edits and the other users of its values, with their finished contents. See ``fill_all``."""
@@ -264,6 +193,10 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         """Return the outcome with which it would be refused now, or None."""
         if conflict := next(filter(None, self.compare(hub, self._find_touched(hub))), None):
             return Refusal("cas", conflict)
+        return self.find_quota_refusal(hub)
+
+    def find_quota_refusal(self, hub: "Hub") -> Refusal | None:
+        """Return the outcome with which a quota would refuse it now, or None."""
         # A new configuration takes the place of a removed one of its group, so it is checked under that name.
         freed: dict[tuple[str, str], list[Key]] = {}
         for each in self.changes:
@@ -277,19 +210,25 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         refusal = hub.configs.check_quotas(wanted)
         return None if refusal is None else Refusal(*refusal)
 
-    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+    def check(self, state: "StateMachine") -> Refusal | None:
+        """Return or raise the refusal that it would get now, apart from those of ``fill_all``."""
         with refuse_invalid():
             self.check_limits()
         if any(isinstance(each, PublishConfig) and (each.cas_md5 or each.create_only) for each in self.edits()):
             raise CommandRefused("the publications of a set cannot have conditions of their own")
         if refusal := self.find_refusal(state.hub):
             return refusal
-        if outdated := self.find_outdated_values(state):
-            return Refusal("cas", outdated[0])
+        outdated = self.find_outdated_values(state)
+        return Refusal("cas", outdated[0]) if outdated else None
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        if refusal := self.check(state):
+            return refusal
         refills = [(each, filling) for each, filling in self.fill_all(state) if isinstance(each, Refill) and filling]
         for creation in self._creations():
             creation.apply(state, index, now_ms)  # its outcome is whether the namespace is new
-        self._change_values(state, now_ms, refills)
+        number = state[ChangeLog].take_number("apply")
+        self._change_values(state, number, now_ms, refills)
         configs, applied, incomplete = state.hub.configs, [], None
         first_id = configs.last_event_id
         for each in sorted(self.changes, key=lambda each: isinstance(each.command, PublishConfig)):
@@ -297,19 +236,30 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
             if isinstance(outcome := each.command.apply(state, index, now_ms), Problem):
                 incomplete = report_part(state, index, each.command, outcome)
             if configs.last_event_id != last_id:
-                revision = revision_of(configs.get(*key))
-                operation = "I" if not each.base else "U" if revision else "D"
-                applied.append(AppliedChange(key, operation, configs.last_event_id, revision))
+                applied.append(ConfigItem(key, each.operation, configs.last_event_id, revision_of(configs.get(*key))))
         if self.message:
             configs.annotate(first_id, self.message)
-        id = state[Applies].add(now_ms, self, applied)
-        return incomplete or id
+        self.note_items(state[ChangeLog], applied, (each.key for each, _ in refills))
+        return incomplete or number
 
-    def _change_values(self, state: "StateMachine", now_ms: int, refills: list[tuple[Refill, Filling]]) -> None:
+    @property
+    def undone_id(self) -> str:
+        """An id of the change that it takes back, or an empty text."""
+        return f"apply-{self.undoes}" if self.undoes else ""
+
+    def note_items(self, log: ChangeLog, configs: Iterable[ConfigItem], filled: Iterable[Key]) -> None:
+        """Describe the present change as this apply."""
+        items, values = tuple(configs), (ValueItem(it.namespace, it.name, it.operation, it.base) for it in self.values)
+        log.describe("value" if self.values and not items else "apply", self.source_user, self.message)
+        log.note(configs=items, values=tuple(values), filled=tuple(dict.fromkeys(filled)), undoes=self.undone_id)
+
+    def _change_values(
+        self, state: "StateMachine", revision: int, now_ms: int, refills: list[tuple[Refill, Filling]]
+    ) -> None:
         """Store the values, and the finished contents of the templates that stay."""
         if not self.values:
             return
-        values, revision = state[Values], state[Applies].next_id
+        values = state[Values]
         changed = [each.build_value(values, revision, now_ms, self.source_user, self.message) for each in self.values]
         values.put(changed)
         users_counts = {each.reference: Counter[str]() for each in changed}
@@ -354,9 +304,37 @@ class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
         return Growth(edits.bytes_count + sum(sizes) + places_bytes, may_use_reserve=not edits.bytes_count)
 
 
+class UndoChange(ApplyChanges, frozen=True, tag="config.undo"):
+    """An apply that takes back a change which was no apply."""
+
+    min_version = 3
+
+    change_id: str = ""
+
+    @property
+    def undone_id(self) -> str:
+        return self.change_id
+
+    def for_older_members(self) -> Command:
+        return ApplyChanges(*msgspec.structs.astuple(self)[:-1])
+
+    def describe(self) -> tuple[str, str]:
+        return super().describe()[0], f"{len(self.changes)} changed, takes back {self.change_id}: {self.message}"
+
+
 def add_values(command: ApplyChanges, values: list[ValueChange]) -> ApplyChanges:
     """Return an apply that also changes these values. Without any it keeps its tag, which older members know."""
     return ApplyWithValues(**msgspec.structs.asdict(command), values=values) if values else command
+
+
+def describe_items(command: ApplyChanges, number: object, *, is_rollout: bool) -> Iterator[tuple[str, str, str]]:
+    """Yield action, object and details for the audit log: of its values, and for a rollout also of its edits."""
+    detail = f"{'rollout' if is_rollout else 'apply'} {number}: {command.message}".removesuffix(": ")
+    for each in command.values:
+        action = "rollout.item" if is_rollout else "value.remove" if each.text is None else "value.set"
+        yield action, f"{each.namespace}:*:value/{each.name}", detail
+    if is_rollout:
+        yield from (("rollout.item", each.describe()[0], detail) for each in command.edits())
 
 
 def find_filler(command: Command, state: "StateMachine") -> Filler:
@@ -380,19 +358,18 @@ def republish(
     return PublishConfig(*key, config.content, config.type, **fields).with_values(is_template, current)
 
 
-def build_undo(hub: "Hub", record: Applied, message: str, user: str | None, ip: str | None) -> ApplyChanges:
-    """Return the set that takes back an applied one. It is refused if one of its configurations has changed since.
+def build_reversals(hub: "Hub", items: Iterable[ConfigItem], user: str | None, ip: str | None) -> list[Change]:
+    """Return the changes that take applied ones back. They are refused if a configuration has changed since.
 
     Raises:
         ConfigRefused: the history no longer has an old version.
     """
     changes = []
-    for each in record.changes:
+    for each in items:
         command: PublishConfig | RemoveConfig = RemoveConfig(*each.key, user, ip)
         if each.operation != "I":
             if (event := hub.configs.history_event(each.event_id)) is None:
-                name = "/".join(each.key)
-                raise ConfigRefused(f"apply {record.id} cannot be taken back: the history of {name} has expired")
+                raise ConfigRefused(f"the history of {'/'.join(each.key)} has expired")
             command = republish(each.key, event.config, hub.configs.get(*each.key), user, ip)
         changes.append(Change(command, each.revision))
-    return ApplyChanges(changes, message, user, undoes=record.id)
+    return changes

@@ -11,7 +11,7 @@ from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.attributes import IS_TEMPLATE, Omitted
 from nacos_core.features.config.quotas import QuotaDefaults, Quotas
-from nacos_core.features.config.releases import find_release
+from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
 from nacos_core.features.values.filling import Filler, Filling
 from nacos_core.features.values.state import VALUES_VERSION, Values
@@ -323,7 +323,10 @@ class PublishGray(_OfGray, frozen=True, tag="gray.publish"):
         return max(super().needed_version(), _KIND_VERSIONS.get(self.kind, 0))
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
-        filling = self._fill(state)
+        return self.store(state, now_ms, self._fill(state))
+
+    def store(self, state: "StateMachine", now_ms: int, filling: Filling | None) -> RawOutcome:
+        """Store the release, with this finished content if it is a template."""
         with refuse_invalid():  # the rule
             outcome = state.hub.configs.publish_gray(
                 *self.key,
@@ -431,6 +434,9 @@ class PromoteGray(_OfGray, frozen=True, tag="gray.promote"):
         return None if release is None else _new_release(release.config, configs.get(*self.key))
 
     def _edit(self, state: "StateMachine", now_ms: int) -> RawOutcome:
+        if is_step(state.hub.configs, self.key, self.name):  # it may have values that are not stored yet
+            remedy = "let the rollout finish, or take it back with `nacos-core changes undo`"
+            raise CommandRefused(f"the gray release {self.name} is one part of a rollout: {remedy}")
         self._fill(state)  # only to refuse a plain release of a template: the core moves the finished content
         outcome = state.hub.configs.promote_gray(
             *self.key,

@@ -28,8 +28,7 @@ from nacos_core.features.config.api import (
     search,
 )
 from nacos_core.features.config.api.plain import take_plain_publications
-from nacos_core.features.config.bulk_writes import BulkWrites, NoteBulkWrite
-from nacos_core.features.config.change_sets import Applies, ApplyChanges, ApplyWithValues
+from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, FolderMarks
 from nacos_core.features.config.history import Retention, Setbacks, free_history
 from nacos_core.features.config.quotas import Quotas
@@ -112,12 +111,10 @@ def _measure(context: Context) -> Iterator[Family]:
 FEATURE: Final = Feature(
     state=[
         lambda state: Quotas(state.hub),
-        lambda state: Applies(),
-        lambda state: BulkWrites(),
         lambda state: FolderMarks(),
         lambda state: Setbacks(state.hub),
     ],
-    commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues, NoteBulkWrite, ApplyFolder, ConfirmFolder),
+    commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues, UndoChange, ApplyFolder, ConfirmFolder),
     endpoints=[
         console_search,
         console_quotas,

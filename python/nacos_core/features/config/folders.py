@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.config.change_sets import Applies, ApplyChanges, ApplyWithValues, revision_of
+from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, revision_of
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import Command, Growth, NotApplied, Parts, RawOutcome, ResourceKey
 from nacos_core.replication.versions import VersionState
@@ -84,7 +85,7 @@ def _mark(state: "StateMachine", keys: Iterable[Key], user: str | None) -> None:
     for key in keys:
         earlier, revision = marks.marks.get(key), find_revision(state, key)
         is_shared = earlier is not None and earlier.revision == revision and earlier.user != user
-        last_id = state[Applies].next_id - 1 if key[1] == VALUE_GROUP else state.hub.configs.last_event_id
+        last_id = state[ChangeLog].last_number("apply") if key[1] == VALUE_GROUP else state.hub.configs.last_event_id
         marks.put(key, Mark(revision, last_id, None if is_shared else user))
 
 

@@ -9,6 +9,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
+from nacos_core.features.change_log.commands import PartOf
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RemoveGray
 
 if TYPE_CHECKING:
@@ -51,6 +52,13 @@ def build_endings(configs: "Configs", command: "Command", after_id: int) -> list
         if each.id > after_id and each.gray is None and each.operation != "U"
     }
     return [ending for key in sorted(keys) if configs.grays(*key) for ending in _end_orphans(configs, key)]
+
+
+def attribute(configs: "Configs", ending: RemoveGray) -> "Command":
+    """Return an ending as a part of the change that has removed its configuration."""
+    events = configs.history(*ending.key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
+    removal = next((each for each in events if each.gray is None and each.operation == "D"), None)
+    return ending if removal is None else PartOf(ending, f"event-{removal.id}")
 
 
 def _find_newer(configs: "Configs", key: "Key", after_id: int) -> set[str]:

@@ -1,4 +1,4 @@
-"""Encryption of the stored data (reference/encryption.md). The log and the backups encrypt; this feature changes keys."""
+"""Encryption of the stored data (encryption.md). The log and the backups encrypt; this feature changes keys."""
 
 from collections.abc import Iterator
 from functools import partial

@@ -97,7 +97,7 @@ def _measure(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    state=[lambda state: ClusterSwitches(state.hub), lambda state: instance_log.InstanceLog()],
+    state=[lambda state: ClusterSwitches(state.hub)],
     commands=(*commands.COMMANDS, *instance_log.COMMANDS),
     endpoints=[
         console,

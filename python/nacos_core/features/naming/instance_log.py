@@ -1,4 +1,4 @@
-"""The latest changes of instances by operators, and the commands that record them or take them back."""
+"""The commands that record changes of instances by operators, or take them back."""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, Literal
@@ -8,6 +8,8 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
+from nacos_core.features.change_log.records import RECORDS_VERSION, InstanceItems
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.naming.changes import (
     InstanceName,
     MergeMetadata,
@@ -33,14 +35,10 @@ if TYPE_CHECKING:
     from nacos_core._core import Naming
     from nacos_core.replication.state_machine import StateMachine
 
-RECORDS_KEPT_COUNT: Final = 1000
-RECORDS_KEPT_BYTES: Final = 2 * 1024 * 1024
-"""All members must use the same limits."""
 EDITS_COUNT_MAX: Final = 500
 """Instances in one record. A member does nothing else while it restores them."""
 MESSAGE_CHARACTERS_MAX: Final = 1024
 
-_LOG: Final = ResourceKey("instance log")
 _read_change: Final = msgspec.json.Decoder(UpdateInstance | MergeMetadata | StripMetadata).decode
 _read_instances: Final = msgspec.json.Decoder(list[Instance]).decode
 
@@ -77,68 +75,23 @@ class InstanceEdit(msgspec.Struct, frozen=True, array_like=True):
         return self.after is not None and self.after != _read_overrides(naming, service, self.name)
 
 
-class InstanceRecord(msgspec.Struct, frozen=True, array_like=True):
-    """One change by an operator."""
-
-    id: int
-    changed_ms: int
-    service: Key
-    user: str | None
-    message: str
-    edits: list[InstanceEdit]
-    is_complete: bool
-    """False: it has named more than ``EDITS_COUNT_MAX`` instances, and the others are not recorded."""
-    undoes: int
-    bytes_count: int
-
-
-class SavedInstanceLog(msgspec.Struct):
-    """The pieces of a snapshot."""
-
-    instance_records: list[InstanceRecord] = []
-
-
-class InstanceLog:
-    """The records, the oldest first."""
-
-    saved_type = SavedInstanceLog
-
-    def __init__(self) -> None:
-        self.records: list[InstanceRecord] = []
-
-    def add(
-        self,
-        now_ms: int,
-        service: Key,
-        by: "_ByOperator",
-        edits: list[InstanceEdit],
-        *,
-        is_complete: bool = True,
-        undoes: int = 0,
-    ) -> int:
-        """Add a record, forget the oldest ones beyond the limits, and return the new id."""
-        id = self.records[-1].id + 1 if self.records else 1
-        size = len(encode((service, by.user, by.message, edits)))
-        self.records.append(InstanceRecord(id, now_ms, service, by.user, by.message, edits, is_complete, undoes, size))
-        size = sum(each.bytes_count for each in self.records)
-        while len(self.records) > RECORDS_KEPT_COUNT or (size > RECORDS_KEPT_BYTES and len(self.records) > 1):
-            size -= self.records.pop(0).bytes_count
-        return id
-
-    def save(self) -> SavedInstanceLog:
-        """See ``snapshot.Stored``."""
-        return SavedInstanceLog(list(self.records))
-
-    def restore(self, saved: SavedInstanceLog) -> None:
-        """See ``snapshot.Stored``."""
-        self.records = list(saved.instance_records)
+def read_edits(items: InstanceItems) -> list[InstanceEdit]:
+    """Return the edits in the record of a change."""
+    return msgspec.msgpack.decode(items.edits, type=list[InstanceEdit])
 
 
 class _ByOperator(Command, frozen=True):
     min_version = 3
+    best_version = RECORDS_VERSION
 
     user: str | None
     message: str
+
+    def _record(self, state: "StateMachine", service: Key, edits: list[InstanceEdit], is_complete: bool = True) -> int:
+        log = state[ChangeLog]
+        log.describe("instance", self.user, self.message)
+        log.note(instances=InstanceItems(service, encode(edits), is_complete))
+        return log.take_number("instance")
 
 
 class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
@@ -147,7 +100,7 @@ class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
     changes: list[ChangeMetadata | DeregisterPersistent]
 
     def parts(self, state: "StateMachine") -> Parts:
-        return *self.changes, _LOG
+        return self.changes
 
     def unwrap(self) -> Command:
         return self.for_older_members() or self
@@ -177,7 +130,7 @@ class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
         ]
         is_complete = len(targets) <= EDITS_COUNT_MAX
         if edits := [each for each in edits if each.before != each.after or not is_complete]:
-            state[InstanceLog].add(now_ms, service, self, edits, is_complete=is_complete)
+            self._record(state, service, edits, is_complete)
         return Incomplete(text=f"only some instances were changed: {problems[0].text}") if problems else None
 
 
@@ -190,11 +143,11 @@ class NoteRemoval(_ByOperator, frozen=True, tag="instances.note"):
     name: InstanceName
 
     def parts(self, state: "StateMachine") -> Parts:
-        return (_LOG,)
+        return ()
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         edit = InstanceEdit(self.name, _read_overrides(state.hub.naming, self.service, self.name), None)
-        return state[InstanceLog].add(now_ms, self.service, self, [edit])
+        return self._record(state, self.service, [edit])
 
 
 class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
@@ -207,7 +160,7 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
     edits: list[InstanceEdit]
 
     def parts(self, state: "StateMachine") -> Parts:
-        return ResourceKey("service", *self.service), _LOG
+        return (ResourceKey("service", *self.service),)
 
     def find_outdated(self, naming: "Naming") -> Iterator[str]:
         """Yield the addresses of the instances that have changed since."""
@@ -226,7 +179,8 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
             if each.registration is not None:
                 naming.apply_persistent(old is not None, *self.service, write_instances(each.registration), now_ms)
         edits = [replace(each, before=each.after, after=each.before) for each in self.edits]
-        return state[InstanceLog].add(now_ms, self.service, self, edits, undoes=self.undoes)
+        state[ChangeLog].note(undoes=f"instance-{self.undoes}")
+        return self._record(state, self.service, edits)
 
     def describe(self) -> tuple[str, str]:
         return "{}:{}:naming/{}".format(*self.service), f"takes back instance-{self.undoes}: {self.message}"

@@ -10,6 +10,8 @@ from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resources
+from nacos_core.features.change_log.records import RECORDS_VERSION
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
@@ -185,6 +187,8 @@ class Permit(ReviewCommand, frozen=True, tag="review.permit"):
 class Override(Permit, frozen=True, tag="review.override"):
     """Apply a command without the review that it needs, for a user who may override the protection."""
 
+    best_version = RECORDS_VERSION
+
     reason: str
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
@@ -192,6 +196,8 @@ class Override(Permit, frozen=True, tag="review.override"):
         outcome = super().apply(state, index, now_ms)
         if isinstance(outcome, NotApplied):
             return outcome
+        if blocking and state[ChangeLog].is_numbering:
+            state[ChangeLog].note(is_override=True)
         for each in blocking:
             text = f"{self.user} changed namespace {each.namespace} without a review: {self.reason}"
             details: dict[str, str | int] = {"state": "overridden", "author": self.user, "message": self.reason}
@@ -207,6 +213,8 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
 
     There they replace the changes of the same configurations. An empty message and a time of None keep the old values.
     """
+
+    best_version = RECORDS_VERSION
 
     id: int
     user: str
@@ -646,6 +654,8 @@ def _publish(state: "StateMachine", request: Request, type: EventType, news: str
         "reviewer": request.reviewer,
         "message": request.message,
     }
+    if state[ChangeLog].is_numbering:
+        details["changeId"] = state[ChangeLog].identify()
     for namespace in request.namespaces:
         author = request.author and f" of {request.author}"
         text = f"Request {request.id}{author} for namespace {namespace} {news}: {request.message}"

@@ -170,20 +170,15 @@ def find_running(configs: "Configs", edits: Sequence[Edit]) -> Iterator[list[str
         yield find_unchanged(configs, each.key, changed) if is_formal else []
 
 
-def find_revision(values: Values, reference: str) -> int:
-    """Return the revision of a value, or 0 if it is missing. Each change gives it a new one, and none comes back."""
-    value = values.get(reference)
-    return 0 if value is None else value.current.revision
-
-
 def _find_edits_of(state: "StateMachine", command: Command) -> Iterator[Edit]:
-    if isinstance(command, ApplyChanges):
-        yield from (_find_value_edit(state[Values], each) for each in command.values)
+    for part in walk(command, state, stop=lambda it: needs_no_review(it) or isinstance(it, ApplyChanges)):
+        if isinstance(part, ApplyChanges):
+            yield from (_find_value_edit(state[Values], each) for each in part.values)
     configs, records_values = state.hub.configs, state[VersionState].used >= USED_VALUES_VERSION
     for each in find_plain(state, command):
         edit = _find_edit(configs, each)
         if records_values and edit.after is not None and (references := list_new_references(configs, each)):
-            used = tuple((reference, find_revision(state[Values], reference)) for reference in references)
+            used = tuple((reference, state[Values].find_revision(reference)) for reference in references)
             edit = msgspec.structs.replace(edit, used_values=used)
         yield edit
 

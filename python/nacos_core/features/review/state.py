@@ -8,9 +8,10 @@ import msgspec
 
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import CONFIGURATION, PublishConfig
 from nacos_core.features.namespaces.commands import RemoveNamespace
-from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, find_revision, needs_no_review
+from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, needs_no_review
 from nacos_core.features.review.resources import ResourceChange
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Refusal, find_resources, walk
@@ -78,6 +79,11 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
     comment: str = ""
     """Of the reviewer, or why a scheduled request was not applied."""
     bytes_count: int = 0
+
+    @property
+    def name(self) -> str:
+        """An id of its change."""
+        return f"request-{self.id}"
 
     @property
     def namespaces(self) -> list[str]:
@@ -189,7 +195,7 @@ class Reviews:
         """Return what has changed for a stale request: one of its values, or else ``base``."""
         values = self._state[Values]
         used = (each for edit in request.edits for each in edit.used_values)
-        changed = next((name for name, revision in used if revision != find_revision(values, name)), None)
+        changed = next((name for name, revision in used if revision != values.find_revision(name)), None)
         return f"{base} has changed" + ("" if changed is None else f" (it uses the value {changed})")
 
     def find_blocking(self, command: "Command", reach: Reach | None = None) -> list[Protection]:
@@ -267,12 +273,24 @@ class Reviews:
             room -= each.bytes_count
             if room < 0 or number >= CLOSED_COUNT_MAX:
                 del self._requests[each.id]
+        self._record(request)
         self._note_change()
         return request
 
+    def _record(self, request: Request) -> None:
+        """Give the change of a request its state. A rollout that the approval has started has set its own."""
+        log = self._state[ChangeLog]
+        if log.is_numbering:
+            log.join(request.name)
+            log.describe("request", request.author, request.message)
+            log.note(time_ms=request.changed_ms, message=request.message, reviewer=request.reviewer)
+            if not log.has_joined("rollout"):
+                log.note(state="done" if request.stage == "applied" else request.stage, reason=request.comment)
+
     def delete(self, id: int) -> None:
-        """Delete a request."""
-        del self._requests[id]
+        """Delete a request. Its change stays listed only if it was applied."""
+        if (request := self._requests.pop(id)).stage != "applied":
+            self._state[ChangeLog].forget(request.name)
         self._note_change()
 
     def shift_time(self, by_ms: int, now_ms: int) -> None:

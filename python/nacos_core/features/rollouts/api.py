@@ -6,13 +6,13 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import gray
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.rollouts import plan
-from nacos_core.features.rollouts.checks import Checks, Kind, State, validate
+from nacos_core.features.rollouts.checks import Kind, State
 from nacos_core.features.rollouts.commands import (
     AbortRollout,
     ContinueRollout,
@@ -23,7 +23,7 @@ from nacos_core.features.rollouts.commands import (
 from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.state import Phase, Rollout, Rollouts, Tally
 from nacos_core.features.rollouts.survey import RELEASE
-from nacos_core.features.rollouts.tasks.probes import check_reach
+from nacos_core.features.rollouts.tasks.starting import read_plan
 from nacos_core.server.authorization import ANY, author_of, check, config_reader, may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, Route, endpoint
@@ -38,7 +38,9 @@ from nacos_core.server.parameters import (
     optional_text,
     text,
 )
+from nacos_core.server.plans import PlanParameters
 from nacos_core.server.response_styles import MissingParameter
+from nacos_core.server.review_terms import read_terms
 
 _PAUSED_COPY: Final = (
     "this cluster is a restored copy, so it watches no client and takes no step until `nacos-core cluster resume`"
@@ -121,6 +123,10 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     """Those that get the new version."""
     others: WatchedAddresses
     evidence: RolloutEvidence
+    change_id: str
+    configs_count: int
+    """Configurations that it changes. `dataId` is the first."""
+    values_count: int
 
 
 def _describe_check(rollout: Rollout, evidence: Evidence, kind: Kind) -> CheckStatus:
@@ -130,10 +136,16 @@ def _describe_check(rollout: Rollout, evidence: Evidence, kind: Kind) -> CheckSt
     return CheckStatus(kind, target, verdict.state, verdict.text)
 
 
+def _find_keys(call: Call, rollout: Rollout) -> list[Key]:
+    """Return all configurations of a rollout, also after its end."""
+    record = call.context.state[ChangeLog].find(rollout.name)
+    return [rollout.key, *(each.key for each in record.configs), *record.filled] if record else [rollout.key]
+
+
 def _describe_evidence(call: Call, rollout: Rollout, now_ms: int) -> RolloutEvidence:
     rollouts = call.context.state[Rollouts]
     evidence = rollouts.find_evidence(rollout)
-    may_read = evidence.rejection and config_reader(call.context, call.request)(rollout.key)
+    may_read = evidence.rejection and all(map(config_reader(call.context, call.request), _find_keys(call, rollout)))
     return RolloutEvidence(
         summary=rollouts.summarize(rollout, now_ms),
         addresses_count=rollout.selected.count,
@@ -166,6 +178,7 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
     is_halted = not rollout.ended_ms and call.context.cluster.is_paused_copy
     has_due_time = rollout.step and not rollout.ended_ms and not is_halted
     namespace, group, data_id = rollout.key
+    record = call.context.state[ChangeLog].find(rollout.name)
     return RolloutStatus(
         id=rollout.id,
         namespace_id=namespace,
@@ -185,6 +198,9 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
         selected=count(rollout.selected, evidence.rejected_count, evidence.find_verdict("health").failing_count),
         others=count(rollout.others),
         evidence=_describe_evidence(call, rollout, rollout.round_ms if is_halted else call.context.log_clock()),
+        change_id=record.id if record else rollout.name,
+        configs_count=len(record.configs) + len(record.filled) if record else 1,
+        values_count=len(record.values) if record else 0,
     )
 
 
@@ -219,29 +235,13 @@ _AUTHOR: Final[str | None] = composed(
 )
 
 
-class NewRollout(Parameters):
+class NewRollout(PlanParameters):
     key: Key = _KEY
     content: str = document("content", "New content of the configuration.", required=ALWAYS)
     type: str = text("type", "Type of the content (default: that of the formal version).")
     values: str | None = optional_text(Input("values", ATTRIBUTES["values"].meaning))
     encrypted_data_key: str = text("encryptedDataKey", "Key with which a client has encrypted the content.")
     cas_md5: str = text("casMd5", "Start only if the formal version has this MD5.", header="casMd5")
-    steps: str = text("steps", f"Rising percentages (default: {plan.STEPS_DEFAULT}).", default=plan.STEPS_DEFAULT)
-    pause_seconds: int = integer(
-        "pauseSeconds",
-        f"How long each step is watched (default: {plan.PAUSE_SECONDS_DEFAULT}).",
-        default=plan.PAUSE_SECONDS_DEFAULT,
-    )
-    tolerance_percent: int = integer(
-        "tolerancePercent",
-        f"Share of a step's addresses that may fail without consequence (default: {plan.TOLERANCE_PERCENT_DEFAULT}).",
-        default=plan.TOLERANCE_PERCENT_DEFAULT,
-    )
-    health_path: str = text("healthPath", "Path that must stay good on the instances of a step: /PATH or :PORT/PATH.")
-    health_service: str = text("healthService", "Only the instances of this service have the health path.")
-    prometheus_url: str = text("prometheusUrl", "URL of the Prometheus server for the query.")
-    prometheus_query: str = text("prometheusQuery", "Query that must stay 1. The result 0 takes the rollout back.")
-    check_url: str = text("checkUrl", "URL whose status must stay 2xx. The status 5xx takes the rollout back.")
     message: str = text("changeMessage", "Reason for the change, for the history and the audit log.")
     author: str | None = _AUTHOR
 
@@ -253,14 +253,7 @@ async def start_rollout(call: Call, params: NewRollout) -> Deferred:
     Send checks to `/checked`: a server of 0.2.0 lacks that path, but would ignore them at the other.
     """
     context = call.context
-    checks = Checks(
-        params.health_path, params.health_service, params.prometheus_url, params.prometheus_query, params.check_url
-    )
-    validate(checks)
-    await check_reach(context, checks)
-    steps, pause_seconds, tolerance_percent = plan.parse_plan(
-        params.steps, params.pause_seconds, params.tolerance_percent
-    )
+    steps, pause_seconds, tolerance_percent, checks = await read_plan(context, params.plan)
     publication = context.own(ConfigCommands).build_publish(
         *params.key,
         params.content,
@@ -270,7 +263,7 @@ async def start_rollout(call: Call, params: NewRollout) -> Deferred:
         encrypted_data_key=params.encrypted_data_key,
         source_user=params.author,
         source_ip=call.request.client_ip,
-        message=read_message(params.message),
+        message=read_message(params.message or read_terms(call.request).get("changeMessage")),
     )
     release = gray.build_publish_gray(publication, gray.Terms(RELEASE, 0, "percent", "0"))
     explain = partial(hide_usage, config_reader(context, call.request), release.namespace)
@@ -293,8 +286,18 @@ def pause_rollout(call: Call, params: ActiveRollout) -> Deferred:
 
 @endpoint(_post("/continue"), access="permission", response=RolloutStatus, statuses=(404,))
 def continue_rollout(call: Call, params: ActiveRollout) -> Deferred:
-    """Resume a paused rollout, or allow the next step of one that waits for a person."""
-    return call.propose(ContinueRollout(params.key, params.id, params.author), partial(_show, call))
+    """Resume a paused rollout, or allow the next step of one that waits for a person.
+
+    For a set of changes, the user needs the right `w` on all of them.
+    """
+    rollouts, id = call.context.state[Rollouts], params.id
+    if (rollout := rollouts.find_active(params.key)) and (staged := rollouts.staged.get(rollout.id)):
+        id = id or rollout.id
+        for edit in staged.apply.edits():
+            check(call.context, call.request, "w", "config", edit.key)
+        for value in staged.apply.values:
+            check(call.context, call.request, "w", "value", (value.namespace, ANY, value.name))
+    return call.propose(ContinueRollout(params.key, id, params.author), partial(_show, call))
 
 
 @endpoint(_post("/abort"), access="permission", response=RolloutStatus, statuses=(404,))
@@ -317,9 +320,10 @@ class FindRollouts(Parameters):
 def list_rollouts(call: Call, params: FindRollouts) -> list[RolloutStatus]:
     """Return the rollouts that the user may view: the active ones, then the latest ended ones. `*`: all namespaces."""
     wanted = "" if params.namespace == ANY else params.namespace, params.group, params.data_id
-    return [
-        _describe(call, each)
-        for each in call.context.state[Rollouts]
-        if all(name in ("", own) for name, own in zip(wanted, each.key, strict=True))
-        and may_view(call.context, call.request, each.key)
-    ]
+
+    def is_wanted(key: Key) -> bool:
+        is_named = all(name in ("", own) for name, own in zip(wanted, key, strict=True))
+        return is_named and may_view(call.context, call.request, key)
+
+    rollouts = (each for each in call.context.state[Rollouts] if may_view(call.context, call.request, each.key))
+    return [_describe(call, each) for each in rollouts if any(map(is_wanted, _find_keys(call, each)))]

@@ -6,10 +6,14 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
+from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import CONFIGURATION, PromoteGray, RemoveGray, WithGray
-from nacos_core.features.config.releases import find_release
+from nacos_core.features.config.releases import find_release, is_step
+from nacos_core.features.rollouts import staging
 from nacos_core.features.rollouts.checks import NAMES, Checks
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
+from nacos_core.features.rollouts.staging import AnyApply, Release
 from nacos_core.features.rollouts.state import (
     ROLLOUTS_COUNT_MAX,
     Baseline,
@@ -33,6 +37,7 @@ from nacos_core.replication.commands import (
     RawOutcome,
     Refusal,
     ResourceKey,
+    find_resources,
     from_core,
     md5,
 )
@@ -53,6 +58,8 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
     """Start a rollout. Its release selects no client until the leader has recorded them. The outcome is its id."""
 
     min_version: ClassVar[int] = 2
+    best_version = RECORDS_VERSION
+
     steps: list[int]
     pause_seconds: int
     tolerance_percent: int
@@ -81,27 +88,19 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
             formal_digest=digest_formal(configs.get(*key)),
             release_digest=digest_release(find_release(configs, key, RELEASE)),
         )
-        rollouts.put(rollout)
+        _store(state, rollout)
         return rollouts.last_id
 
     def _check(self, state: "StateMachine", new_md5: str) -> None:
-        active, key = state[Rollouts].active, self.release.key
-        if key in active:
-            raise CommandRefused(f"rollout {active[key].id} of {key[2]} has not ended: wait for it, or abort it")
-        if len(active) >= ROLLOUTS_COUNT_MAX:
-            raise CommandRefused(f"{ROLLOUTS_COUNT_MAX} rollouts are active, which is the maximum: wait for one")
+        key = self.release.key
+        _check_free(state, key)
         formal = state.hub.configs.get(*key)
         if formal is not None and (formal.md5, formal.values) == (new_md5, self.release.values):
             raise CommandRefused(f"{key[2]} has this content already: there is nothing to roll out")
-        for each in state.hub.configs.grays(*key):
-            if each.name == RELEASE or (each.priority == 0 and each.name > RELEASE):
-                text = "stop it, or publish it with another name and a priority above 0"
-                raise CommandRefused(f"the rollout would replace the gray release {each.name} for its clients: {text}")
+        staging.check_room(state, key)
 
     def describe(self) -> tuple[str, str]:
-        steps = ", ".join(map(str, self.steps))
-        plan = f"steps {steps} %, pause {self.pause_seconds} s, tolerance {self.tolerance_percent} %"
-        return name_of(self.release.key), f"{plan}: {self.release.message}" if self.release.message else plan
+        return name_of(self.release.key), _describe_plan(self, self.release.message)
 
     def digest(self, state: "StateMachine", now_ms: int) -> str | None:
         return state.hub.configs.md5(*self.release.key) or None
@@ -128,7 +127,92 @@ class StartCheckedRollout(StartRollout, frozen=True, tag="rollout.start.checked"
 
     def describe(self) -> tuple[str, str]:
         name, plan = super().describe()
-        return name, "; ".join((*(f"{NAMES[kind]} {self.checks.show(kind)}" for kind in self.checks.kinds), plan))
+        return name, _describe_checks(self.checks, plan)
+
+
+class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
+    """Start the rollout of a set of changes (``staging``). The outcome is its id."""
+
+    min_version = RECORDS_VERSION
+    shown_tag = "rollout.start"
+
+    changes: AnyApply
+    steps: list[int]
+    pause_seconds: int
+    tolerance_percent: int
+    checks: Checks
+    message: str
+    """Replaces that of the set. A review adds to it."""
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return self.changes, ResourceKey("rollout")
+
+    def growth(self, state: "StateMachine") -> Growth:
+        """Count the set three times: it is stored, has its releases, and is applied at the end."""
+        growth = super().growth(state)
+        return Growth(3 * growth.bytes_count + footprint.of_value(self.checks), growth.may_use_reserve)
+
+    def prepare(self, state: "StateMachine") -> list[Release]:
+        """Return the releases. Raise ``CommandRefused`` if they cannot be published now."""
+        releases = staging.build_releases(state, replace(self.changes, message=self.message))
+        for release, _ in releases:
+            _check_free(state, release.key)
+            staging.check_room(state, release.key)
+        return releases
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        if refusal := self.changes.check(state):
+            return refusal
+        rollouts, releases = state[Rollouts], self.prepare(state)
+        if refused := from_core(state.hub.configs.check_quotas([(*each.key, each.content) for each, _ in releases])):
+            return refused
+        # Others work on while it runs.
+        changes = replace(self.changes, message=self.message, guards=[], counts={}, compared_event_id=None)
+        id, first = rollouts.last_id + 1, releases[0][0]
+        rollouts.stage(id, staged := staging.stage(state, changes, releases, now_ms))
+        if self.checks.kinds:
+            rollouts.evidence[id] = Evidence(self.checks)
+        plan = self.steps, self.pause_seconds, self.tolerance_percent
+        _store(state, Rollout(id, replace(first, content=b""), *plan, now_ms, md5(first.content), "", ""))
+        items = {each.command.key: ConfigItem(each.command.key, each.operation, 0, "") for each in changes.changes}
+        changes.note_items(state[ChangeLog], items.values(), (each for each in staged.keys if each not in items))
+        return id
+
+    def describe(self) -> tuple[str, str]:
+        return self.changes.describe()[0], _describe_checks(self.checks, _describe_plan(self, self.message))
+
+
+def _check_free(state: "StateMachine", key: Key) -> None:
+    if (active := state[Rollouts].find_active(key)) is not None:
+        raise CommandRefused(f"rollout {active.id} of {key[2]} has not ended: wait for it, or abort it")
+    if len(state[Rollouts].active) >= ROLLOUTS_COUNT_MAX:
+        raise CommandRefused(f"{ROLLOUTS_COUNT_MAX} rollouts are active, which is the maximum: wait for one")
+
+
+def _describe_plan(start: StartRollout | StartChangeRollout, message: str) -> str:
+    steps = ", ".join(map(str, start.steps))
+    plan = f"steps {steps} %, pause {start.pause_seconds} s, tolerance {start.tolerance_percent} %"
+    return f"{plan}: {message}" if message else plan
+
+
+def _describe_checks(checks: Checks, plan: str) -> str:
+    return "; ".join((*(f"{NAMES[kind]} {checks.show(kind)}" for kind in checks.kinds), plan))
+
+
+def _store(state: "StateMachine", rollout: Rollout) -> None:
+    """Store a rollout, and give its change its state."""
+    state[Rollouts].put(rollout)
+    log, by = state[ChangeLog], rollout.release
+    if not log.is_numbering:
+        return
+    log.join(rollout.name)
+    log.note(state=rollout.state, reason=rollout.reason if rollout.ended_ms else "")
+    if rollout.ended_ms:
+        log.note(time_ms=rollout.ended_ms)
+    if log.find(rollout.name) is None:
+        operation = "U" if rollout.formal_digest else "I"
+        log.describe("rollout", by.source_user, by.message)
+        log.note(configs=(ConfigItem(rollout.key, operation, state.hub.configs.last_event_id, ""),))
 
 
 class _OfRollout(Command, frozen=True):
@@ -142,19 +226,23 @@ class _OfRollout(Command, frozen=True):
     """0: the active rollout of the configuration."""
 
     def parts(self, state: "StateMachine") -> Parts:
-        return ResourceKey("rollout", *self.key), ResourceKey(CONFIGURATION, *self.key)
+        rollouts = state[Rollouts]
+        rollout = rollouts.find_active(self.key)
+        if rollout is None or (staged := rollouts.staged.get(rollout.id)) is None:
+            return ResourceKey("rollout", *self.key), ResourceKey(CONFIGURATION, *self.key)
+        return ResourceKey("rollout"), *find_resources(staged.apply, state)  # its memory was granted at the start
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
-        rollout = state[Rollouts].active.get(self.key)
+        rollout = state[Rollouts].find_active(self.key)
         if rollout is None or self.id not in (0, rollout.id):
             return Refusal("absent", f"{self.key[2]} has no active rollout" + (f" {self.id}" if self.id else ""))
-        if interference := find_interference(state.hub, rollout):
+        if interference := find_interference(state, rollout):
             changed = _end(state, index, now_ms, rollout, *interference)
         else:
             changed = self._change(state, index, now_ms, rollout)
         if changed.phase == "waiting" != rollout.phase and _has_evidence(state):
             _announce(state, "rollout.waiting", now_ms, changed, "waits for a person")
-        state[Rollouts].put(replace(changed, revision=rollout.revision + 1))
+        _store(state, replace(changed, revision=rollout.revision + 1))
         return rollout.id
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
@@ -242,7 +330,9 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         stored = find_release(state.hub.configs, rollout.key, RELEASE)
         assert stored is not None, "a missing release is an interference"
-        if self.threshold != rollout.threshold:
+        if (staged := state[Rollouts].staged.get(rollout.id)) is not None:
+            staging.widen(state, staged, self.threshold)
+        elif self.threshold != rollout.threshold:
             rule, config = f"{self.threshold / 100:g}", stored.config
             release = replace(rollout.release, rule=rule, content=config.content, type=config.type)
             if isinstance(outcome := state.apply_command(release, index, now_ms), NotApplied):
@@ -278,14 +368,18 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
 
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if self.ending == "finished":
-            by = rollout.release
-            promotion = PromoteGray(
-                *rollout.key,
-                name=RELEASE,
-                cas_md5="",
-                source_user=by.source_user,
-                source_ip=by.source_ip,
-                message=by.message,
+            by, staged = rollout.release, state[Rollouts].staged.get(rollout.id)
+            promotion = (
+                staged.apply
+                if staged
+                else PromoteGray(
+                    *rollout.key,
+                    name=RELEASE,
+                    cas_md5="",
+                    source_user=by.source_user,
+                    source_ip=by.source_ip,
+                    message=by.message,
+                )
             )
             if isinstance(outcome := state.apply_command(promotion, index, now_ms), NotApplied):
                 return _hold(rollout, f"the new version cannot become the formal one: {outcome.text}")
@@ -346,10 +440,12 @@ def _hold(rollout: Rollout, reason: str) -> Rollout:
 
 
 def _end(state: "StateMachine", index: int, now_ms: int, rollout: Rollout, ending: Ending, reason: str) -> Rollout:
-    """Remove the release unless it belongs to somebody else by now, and announce the end."""
-    if digest_release(find_release(state.hub.configs, rollout.key, RELEASE)) == rollout.release_digest:
-        message = f"rollout {rollout.id} {ENDINGS[ending]}"
-        RemoveGray(*rollout.key, RELEASE, message=message).apply(state, index, now_ms)
+    """Remove the releases unless they belong to somebody else by now, and announce the end."""
+    configs, is_set = state.hub.configs, rollout.id in state[Rollouts].staged
+    for key in state[Rollouts].find_keys(rollout):
+        is_unchanged = digest_release(find_release(configs, key, RELEASE)) == rollout.release_digest
+        if is_step(configs, key, RELEASE) if is_set else is_unchanged:
+            RemoveGray(*key, RELEASE, message=f"rollout {rollout.id} {ENDINGS[ending]}").apply(state, index, now_ms)
     ended = replace(rollout, phase=ending, reason=reason, ended_ms=now_ms, baseline=Baseline(), sick=(), unsteady=())
     _announce(state, "rollout.ended", now_ms, ended, ENDINGS[ending])
     return ended
@@ -364,18 +460,24 @@ def _announce(state: "StateMachine", type: EventType, now_ms: int, rollout: Roll
     namespace, group, data_id = rollout.key
     details: dict[str, str | int] = {"id": rollout.id, "groupName": group, "dataId": data_id}
     details |= {"state": rollout.phase, "reason": rollout.reason}
-    summary = f"The rollout of {group}/{data_id} {predicate}: {rollout.reason}."
+    others_count = len(state[Rollouts].find_keys(rollout)) - 1
+    subject = f"{group}/{data_id}" + (f" and {others_count} more" if others_count else "")
+    summary = f"The rollout of {subject} {predicate}: {rollout.reason}."
     if _has_evidence(state):
         rollouts = state[Rollouts]
         evidence, seconds = rollouts.summarize(rollout, now_ms), rollouts.count_watched_seconds(rollout, now_ms)
         details |= {"evidence": evidence, "addressesCount": rollout.selected.count, "watchedSeconds": seconds}
-        summary = f"The rollout of {group}/{data_id} in {namespace} {predicate}: {rollout.reason}. It {evidence}."
+        summary = f"The rollout of {subject} in {namespace} {predicate}: {rollout.reason}. It {evidence}."
+    if state[ChangeLog].is_numbering:
+        state[ChangeLog].join(rollout.name)
+        details["changeId"] = state[ChangeLog].identify()
     state[Webhooks].announce(Event(type, now_ms, namespace, summary, details))
 
 
 COMMANDS: Final = (
     StartRollout,
     StartCheckedRollout,
+    StartChangeRollout,
     PauseRollout,
     ContinueRollout,
     AbortRollout,

@@ -1,5 +1,6 @@
-"""Rollouts of configurations in steps, which stop themselves."""
+"""Rollouts of changes in steps, which stop themselves."""
 
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
@@ -11,10 +12,21 @@ from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.push.long_poll import WaitingRequest
+from nacos_core.server.writes import Step, Write
 
 
 def _open(host: Host) -> None:
     host.keep(Notes(host.state[Rollouts]))
+
+
+def _steps(host: Host) -> Iterator[Step]:
+    async def start(request: object, writes: Sequence[Write]) -> None:
+        if any(each.plan for each in writes[:1]):
+            from nacos_core.features.rollouts.tasks.starting import start_planned
+
+            await start_planned(host.context, writes)
+
+    yield Step("steps", None, start)
 
 
 async def _start(host: Host) -> None:
@@ -49,6 +61,7 @@ FEATURE: Final = Feature(
     commands=commands.COMMANDS,
     rare_endpoints=[f"{__package__}.api"],
     open=_open,
+    steps=_steps,
     start=_start,
     on_redirect=_note_redirect,
     on_broken_poll=_note_broken_poll,

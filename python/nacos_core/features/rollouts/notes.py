@@ -44,11 +44,10 @@ class Notes:
 
     def note_broken_poll(self, client_ip: str, keys: Iterable[Key]) -> None:
         """Record that a client has broken a poll for these configurations."""
-        for key in keys:
-            if rollout := self._rollouts.active.get(key):
-                counts = self.find(rollout).broken_polls
-                if len(counts) < NOTED_COUNT_MAX:
-                    counts[client_ip] += 1
+        for rollout in {each.id: each for each in map(self._rollouts.find_active, keys) if each}.values():
+            counts = self.find(rollout).broken_polls
+            if len(counts) < NOTED_COUNT_MAX:
+                counts[client_ip] += 1
 
     def note_readers(self, rollout: Rollout, readers: list[tuple[str, str]]) -> None:
         """Record clients that have read the new version."""

@@ -3,13 +3,11 @@
 from itertools import pairwise
 from typing import Final
 
+from nacos_core.common.rollout_defaults import STEPS_DEFAULT
 from nacos_core.errors import InvalidParameter
 
-STEPS_DEFAULT: Final = "5,25,100"
 STEPS_COUNT_MAX: Final = 20
-PAUSE_SECONDS_DEFAULT: Final = 60
 PAUSE_SECONDS_MAX: Final = 24 * 60 * 60
-TOLERANCE_PERCENT_DEFAULT: Final = 1
 TOLERANCE_PERCENT_MAX: Final = 50
 
 

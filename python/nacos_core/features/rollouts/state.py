@@ -6,14 +6,17 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.features.change_log.records import State
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.evidence import Evidence, summarize
+from nacos_core.features.rollouts.staging import Staged
 from nacos_core.features.rollouts.survey import RELEASE, Address
 from nacos_core.replication.commands import encode, md5
 
 if TYPE_CHECKING:
-    from nacos_core._core import ConfigView, GrayView, Hub
+    from nacos_core._core import ConfigView, GrayView
+    from nacos_core.replication.state_machine import StateMachine
 
 ROLLOUTS_COUNT_MAX: Final = 32
 """Rollouts at the same time. All nodes must use the same limit, because it affects the log."""
@@ -59,7 +62,7 @@ class Rollout(msgspec.Struct, frozen=True, array_like=True):
 
     id: int
     release: PublishGray | PublishGrayTemplate
-    """The gray release without its content, which is in the store."""
+    """The gray release without its content, which is in the store. For a set of changes: the first one."""
     steps: list[int]
     """Rising percentages; the last one is 100."""
     pause_seconds: int
@@ -102,6 +105,16 @@ class Rollout(msgspec.Struct, frozen=True, array_like=True):
         return self.release.key
 
     @property
+    def name(self) -> str:
+        """An id of its change."""
+        return f"rollout-{self.id}"
+
+    @property
+    def state(self) -> State:
+        """The state of its change."""
+        return "done" if self.phase == "finished" else self.phase
+
+    @property
     def canaries(self) -> list[Address]:
         """The addresses of the baseline that get the new version."""
         return [each for each in self.baseline.addresses if each.position < self.threshold]
@@ -113,6 +126,7 @@ class SavedRollouts(msgspec.Struct):
     rollouts: list[Rollout] = []
     ended_rollouts: list[Rollout] = []
     rollout_evidence: list[tuple[int, Evidence]] = []
+    staged_changes: list[tuple[int, Staged]] = []
 
 
 class Rollouts:
@@ -125,6 +139,10 @@ class Rollouts:
         self._ended: list[Rollout] = []
         self.evidence: dict[int, Evidence] = {}
         """By id. A rollout has none while the cluster version is too low."""
+        self.staged: dict[int, Staged] = {}
+        """By id, for the active rollouts of sets."""
+        self._first_keys: dict[Key, Key] = {}
+        """The key of the rollout for each configuration of these sets."""
         self.last_id = 0
         self.on_change: Callable[[], None] = lambda: None
 
@@ -132,11 +150,27 @@ class Rollouts:
         """Iterate over the active rollouts and then the ended ones, the newest first."""
         return iter([*reversed(self.active.values()), *reversed(self._ended)])
 
+    def find_active(self, key: Key) -> Rollout | None:
+        """Return the rollout that has a release of a configuration."""
+        return self.active.get(self._first_keys.get(key, key))
+
+    def find_keys(self, rollout: Rollout) -> list[Key]:
+        """Return the configurations of which an active rollout has a release."""
+        return self.staged[rollout.id].keys if rollout.id in self.staged else [rollout.key]
+
+    def stage(self, id: int, staged: Staged) -> None:
+        """Store the set of a new rollout."""
+        self.staged[id], keys = staged, staged.keys
+        self._first_keys.update(dict.fromkeys(keys, keys[0]))
+
     def put(self, rollout: Rollout) -> None:
         """Store a new or changed rollout."""
         self.last_id = max(self.last_id, rollout.id)
         if rollout.ended_ms:
             del self.active[rollout.key]
+            if rollout.id in self.staged:
+                for key in self.staged.pop(rollout.id).keys:
+                    del self._first_keys[key]
             self._ended.append(rollout)
             if len(self._ended) > ROLLOUTS_ENDED_COUNT:
                 self.evidence.pop(self._ended.pop(0).id, None)
@@ -169,12 +203,16 @@ class Rollouts:
 
     def save(self) -> SavedRollouts:
         """See ``snapshot.Stored``."""
-        return SavedRollouts(list(self.active.values()), list(self._ended), list(self.evidence.items()))
+        active, ended = list(self.active.values()), list(self._ended)
+        return SavedRollouts(active, ended, list(self.evidence.items()), list(self.staged.items()))
 
     def restore(self, saved: SavedRollouts) -> None:
         """See ``snapshot.Stored``."""
         self.active, self._ended = {each.key: each for each in saved.rollouts}, list(saved.ended_rollouts)
         self.evidence = dict(saved.rollout_evidence)
+        self.staged, self._first_keys = {}, {}
+        for each in saved.staged_changes:
+            self.stage(*each)
         self.last_id = max((each.id for each in self), default=0)
         self.on_change()
 
@@ -191,9 +229,11 @@ def digest_release(release: "GrayView | None") -> str:
     return md5(encode((digest_formal(release.config), release.kind, release.rule, release.priority)))
 
 
-def find_interference(hub: "Hub", rollout: Rollout) -> tuple[Ending, str] | None:
+def find_interference(state: "StateMachine", rollout: Rollout) -> tuple[Ending, str] | None:
     """Return how and why a rollout ends if somebody else has changed its configuration or its release."""
-    formal, release = hub.configs.get(*rollout.key), find_release(hub.configs, rollout.key, RELEASE)
+    if (staged := state[Rollouts].staged.get(rollout.id)) is not None:
+        return ("aborted", why) if (why := staged.find_interference(state)) else None
+    formal, release = state.hub.configs.get(*rollout.key), find_release(state.hub.configs, rollout.key, RELEASE)
     if digest_formal(formal) != rollout.formal_digest:
         if formal is None:
             return "aborted", "somebody removed the configuration"

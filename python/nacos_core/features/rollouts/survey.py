@@ -105,8 +105,11 @@ def checksum_of(connection_id: str) -> int:
     return zlib.crc32(connection_id.encode())
 
 
-def group_listeners(group: str, data_id: str, deliveries: bytes, broken_polls: Iterable[str]) -> list[Address]:
-    """Return the addresses of the listeners in the result of ``Configs.deliveries``."""
+def group_listeners(group: str, data_id: str, deliveries: list[bytes], broken_polls: Iterable[str]) -> list[Address]:
+    """Return the addresses of the listeners in ``Configs.deliveries`` of all configurations of a rollout.
+
+    A client counts once, however many of them it listens to. It is current if it has all its versions.
+    """
     found: dict[str, Address] = {}
 
     def find(ip: str) -> Address:
@@ -114,16 +117,26 @@ def group_listeners(group: str, data_id: str, deliveries: bytes, broken_polls: I
             found[ip] = Address(ip, position_of(group, data_id, ip))
         return found[ip]
 
-    for each in msgspec.json.decode(deliveries, type=list[_Listener]):
-        address = find(each.client_ip)
-        if each.gray_name not in (None, RELEASE):
+    # By address and client. None: it gets other gray releases of all its configurations.
+    are_current: dict[tuple[str, str | int], bool | None] = {}
+    for each in deliveries:
+        polls_counts = Counter[str]()  # long polls have no id, so those of one address are numbered
+        for it in msgspec.json.decode(each, type=list[_Listener]):
+            polls_counts[it.client_ip] += it.client_id is None
+            client = it.client_ip, it.client_id or polls_counts[it.client_ip]
+            if it.gray_name in (None, RELEASE):
+                are_current[client] = are_current.get(client) is not False and it.md5 == it.current_md5
+            else:
+                are_current.setdefault(client, None)
+    for (ip, client_id), is_current in are_current.items():
+        address = find(ip)
+        if is_current is None:
             address.unjudged_count += 1
             continue
         address.listeners_count += 1
-        if each.md5 == each.current_md5:
-            address.current_count += 1
-        if each.client_id is not None:
-            address.connections.append(checksum_of(each.client_id))
+        address.current_count += is_current
+        if isinstance(client_id, str):
+            address.connections.append(checksum_of(client_id))
     for ip in broken_polls:
         find(ip).has_broken_poll = True
     return [each for each in found.values() if len(each.ip) <= ADDRESS_CHARACTERS_MAX]

@@ -8,6 +8,8 @@ from typing import Final
 import msgspec
 
 from nacos_core.errors import CommandRefused, ConfigRefused
+from nacos_core.features.change_log.records import ValueItem
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.values.state import VERSIONS_KEPT_COUNT, Value, Values, Version, reference_of
 
 VALUES_COUNT_MAX: Final = 10_000
@@ -69,28 +71,33 @@ class ValueChange(msgspec.Struct, frozen=True, array_like=True, gc=False):
         return Value(self.namespace, self.name, self.is_secret, (version, *earlier[: VERSIONS_KEPT_COUNT - 1]))
 
 
-class AppliedValue(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """A change of a value in the record of an apply. The value has the texts."""
+def build_reversal(values: Values, log: ChangeLog, item: ValueItem, revision: int) -> ValueChange:
+    """Return the change that takes back the one with this revision. It is outdated unless the value is as then.
 
-    namespace: str
-    name: str
-    operation: str
-    base: int
+    Raises:
+        ConfigRefused: the earlier version is no longer kept.
+    """
+    reference = reference_of(item.namespace, item.name)
+    value = values.remembered(reference)
+    is_secret, base = value is not None and value.is_secret, 0 if item.operation == "D" else revision
+    if base and value is not None and not value.is_removed and _is_back_at(value, revision, log):
+        base = value.current.revision
+    if item.operation == "I":
+        return ValueChange(item.namespace, item.name, None, is_secret, (), base)
+    if value is None or (old := value.find_version(item.base)) is None:
+        raise ConfigRefused(f"the old text of {reference} is no longer kept")
+    return ValueChange(item.namespace, item.name, old.text, is_secret, old.shared_with, base)
 
-    def build_undo(self, values: Values, apply_id: int) -> ValueChange:
-        """Return the change that takes this one back.
 
-        Raises:
-            ConfigRefused: the earlier version is no longer kept.
-        """
-        reference = reference_of(self.namespace, self.name)
-        value = values.remembered(reference)
-        is_secret, base = value is not None and value.is_secret, 0 if self.operation == "D" else apply_id
-        if self.operation == "I":
-            return ValueChange(self.namespace, self.name, None, is_secret, (), base)
-        if value is None or (old := value.find_version(self.base)) is None:
-            raise ConfigRefused(f"apply {apply_id} cannot be taken back: the old text of {reference} is no longer kept")
-        return ValueChange(self.namespace, self.name, old.text, is_secret, old.shared_with, base)
+def _is_back_at(value: Value, revision: int, log: ChangeLog) -> bool:
+    """Return whether a value is as at a revision. For a secret only undos count: its text would confirm a guess."""
+    now, then = value.current, value.find_version(revision)
+    if not value.is_secret and then is not None:
+        return (now.text, now.shared_with) == (then.text, then.shared_with)
+    at = now.revision
+    while at > revision and (undo := log.find(f"apply-{at}")) and (undone := log.find(undo.undoes)):
+        at = next((it.base for it in undone.values if (it.namespace, it.name) == (value.namespace, value.name)), 0)
+    return at == revision
 
 
 def check_name(name: str) -> None:

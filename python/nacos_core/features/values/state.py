@@ -1,6 +1,6 @@
 """The named values of all namespaces, with their earlier versions."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
@@ -14,6 +14,8 @@ VERSIONS_KEPT_COUNT: Final = 10
 """Versions of one value, the current one included."""
 REMOVED_KEPT_COUNT: Final = 1000
 """Removed values whose removal can be taken back."""
+TRIED_KEPT_COUNT: Final = 100
+"""Texts of secrets that rollouts have given to some clients."""
 
 
 def reference_of(namespace: str, name: str) -> str:
@@ -82,6 +84,7 @@ class SavedValues(msgspec.Struct):
     """The pieces of a snapshot."""
 
     values: list[Value] = []
+    tried_secrets: list[Value] = []
 
 
 class Values:
@@ -92,6 +95,7 @@ class Values:
     def __init__(self) -> None:
         self._present: dict[str, Value] = {}
         self._removed: dict[str, Value] = {}
+        self._tried: list[Value] = []
         self._secret_texts: dict[str, frozenset[str]] = {}
         """A cache, by namespace."""
         self._observers: list[Observer] = []
@@ -124,6 +128,11 @@ class Values:
         """Return a value that exists."""
         return self._present.get(reference)
 
+    def find_revision(self, reference: str) -> int:
+        """Return the revision of a value, or 0 if it is missing. Each change gives it one that it never had."""
+        value = self._present.get(reference)
+        return 0 if value is None else value.current.revision
+
     def remembered(self, reference: str) -> Value | None:
         """Return a value that exists, or was removed lately."""
         return self._present.get(reference) or self._removed.get(reference)
@@ -139,13 +148,20 @@ class Values:
             self._removed = {each.reference: each for each in by_age[-REMOVED_KEPT_COUNT:]}
         self._secret_texts = {}
 
+    def note_tried(self, values: Iterable[Value]) -> None:
+        """Remember secrets that a rollout begins to give out, so that they are masked even if it is taken back."""
+        tried = [msgspec.structs.replace(each, versions=each.versions[:1]) for each in values if each.is_secret]
+        self._tried = (self._tried + tried)[-max(TRIED_KEPT_COUNT, len(tried)) :]
+        self._secret_texts = {}
+
     def secret_texts(self, namespace: str) -> frozenset[str]:
         """Return the present and earlier texts of the secrets that a namespace has or gets.
 
         Those of other namespaces are left out: hiding them would let a writer here test guesses of them.
         """
         if namespace not in self._secret_texts:
-            secrets = (each for each in (*self._present.values(), *self._removed.values()) if each.is_secret)
+            known = (*self._present.values(), *self._removed.values(), *self._tried)
+            secrets = (each for each in known if each.is_secret)
             texts = frozenset(
                 version.text
                 for each in secrets
@@ -159,9 +175,9 @@ class Values:
 
     def save(self) -> SavedValues:
         """See ``snapshot.Stored``."""
-        return SavedValues([*self._present.values(), *self._removed.values()])
+        return SavedValues([*self._present.values(), *self._removed.values()], self._tried)
 
     def restore(self, saved: SavedValues) -> None:
         """See ``snapshot.Stored``."""
-        self._present, self._removed = {}, {}
+        self._present, self._removed, self._tried = {}, {}, saved.tried_secrets
         self.put(saved.values)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 import anyio
 
 from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused, Unreachable
+from nacos_core.common import rollout_defaults
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config.rules import known_type
 from nacos_core.features.rollouts import checks, plan, survey
@@ -52,11 +53,11 @@ def build_parser() -> Parser:
     start = command("start", "start a rollout")
     config_content.add_arguments(start, "that of the formal version")
     add = start.add_argument
-    add("--steps", default=plan.STEPS_DEFAULT, help="rising percentages of the clients (%(default)s)")
+    add("--steps", default=rollout_defaults.STEPS_DEFAULT, help="rising percentages of the clients (%(default)s)")
     pause = "how long each step is watched, as in 90, 10m or 1h (%(default)s seconds)"
-    add("--pause", type=_parse_duration, default=plan.PAUSE_SECONDS_DEFAULT, metavar="TIME", help=pause)
+    add("--pause", type=_parse_duration, default=rollout_defaults.PAUSE_SECONDS_DEFAULT, metavar="TIME", help=pause)
     tolerance = "share of a step's addresses that may fail without consequence (%(default)s)"
-    add("--tolerance", type=int, default=plan.TOLERANCE_PERCENT_DEFAULT, metavar="PERCENT", help=tolerance)
+    add("--tolerance", type=int, default=rollout_defaults.TOLERANCE_PERCENT_DEFAULT, metavar="PERCENT", help=tolerance)
     add("-m", "--message", default="", help="reason for the change, for the history and the audit log")
     _add_check_options(start)
     review_options.add(start)

@@ -127,6 +127,16 @@ impl Configs {
         Ok(md5)
     }
 
+    /// Give a gray release another rule, without an event. Return false if it does not exist.
+    pub fn move_gray(&mut self, key: KeyParts<'_>, name: &str, rule: Rule) -> bool {
+        let Some(id) = self.find(key) else { return false };
+        let Some(gray) = self.entries[id].take_gray(name) else { return false };
+        let spec = Arc::new(GraySpec { rule, ..GraySpec::clone(&gray.spec) });
+        self.entries[id].set_gray(Gray { spec, ..gray });
+        self.note_new_content(id);
+        true
+    }
+
     /// Remove a gray release and return whether it existed. Its clients then get the next matching version.
     pub fn remove_gray(&mut self, key: KeyParts<'_>, name: &str, removal: Removal) -> bool {
         let Some(id) = self.find(key) else { return false };

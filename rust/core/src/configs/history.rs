@@ -175,6 +175,12 @@ impl Configs {
         self.enforce_size_limit();
     }
 
+    /// Return an id that no event will get. Changes and events are numbered together.
+    pub fn reserve_id(&mut self) -> u64 {
+        self.history.last_id += 1;
+        self.history.last_id
+    }
+
     /// Attach a message to the events after the event `after_id`.
     pub fn annotate(&mut self, after_id: u64, message: &str) {
         let message = Arc::new(message.to_owned());

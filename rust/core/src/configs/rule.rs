@@ -70,6 +70,13 @@ enum Condition {
     Labels(Box<[Requirement]>),
     /// Hundredths of a percent.
     Percent(u16),
+    /// The same, with the positions that clients have for another config. So the releases of one change select the same
+    /// clients.
+    Step {
+        share: u16,
+        group: Box<str>,
+        data_id: Box<str>,
+    },
     /// The `tagv2` of Nacos: all requirements of one alternative must be met. Only its version 1.1.0 `is_multi`.
     Alternatives {
         alternatives: Box<[Box<[Requirement]>]>,
@@ -113,7 +120,8 @@ pub enum RuleError {
 
 impl Rule {
     /// Parse a rule of this kind: `beta` (comma-separated addresses), `tag`, `label` (an expression), `percent`,
-    /// `tagv2` (`name=value,value`) or `tagv2-multi` (such terms, joined by `&&` and `||`).
+    /// `step` (`percentage group/data id`), `tagv2` (`name=value,value`) or `tagv2-multi` (such terms, joined by `&&`
+    /// and `||`).
     ///
     /// # Errors
     /// The text is invalid. The message is written for the author of the rule.
@@ -130,6 +138,7 @@ impl Rule {
             "percent" => {
                 Condition::Percent(parse_percentage(text).ok_or_else(|| RuleError::Percentage(text.to_owned()))?)
             }
+            "step" => parse_step(text).ok_or_else(|| RuleError::Percentage(text.to_owned()))?,
             "tagv2" | "tagv2-multi" => {
                 let is_multi = kind != "tagv2";
                 Condition::Alternatives { alternatives: Expression { rest: text }.alternatives(is_multi)?, is_multi }
@@ -146,6 +155,7 @@ impl Rule {
             Condition::Tag => "tag",
             Condition::Labels(_) => "label",
             Condition::Percent(_) => "percent",
+            Condition::Step { .. } => "step",
             Condition::Alternatives { is_multi: false, .. } => "tagv2",
             Condition::Alternatives { is_multi: true, .. } => "tagv2-multi",
         }
@@ -169,6 +179,7 @@ impl Rule {
             Condition::Labels(requirements) => are_met(requirements),
             Condition::Alternatives { alternatives, .. } => alternatives.iter().any(|each| are_met(each)),
             Condition::Percent(share) => percent_position(key, client.ip) < *share,
+            Condition::Step { share, group, data_id } => percent_position(("", group, data_id), client.ip) < *share,
         }
     }
 }
@@ -194,6 +205,12 @@ fn percent_position((_, group, data_id): KeyParts<'_>, ip: &str) -> u16 {
     let hash = hasher.finalize().0;
     let (first, _) = hash.split_first_chunk::<8>().expect("16 bytes");
     (u64::from_be_bytes(*first) % u64::from(WHOLE)) as u16
+}
+
+fn parse_step(text: &str) -> Option<Condition> {
+    let (percentage, name) = text.split_once(' ')?;
+    let (group, data_id) = name.split_once('/')?;
+    Some(Condition::Step { share: parse_percentage(percentage)?, group: group.into(), data_id: data_id.into() })
 }
 
 fn addresses(text: &str) -> Result<Box<[IpAddr]>, RuleError> {
@@ -441,6 +458,18 @@ mod tests {
         let names: Vec<String> = (0..CLIENT_LABELS_COUNT_MAX + 5).map(|number| format!("n{number}")).collect();
         let many = Labels::new(names.iter().map(|name| (name.as_str(), "v")).chain([("long", long.as_str())]));
         assert_eq!((many.0.len(), many.get("long")), (CLIENT_LABELS_COUNT_MAX, None));
+    }
+
+    #[test]
+    fn step_selects_the_clients_of_the_config_that_it_names() {
+        let step = Rule::parse("step", &format!("25 {}/{}", KEY.1, KEY.2)).unwrap();
+        let percent = Rule::parse("percent", "25").unwrap();
+        for number in 0..100 {
+            let ip = format!("10.0.0.{number}");
+            let client = ClientContext { ip: &ip, ..ClientContext::default() };
+            assert_eq!(step.matches(("other", "other", "other"), &client), percent.matches(KEY, &client));
+        }
+        assert!(Rule::parse("step", "25").is_err());
     }
 
     /// This hash must never change: all nodes of a cluster, even with different versions, must agree, and clients must

@@ -5,8 +5,10 @@ import pytest
 
 from nacos_core._core import Hub
 from nacos_core.errors import ConfigRefused
+from nacos_core.features.change_log import released
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import change_sets
-from nacos_core.features.config.change_sets import Applies, ApplyChanges, Change, build_undo, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, Change, build_reversals, revision_of
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, TrimHistory
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import encode
@@ -28,6 +30,10 @@ def build(state, **contents):
         command = RemoveConfig(*key) if content is None else PublishConfig(*key, content, "text")
         changes.append(Change(command, revision_of(state.hub.configs.get(*key))))
     return ApplyChanges(changes)
+
+
+def build_undo(state, id):
+    return ApplyChanges(build_reversals(state.hub, state[ChangeLog].find(id).configs, None, None))
 
 
 def test_refused_set_changes_nothing():
@@ -59,15 +65,15 @@ def test_only_configurations_with_later_events_are_compared_again(monkeypatch, i
 
 
 def test_records_are_bounded_and_survive_a_snapshot(monkeypatch):
-    monkeypatch.setattr(change_sets, "APPLIES_KEPT_COUNT", 2)
+    monkeypatch.setitem(released.LIMITS, "apply", (2, 100))
     state, restored = make_state(), make_state()
     assert "applies" not in state.freeze().pieces
     for content in (b"1", b"2", b"3"):
         run(state, build(state, a=content))
     restored.restore(state.freeze().encode())
     assert restored.freeze().digests() == state.freeze().digests()
-    assert [each.id for each in restored[Applies].records] == [2, 3]
-    assert run(restored, build_undo(restored.hub, restored[Applies].get(3), "", None, None)) == 4
+    assert [each.id for each in restored[ChangeLog]] == ["apply-2", "apply-3"]
+    assert run(restored, build_undo(restored, "apply-3")) == 4
     assert restored.hub.configs.get("public", "g", "a").content == b"2"
 
 
@@ -77,4 +83,4 @@ def test_undo_is_refused_after_the_history_has_expired():
         run(state, build(state, a=content))
     run(state, TrimHistory(2, 0, 0, 100))
     with pytest.raises(ConfigRefused, match="history of public/g/a has expired"):
-        build_undo(state.hub, state[Applies].get(2), "", None, None)
+        build_undo(state, "apply-2")

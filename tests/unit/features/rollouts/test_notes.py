@@ -18,7 +18,8 @@ def in_round(round: int) -> Any:
 
 
 def test_broken_poll_counts_only_in_its_round() -> None:
-    rollouts: Any = SimpleNamespace(active={KEY: in_round(1)})
+    rollouts = Rollouts()
+    rollouts.active[KEY] = in_round(1)
     notes = Notes(rollouts)
     notes.note_broken_poll("10.0.0.1", [KEY])
     notes.note_broken_poll("10.0.0.2", [("public", "G", "other")])

@@ -1,11 +1,13 @@
 """A change as the API shows it to one user. It has no contents, no digests and no values of metadata."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 
 import msgspec
 
-from nacos_core.features.changes.model import Change, Item, ItemType, Kind, State
+from nacos_core.common.names import Key
+from nacos_core.features.change_log.records import Kind, State
+from nacos_core.features.changes.model import Change, Item, ItemType
 from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.visibility import Viewer
 from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
@@ -57,7 +59,10 @@ class ChangeClients(msgspec.Struct, rename="camel"):
 class ChangeRow(msgspec.Struct, rename="camel"):
     """A change, as far as the user may view its items."""
 
+    change_id: str
+    """The id to show, such as `change-812`."""
     id: str
+    """Its id in 0.3.0, which stays valid."""
     kind: Kind
     number: int
     """Id of its request, rollout, apply or first event."""
@@ -72,8 +77,16 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     """The comment of the reviewer, or why the rollout has its state."""
     percent: int | None
     """The step of an active rollout."""
+    request_id: int | None
+    rollout_id: int | None
+    """Its request and its rollout, while they are kept."""
+    is_override: bool
+    """It was made without the review that its namespace demands."""
+    undoes_id: str | None
+    undone_by_id: str | None
     undoes: str | None
     undone_by: str | None
+    """These two have the form of `id`."""
     namespaces: list[str]
     items: list[ChangedItem]
     """The first ones."""
@@ -81,6 +94,9 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     created_count: int
     changed_count: int
     removed_count: int
+    filled: list[ChangedItem]
+    """The first of the other templates that its values are filled into."""
+    filled_count: int
     clients: ChangeClients | None
     """Null if it is the current version of no configuration that the user may read."""
 
@@ -124,46 +140,67 @@ class RowBuilder:
         self.change = change
         self.items: list[Item] = []
         self._listed: list[Item] = []
+        self.filled = list[Key]()
+        self._listed_filled: list[Item] = []
         self._namespaces: set[str] = set()
         self._counts = dict.fromkeys("IUD", 0)
 
-    def add(self, item: Item) -> None:
-        """Add an item, unless it is hidden from the user."""
-        if self._rights.may_view(item):
-            self.items.append(item)
-            self._namespaces.add(item.key[0])
-            self._counts[item.operation] += 1
-            if len(self._listed) < self._listed_count and self._is_wanted(item):
-                self._listed.append(item)
+    def collect(self) -> Iterator[None]:
+        """Add the items that are not hidden from the user, and yield after each."""
+        for item in self.change.find_items():
+            if self._rights.may_view(item):
+                self.items.append(item)
+                self._namespaces.add(item.key[0])
+                self._counts[item.operation] += 1
+                self._list(self._listed, item)
+            yield
+        for key in self.change.filled:
+            if self._rights.may_view(item := Item("config", key, "U")):
+                self.filled.append(key)
+                self._list(self._listed_filled, item)
+            yield
+
+    def _list(self, listed: list[Item], item: Item) -> None:
+        if len(listed) < self._listed_count and self._is_wanted(item):
+            listed.append(item)
 
     def finish(self) -> ChangeRow | None:
         """Return the row; None if it lists nothing. A request that is not applied is shown as a whole, or not."""
-        change = self.change
-        if not self._listed:
+        change, record, rollout = self.change, self.change.record, self.change.rollout
+        if not (self._listed or self._listed_filled):
             return None
         sees_request = change.request is None or self._rights.viewer.may_see(change.request)
-        if not sees_request and change.state != "done":
+        if not sees_request and change.kind == "request" and record.state != "done":
             return None
+        is_active = rollout is not None and not rollout.ended_ms
         return ChangeRow(
-            id=change.id,
+            change_id=change.id,
+            id=record.released_id,
             kind=change.kind,
-            number=change.number,
-            state=change.state,
-            is_open=change.is_open,
-            time=change.time_ms,
-            user=change.user,
-            message=change.message,
-            reviewer=change.reviewer,
-            reason=change.reason if sees_request else "",
-            percent=change.percent,
-            undoes=change.undoes,
-            undone_by=change.undone_by,
-            namespaces=sorted(self._namespaces),
-            items=list(map(_describe_item, self._listed)),
+            number=int(record.released_id.partition("-")[2]),
+            state=record.state,
+            is_open=record.is_open,
+            time=record.time_ms,
+            user=record.user,
+            message=record.message,
+            reviewer=record.reviewer,
+            reason=record.reason if sees_request or change.kind == "rollout" else "",
+            percent=(0, *rollout.steps)[rollout.step] if rollout and is_active else None,
+            request_id=change.request.id if change.request and sees_request else None,
+            rollout_id=rollout.id if rollout else None,
+            is_override=record.is_override,
+            undoes_id=change.undoes.id if change.undoes else record.undoes or None,
+            undone_by_id=change.undone_by.id if change.undone_by else None,
+            undoes=change.undoes.released_id if change.undoes else record.undoes or None,
+            undone_by=change.undone_by.released_id if change.undone_by else None,
+            namespaces=sorted(self._namespaces or {each[0] for each in self.filled}),
+            items=list(map(_describe_item, self._listed or self.items[: self._listed_count])),
             items_count=len(self.items),
             created_count=self._counts["I"],
             changed_count=self._counts["U"],
             removed_count=self._counts["D"],
+            filled=list(map(_describe_item, self._listed_filled)),
+            filled_count=len(self.filled),
             clients=None,
         )
 

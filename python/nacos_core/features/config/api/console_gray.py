@@ -26,7 +26,7 @@ class GrayRelease(msgspec.Struct, rename="camel"):
     data_id: str
     gray_name: str
     kind: str
-    """beta, tag, label, percent, tagv2 or tagv2-multi."""
+    """beta, tag, label, percent, tagv2 or tagv2-multi; step for a part of a rollout."""
     rule: str
     priority: int
     md5: str

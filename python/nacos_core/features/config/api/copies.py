@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import ConfigRefused
+from nacos_core.features.change_log.records import BulkKind
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.bulk_writes import apply_bulk
-from nacos_core.features.config.bulk_writes import BulkKind
 from nacos_core.features.config.copies import BulkResult, Policy
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key

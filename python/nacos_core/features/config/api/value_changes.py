@@ -15,8 +15,8 @@ class WantedValue(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     """The new state of a named value."""
 
     name: str
-    revision: int
-    """As the caller has read it; 0 if the value did not exist."""
+    revision: int | None
+    """As the caller has read it; 0 if the value did not exist. Null: as it is now."""
     value: str | msgspec.UnsetType | None = msgspec.UNSET
     """The text (default: unchanged). Null removes the value."""
     namespace_id: str = ""
@@ -61,7 +61,8 @@ def build_change(call: Call, wanted: WantedValue) -> ValueChange:
         raise ConfigRefused(f"namespace {namespace} has no value {wanted.name}: give it a text")
     if text is None and old is None and not wanted.revision:
         raise ConfigRefused(f"namespace {namespace} has no value {wanted.name} to remove")
-    change = ValueChange(namespace, wanted.name, text, is_secret, shared_with, wanted.revision)
+    base = (old.current.revision if old else 0) if wanted.revision is None else wanted.revision
+    change = ValueChange(namespace, wanted.name, text, is_secret, shared_with, base)
     check_limits(change)
     for each in shared_with:
         check_key(each, "", "")

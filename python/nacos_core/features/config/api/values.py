@@ -98,6 +98,7 @@ class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
     users_count: int
     warnings: list[str] = []
     """Places at which some applications would read another text, and a namespace that does not exist."""
+    change_id: str | None = None
 
 
 def _read_namespace(call: Call, text: str | None) -> str:
@@ -201,7 +202,7 @@ async def set_value(call: Call, asked: SetValue) -> ChangedValue:
     shared_with = None if asked.shared_with is None else [each for each in asked.shared_with.split(",") if each]
     wanted = WantedValue(
         asked.name,
-        revision=_choose_base(asked, old),
+        revision=asked.revision,
         value=_choose_text(asked, old),
         namespace_id=asked.namespace,
         secret=asked.is_secret,
@@ -221,16 +222,10 @@ async def remove_value(call: Call, asked: ChangeOfValue) -> ChangedValue:
     """Remove a value that no configuration refers to. This is an apply."""
     check_right(call, "w", asked.namespace, asked.name)
     await call.context.writes.confirm()
-    if (old := call.context.state[Values].get(reference_of(asked.namespace, asked.name))) is None:
+    if call.context.state[Values].get(reference_of(asked.namespace, asked.name)) is None:
         raise _absent(asked)
-    wanted = WantedValue(asked.name, _choose_base(asked, old), value=None, namespace_id=asked.namespace)
+    wanted = WantedValue(asked.name, asked.revision, value=None, namespace_id=asked.namespace)
     return await _change(call, asked, build_change(call, wanted))
-
-
-def _choose_base(asked: ChangeOfValue, old: Value | None) -> int:
-    if asked.revision is not None:
-        return asked.revision
-    return 0 if old is None else old.current.revision
 
 
 def _choose_text(asked: SetValue, old: Value | None) -> str:
@@ -255,7 +250,8 @@ async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> Chan
     if asked.is_dry_run:
         await call.context.writes.check([command])
         return ChangedValue(None, users, users_count, warnings)
-    return ChangedValue((await apply_checked(call, command)).id, users, users_count, warnings)
+    applied = await apply_checked(call, command)
+    return ChangedValue(applied.id, users, users_count, warnings, applied.change_id)
 
 
 class PreviewedTemplate(msgspec.Struct, rename="camel", forbid_unknown_fields=True):

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.config.orphans import build_endings
+from nacos_core.features.config.orphans import attribute, build_endings
 
 if TYPE_CHECKING:
     from nacos_core.features.config.commands import RemoveGray
@@ -60,4 +60,4 @@ class OrphanRemover:
                 complete(result)
 
         for each in endings:
-            self._writes.propose_as("consequence", each, partial(note, each))
+            self._writes.propose_as("consequence", attribute(self._configs, each), partial(note, each))

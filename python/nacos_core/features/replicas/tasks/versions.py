@@ -66,7 +66,7 @@ class Versions:
 
     def admit(self, write: Write) -> bool:
         """Give a write its log entry. This is the step of the stage ``version``."""
-        command = write.command
+        command = write.command if write.label is None else write.label(write.command)
         write.entry = bytes(command.entry) if isinstance(command, Encoded) else self.encode(command)
         return True
 
@@ -83,9 +83,12 @@ class Versions:
         state = self._state
         encoded = command.encode_for_older_members() if self._has_older_member else commands.encode(command)
         needed = 0 if state.used == versions.VERSION else commands.find_needed_version(command, self._machine)
+        founding_version = self._replica.machine.state.founding_version
+        if needed and state.used < founding_version <= self.cluster_version:
+            best = max(each.best_version for each in commands.walk(command, self._machine))
+            needed = max(needed, best) if best <= founding_version else needed
         if needed <= state.used:
             return encoded
-        founding_version = self._replica.machine.state.founding_version
         try:
             if not state.allows(needed, founding_version) and not isinstance(command, FinishUpgrade):
                 # The step finishes the upgrade to this program, also if an earlier version would do for the command.

@@ -14,6 +14,7 @@ from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, Over
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.commands import ChangeResource
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.commands import ConfigEdit, Refill
@@ -188,14 +189,15 @@ class ReviewGate:
         saved = await context.writes.proposer("client").apply(command)
         assert isinstance(saved, int), "refusals are raised"
         context.note(request, "review.save", f"request {saved}", f"{stage}: {message}" if message else stage)
+        change_id = context.state[ChangeLog].find_id(f"request-{saved}")
         if stage == "draft":
-            news = f"is a draft; `nacos-core review submit {saved}` asks for its review"
+            news = f"is a draft; `nacos-core changes submit {change_id}` asks for its review"
         elif stage == "scheduled":
-            news = f"is scheduled; `nacos-core review withdraw {saved}` cancels it"
+            news = f"is scheduled; `nacos-core changes withdraw {change_id}` cancels it"
         else:
-            news = f"waits for a second person: nacos-core review show {saved}"
+            news = f"waits for a second person: nacos-core changes show {change_id}"
         warnings = "".join(f" ({text})" for each in changes for text in warn_of_namespaces(context.state, each))
-        return Submitted(saved, stage, f"request {saved} {news}{self._warn_of_releases(saved)}{warnings}")
+        return Submitted(saved, stage, change_id, f"request {saved} {news}{self._warn_of_releases(saved)}{warnings}")
 
     def _warn_of_releases(self, id: int) -> str:
         saved = self._context.state[Reviews].get(id)

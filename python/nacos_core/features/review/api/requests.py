@@ -8,6 +8,7 @@ import msgspec
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
 from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.extractions import find_suspect
@@ -71,6 +72,7 @@ class ReviewRequest(msgspec.Struct, rename="camel"):
     reviewer: str
     """Empty for a scheduled or applied request that needed no review."""
     comment: str
+    change_id: str
 
 
 class ShownRequest(msgspec.Struct, rename="camel"):
@@ -350,4 +352,5 @@ def _summarize(call: Call, request: Request) -> ReviewRequest:
         scheduled_time=request.at_ms,
         reviewer=request.reviewer,
         comment=request.comment,
+        change_id=call.context.state[ChangeLog].find_id(request.name),
     )

@@ -2,7 +2,7 @@
 
 import msgspec
 
-from nacos_core.features.review.edits import Edit, find_revision
+from nacos_core.features.review.edits import Edit
 from nacos_core.features.values.state import Values
 
 
@@ -34,5 +34,5 @@ def show_values(values: Values, edit: Edit, own: dict[str, bool], *, reads: bool
         is_secret, text = own.get(reference, value is not None and value.is_secret), None
         if reads and version is not None and not is_secret and reference not in own:
             text = version.text if edit.key[0] in (namespace, *version.shared_with) else None
-        shown.append(ReviewedValue(namespace, name, is_secret, text, revision != find_revision(values, reference)))
+        shown.append(ReviewedValue(namespace, name, is_secret, text, revision != values.find_revision(reference)))
     return shown

@@ -116,7 +116,7 @@ class RolloutDriver:
     async def _decide(self, rollout: Rollout, instances: _Instances) -> Command | None:
         context, watch = self._context, self._watches[rollout.id, rollout.round]
         unchanged = NoteRollout(rollout.key, rollout.id, rollout.revision, rollout.selected, rollout.others)
-        if find_interference(context.hub, rollout):  # any command ends the rollout
+        if find_interference(context.state, rollout):  # any command ends the rollout
             return unchanged
         stored = self._rollouts.find_evidence(rollout)
         survey = await self._survey(rollout, instances.counts)

@@ -43,8 +43,9 @@ class Reporter:
             self._notes.note_disturbance(now)
         self._notes.note_running(now)
         self._notes.forget_ended()
-        readers = self._context.hub.configs.take_readers(RELEASE, list(active))
-        for rollout, found in zip(active.values(), readers, strict=True):
+        rollouts = {key: each for each in active.values() for key in self._rollouts.find_keys(each)}
+        readers = self._context.hub.configs.take_readers(RELEASE, list(rollouts))
+        for rollout, found in zip(rollouts.values(), readers, strict=True):
             self._notes.note_readers(rollout, found)
 
     async def report(self, text: str) -> list[Row]:
@@ -53,17 +54,22 @@ class Reporter:
         rollout, polls = self._rollouts.active.get(key), context.pushes.long_polls
         if rollout is None or not context.is_serving():
             return []
-        notes = self._notes.find(rollout)
-        deliveries = context.hub.configs.deliveries(*key, polls=polls.find_requests(*key))
+        notes, keys, deliveries = self._notes.find(rollout), self._rollouts.find_keys(rollout), list[bytes]()
+
+        def list_listeners(each: Key) -> None:
+            deliveries.append(context.hub.configs.deliveries(*each, polls=polls.find_requests(*each)))
+
+        await context.background.for_each(keys, list_listeners)
         addresses = await context.background.run_in_thread(
             group_listeners, key[1], key[2], deliveries, sorted(notes.broken_polls)
         )
         if any(each.current_count < each.listeners_count for each in addresses):
-            context.cluster_query.remind_listeners(key)
+            await context.background.for_each(keys, context.cluster_query.remind_listeners)
         report = Report(rollout.round, context.cluster.incarnation, addresses, await self._find_aliases())
         self._update_notes()
         await self._add_readers(report, rollout, notes)
-        await self._add_outcomes(report, rollout)
+        for each in keys:
+            await self._add_outcomes(report, rollout, each)
         self._notes.note_running(now := trio.current_time())  # a pause may have begun during this report
         report.was_disturbed, report.is_unsettled = notes.was_disturbed, self._notes.is_unsettled(now)
         return [(msgspec.json.encode(report, order="deterministic").decode(),)]  # simulations compare the bytes
@@ -87,9 +93,9 @@ class Reporter:
         await self._context.background.for_each(list(notes.readers), add)
         report.deaths = deaths
 
-    async def _add_outcomes(self, report: Report, rollout: Rollout) -> None:
+    async def _add_outcomes(self, report: Report, rollout: Rollout, key: Key) -> None:
         """Add what clients have reported about the new version since the start of the rollout."""
-        served = self._context.hub.configs.served(*rollout.key, RELEASE)
+        served = self._context.hub.configs.served(*key, RELEASE)
         if served is None or not rollout.step:
             return
         md5 = served.md5
@@ -102,7 +108,7 @@ class Reporter:
             else:
                 report.rejections[each.ip] = each.reason
 
-        await self._context.background.for_each(self._context.own(ClientReports).find(rollout.key), add)
+        await self._context.background.for_each(self._context.own(ClientReports).find(key), add)
 
     async def _find_aliases(self) -> set[tuple[str, str]]:
         """Return ``Report.aliases``. The reports of all rollouts are due together, and share one scan."""

@@ -1,0 +1,121 @@
+"""The record of a change: who made it, why, its state, and its items. Contents are in the history, not here."""
+
+from typing import Final, Literal, TypeAlias
+
+import msgspec
+
+from nacos_core.common.names import Key
+
+RECORDS_VERSION: Final = 4
+"""The first cluster version that records every change, and gives it a number."""
+
+BulkKind: TypeAlias = Literal["import", "clone", "removal"]
+Kind: TypeAlias = Literal["config", "gray", "apply", "value", "request", "rollout", BulkKind, "instance"]
+State: TypeAlias = Literal[
+    "done",
+    "draft",
+    "open",
+    "scheduled",
+    "rejected",
+    "withdrawn",
+    "running",
+    "paused",
+    "waiting",
+    "taken-back",
+    "aborted",
+]
+OPEN_STATES: Final = ("draft", "open", "scheduled", "running", "paused", "waiting")
+
+_RECORD_BYTES: Final = 300
+_ITEM_BYTES: Final = 150
+_RANGE_BYTES: Final = 20
+
+
+class ConfigItem(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """A publication or a removal in an apply."""
+
+    key: Key
+    operation: str
+    """I, U or D, as in the history."""
+    event_id: int
+    revision: str
+    """After the change."""
+
+
+class ValueItem(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """A change of a named value. The value has the texts."""
+
+    namespace: str
+    name: str
+    operation: str
+    base: int
+    """The revision that it has replaced."""
+
+
+class InstanceItems(msgspec.Struct, frozen=True, array_like=True):
+    """The changed instances of one service."""
+
+    service: Key
+    edits: bytes
+    """A list of ``InstanceEdit`` in msgpack."""
+    is_complete: bool = True
+    """False: the change has named more instances than a record holds."""
+
+
+class Record(msgspec.Struct, frozen=True, array_like=True):
+    """A change. One that consists of a single event of the history has no record: that event says everything."""
+
+    names: tuple[str, ...]
+    """The ids by which its parts know it, such as ``request-3`` and ``apply-7``. 0.3.0 has only these."""
+    kind: Kind = "apply"
+    time_ms: int = 0
+    user: str | None = None
+    message: str = ""
+    number: int = 0
+    """From the same counter as the ids of events. 0: it was recorded before ``RECORDS_VERSION``."""
+    last_id: int = 0
+    """That counter after its latest part, which orders the changes whatever the clocks do."""
+    state: State = "done"
+    reviewer: str = ""
+    reason: str = ""
+    """The comment of the reviewer, or why the rollout has its state."""
+    is_override: bool = False
+    undoes: str = ""
+    """Any id of the change that it has taken back."""
+    ranges: tuple[tuple[int, int], ...] = ()
+    """The first and the last id of its events, the oldest first. Other changes have the events between two ranges."""
+    configs: tuple[ConfigItem, ...] = ()
+    """Those of an apply or a rollout. Otherwise its events name its configurations."""
+    values: tuple[ValueItem, ...] = ()
+    filled: tuple[Key, ...] = ()
+    """The other templates that its values were filled into."""
+    instances: InstanceItems | None = None
+
+    @property
+    def id(self) -> str:
+        """The id that people see."""
+        return f"change-{self.number}" if self.number else self.released_id
+
+    @property
+    def released_id(self) -> str:
+        """The id that 0.3.0 would give it."""
+        for prefix in ("rollout", "request", "bulk", "apply", "instance"):
+            if number := self.find_number(prefix):
+                return f"{prefix}-{number}"
+        return f"event-{self.ranges[0][0]}"
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it waits for a review or for its time, or is still rolled out."""
+        return self.state in OPEN_STATES
+
+    @property
+    def bytes_count(self) -> int:
+        """An estimate of its size that takes constant time."""
+        items_bytes = _ITEM_BYTES * (len(self.configs) + len(self.values) + len(self.filled))
+        other_bytes = len(self.message) + len(self.reason) + (len(self.instances.edits) if self.instances else 0)
+        return _RECORD_BYTES + items_bytes + _RANGE_BYTES * len(self.ranges) + other_bytes
+
+    def find_number(self, prefix: str) -> int:
+        """Return the number of its request, rollout or apply, for example; 0 if it has none."""
+        return next((int(each.partition("-")[2]) for each in self.names if each.startswith(f"{prefix}-")), 0)

@@ -1,0 +1,69 @@
+"""Finds the items of a change, in its record and in its events."""
+
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
+
+from nacos_core.common.names import Key
+from nacos_core.features.change_log.records import Record
+from nacos_core.features.changes.model import Item, operation_of
+from nacos_core.features.naming.instance_log import read_edits
+from nacos_core.features.review.state import Request
+from nacos_core.features.rollouts.survey import RELEASE
+
+if TYPE_CHECKING:
+    from nacos_core._core import HistoryEvent
+
+
+def key_of(event: "HistoryEvent") -> Key:
+    """Return the configuration of an event."""
+    return event.namespace, event.group, event.data_id
+
+
+def find_items(record: Record, request: Request | None, events: "Iterable[HistoryEvent]") -> Iterator[Item]:
+    """Yield the items of a change. ``events`` are those of its own that the history still has, the oldest first."""
+    if (instances := record.instances) is not None:
+        for each in read_edits(instances):
+            yield Item("instance", instances.service, operation_of(each.before, each.after), instance=each)
+    elif record.find_number("apply"):
+        yield from _read_set(record, "")
+    elif record.find_number("rollout"):
+        yield from [_read_event(each) for each in events if each.gray is None] or _read_set(record, RELEASE)
+    elif request is not None:
+        yield from _read_request(request, events)
+    else:
+        yield from _read_events(events)
+
+
+def _read_event(event: "HistoryEvent") -> Item:
+    return Item("config", key_of(event), event.operation, event.gray[0] if event.gray else "", event.id)
+
+
+def _read_events(events: "Iterable[HistoryEvent]") -> Iterator[Item]:
+    """Yield an item for each event. A gray release that ends with a promotion or a removal is no item."""
+    formal: set[Key] = set()
+    for event in events:
+        if event.gray is None:
+            formal.add(key_of(event))
+        elif key_of(event) in formal:
+            continue
+        yield _read_event(event)
+
+
+def _read_set(record: Record, release: str) -> Iterator[Item]:
+    yield from (Item("value", (each.namespace, "", each.name), each.operation) for each in record.values)
+    for each in record.configs:
+        yield Item("config", each.key, each.operation, "" if each.operation == "D" else release, each.event_id)
+
+
+def _read_request(request: Request, events: "Iterable[HistoryEvent]") -> Iterator[Item]:
+    made = {(each.key, each.release): each for each in map(_read_event, events)}
+    for edit in request.edits:
+        operation = operation_of(edit.before, edit.after)
+        if edit.is_of_value or edit.resource_kind:
+            yield Item("value" if edit.is_of_value else "resource", edit.key, operation, edit=edit)
+        elif edit.action != "value.fill":
+            release = "" if edit.action == "gray.promote" else edit.release
+            own = made.get((edit.key, release))
+            yield Item(
+                "config", edit.key, own.operation if own else operation, release, own.event_id if own else 0, edit
+            )
