@@ -30,7 +30,7 @@ PICTURES = (".png", ".svg")
 GENERATED = ("package-lock.json", "go.sum")
 CODE_OR_LINK = re.compile(
     r"^ *(?P<fence>`{3,})[^`\n]*\n(?s:.*?)^ *(?P=fence)`*$|(?P<ticks>`+)(?:[^\n]|\n(?!\n))+?(?P=ticks)"
-    r"|\]\((?P<path>[^):#\s]+)(?P<anchor>#[^)]*)?\)",
+    r"|(?:\[(?P<file_name>[\w-]+\.md))?\]\((?P<path>[^):#\s]+)(?P<anchor>#[^)]*)?\)",
     re.MULTILINE,
 )
 HIDDEN = re.compile(r"^ *<!--.*?--> *\n", re.MULTILINE | re.DOTALL)
@@ -114,7 +114,11 @@ class Pages:
             self.broken.append(f"{page}: {found['path']} is not in the repository")
             return found[0]
         self.add(path)
-        return f"]({posixpath.relpath(place_of(path), posixpath.dirname(place_of(page)))}{found['anchor'] or ''})"
+        link = posixpath.relpath(place_of(path), posixpath.dirname(place_of(page))) + (found["anchor"] or "")
+        if found["file_name"]:  # a reader of the site sees no files
+            title = self._read(path).partition("\n")[0].removeprefix("# ")
+            return f"[{title}]({link})"
+        return f"]({link})"
 
     def _show(self, path: str) -> str:
         """Return the source files at a path as Markdown."""
@@ -137,6 +141,7 @@ def build(root: Path, folder: Path) -> Path:
             pages.add(path)
     if pages.broken:
         sys.exit("\n".join(pages.broken))
+    shutil.copy(SETTINGS.with_suffix(".css"), folder / "pages")
     settings = folder / "mkdocs.yml"
     settings.write_text(SETTINGS.read_text("utf-8") + yaml.safe_dump({"nav": pages.list_topics()}), "utf-8")
     if subprocess.call([sys.executable, "-m", "zensical", "build", "--clean", "--strict", "--config-file", settings]):
@@ -146,6 +151,8 @@ def build(root: Path, folder: Path) -> Path:
     search = json.loads(index.read_bytes())
     search["config"]["lang"] = ["zh"]
     index.write_text(json.dumps(search, ensure_ascii=False), "utf-8")
+    for page in (folder / "site" / "zh").rglob("*.html"):  # browsers choose fonts by the language
+        page.write_text(page.read_text("utf-8").replace('<html lang="en"', '<html lang="zh-CN"', 1), "utf-8")
     return folder / "site"
 
 

@@ -3,11 +3,13 @@ site_name: nacos-core
 site_description: A server for service discovery and configuration that speaks the Nacos protocols
 docs_dir: pages
 site_dir: site
+extra_css: [manual.css]
 theme:
   font: false # the default fonts come from another host
   features:
     - content.code.copy
     - navigation.footer
+    - navigation.sections
     - navigation.tabs
     - search.highlight
   palette:
@@ -23,7 +25,8 @@ validation:
 markdown_extensions: # only what Git hosts show, too
   - tables
   - pymdownx.betterem
-  - pymdownx.highlight
+  - pymdownx.highlight:
+      pygments_lang_class: true
   - pymdownx.superfences
   - toc:
       permalink: true

@@ -27,7 +27,7 @@ FILES = {
     "README.zh-CN.md": "# 简介\n\n[迁移](docs/zh/moving.md#配置中心)\n",
     "docs/README.md": "# Contents\n\n## Start\n\n- [A](start/tutorial.md)\n\n## Topic\n\n### B\n\n- [C](locks.md)\n",
     "docs/zh/README.md": "# 目录\n\n## 指南\n\n- [迁移](moving.md)\n\n## 参考\n\n- [Locks](../locks.md)\n",
-    "docs/start/tutorial.md": "# First steps\n",
+    "docs/start/tutorial.md": "# First steps\n\n[locks.md](../locks.md)\n\n```console\n$ echo one\none\n```\n",
     "docs/locks.md": "# Locks\n\nFencing tokens. `[a](b.md)`\n\n```\n[a](c.md)\n```\n\n| A |\n|---|\n| `a\\|b` |\n",
     "docs/zh/moving.md": "# 迁移\n\n## 配置中心\n\n客户端断开后服务端会删除临时实例。[Locks](../locks.md#locks)\n",
     "examples/shop/shop.py": "print('open')\n",
@@ -75,6 +75,15 @@ def test_site_opens_with_the_readme_and_has_topics(home: Page) -> None:
     home.locator(".md-tabs").get_by_text("中文").click()
     expect(home.locator(".md-nav--primary")).to_contain_text("指南")
     expect(home.locator(".md-nav--primary")).not_to_contain_text("参考")
+    expect(home.locator("html")).to_have_attribute("lang", "zh-CN")
+
+
+def test_link_shows_a_title_and_copy_takes_only_commands(home: Page, address: str) -> None:
+    home.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    home.goto(f"{address}start/tutorial/")
+    expect(home.locator("article p a")).to_have_text("Locks")
+    home.get_by_title("Copy to clipboard").click()
+    assert home.evaluate("navigator.clipboard.readText()") == "echo one"
 
 
 @pytest.mark.parametrize(("link", "code"), [("An example", "print('open')"), ("a workflow", "name: hidden folder")])

@@ -56,7 +56,8 @@ def _prepare(arguments: list[str]) -> "Companion | None":
     if found := find_data_of_nacos(data):
         say(
             f"{data} contains data of Nacos ({', '.join(found)}), which this server neither reads nor changes. To copy "
-            "it, start Nacos with that data and run `nacos-core migrate http://NACOS:8848` (docs/reference/moving.md)"
+            "it, start Nacos with that data and run `nacos-core migrate http://NACOS:8848` "
+            "(docs/guides/move-from-nacos.md)"
         )
     check_data_folder(data)
     translation = translate(os.environ, is_own_host, find_homes(os.environ), arguments)

@@ -167,7 +167,7 @@ def _explain(sources: Sources, given: Mapping[str, str], notes: list[str]) -> No
     if database:
         notes.append(
             f"{', '.join(database)}: not used, this server stores its data itself, in its volume, and reads no "
-            "database. `nacos-core migrate` copies the data (docs/reference/moving.md)"
+            "database. `nacos-core migrate` copies the data (docs/guides/move-from-nacos.md)"
         )
     for name, (same, explanation) in FIXED.items():
         if given.get(name, "") not in same:
