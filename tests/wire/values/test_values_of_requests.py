@@ -117,8 +117,8 @@ class Orders:
 
     def step(self):
         self.number += 1
-        weights = {self.publish: 2, self.request: 4, self.set_plain: 3, self.set_secret: 2, self.remove_value: 3}
-        weights |= {self.remove_config: 2, self.approve: 3, self.renew: 3, self.wait: 2, self.undo: 2}
+        weights = {self.publish: 1, self.request: 5, self.set_plain: 4, self.set_secret: 2, self.remove_value: 1}
+        weights |= {self.remove_config: 3, self.approve: 2, self.renew: 4, self.wait: 2, self.undo: 2}
         weights |= {self.roll_back: 2}
         (operation,) = self.random.choices(list(weights), list(weights.values()))
         revisions = self.find_revisions()
@@ -192,6 +192,8 @@ class Orders:
         if answer.status == 200:
             name = self.pending[id][0]
             self.pending[id] = name, self.find_revisions()[name]
+            if self.random.random() < 0.7:
+                self.team.bob.approve(id, answer.json["data"]["revision"])
         return answer
 
     def wait(self, name, data_id):

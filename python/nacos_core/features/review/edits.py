@@ -73,7 +73,7 @@ class Version(msgspec.Struct, frozen=True, array_like=True):
     """Type, attributes, and the rule of a gray release, by their names in the API. None of them is empty."""
 
 
-class Edit(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True):
+class Edit(msgspec.Struct, frozen=True, array_like=True):
     """The difference that a command makes to one configuration. For a gray release: as its clients see it.
 
     With the action ``ai.change`` it is about a resource of the AI registry (``resources``). With ``value.set`` and
@@ -87,8 +87,8 @@ class Edit(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True):
     before: Version | None
     after: Version | None
     used_values: tuple[tuple[str, int], ...] = ()
-    """Full name and revision of each value of the new version. They belong to the base. Members of 0.3.0 lack this
-    field, so it is not encoded while it is empty."""
+    """Full name and revision of each value of the new version. They belong to the base. Members of 0.3.0 ignore this
+    field, so it stays empty until the upgrade is finished."""
 
     @property
     def resource_kind(self) -> str:
