@@ -232,6 +232,10 @@ class StateMachine:
         """Whether ``take_changed_configs`` or ``take_changed_grays`` has something."""
         return bool(self._changed_configs or self._changed_grays)
 
+    def list_changed_keys(self) -> list[Key]:
+        """Return the keys that ``take_changed_configs`` and ``take_changed_grays`` have, without clearing them."""
+        return [*self._changed_configs, *self._changed_grays]
+
     def take_changed_configs(self) -> list[Key]:
         """Return and clear the configurations whose content has changed, in order of their first change."""
         if not self._changed_configs:

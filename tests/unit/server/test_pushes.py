@@ -108,6 +108,9 @@ class Configs:
     def has_changed_configs(self) -> bool:
         return bool(self.changed or self.changed_grays)
 
+    def list_changed_keys(self) -> list[tuple[str, str, str]]:
+        return self.changed + self.changed_grays
+
     def take_changed_grays(self) -> list[tuple[str, str, str]]:
         taken, self.changed_grays = self.changed_grays, []
         return taken
@@ -165,6 +168,16 @@ async def test_changes_are_merged(autojump_clock: trio.testing.MockClock) -> Non
             await trio.sleep(0.03)
         await trio.sleep(1)
         assert world.times == [0.0, 0.1, 0.2]
+
+
+async def test_asking_for_listeners_leaves_the_changes() -> None:
+    world = World()
+    assert not world.pushes.has_listeners()
+    world.configs.changed.append(CONFIG)
+    assert [world.pushes.has_listeners(), world.pushes.has_listeners()] == [True, True]
+    assert (world.configs.changed, world.pushes.holds_changes_back) == ([CONFIG], False)
+    world.hub.subscribers.clear()
+    assert not world.pushes.has_listeners()
 
 
 async def test_many_services_are_pushed_in_slices(autojump_clock: trio.testing.MockClock) -> None:

@@ -240,11 +240,9 @@ class Pushes:
     def has_listeners(self) -> bool:
         """Return whether a client may wait to hear of the changes that were applied since ``process_events``."""
         state = self._state_machine
-        if not state.has_changed_configs:
-            return False
-        grays, contents = state.take_changed_grays(), state.take_changed_configs()
-        self._hold_back(grays, contents)
-        return bool(self._watchers or self._long_polls or self._hub.configs.select_listened(grays + contents))
+        return state.has_changed_configs and bool(
+            self._watchers or self._long_polls or self._hub.configs.select_listened(state.list_changed_keys())
+        )
 
     @property
     def holds_changes_back(self) -> bool:
