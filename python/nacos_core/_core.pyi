@@ -177,8 +177,8 @@ class GrpcRequest:
 class Publications:
     """Plain publications that have arrived one after the other; see `Connections.prepare_publications`.
 
-    Each names only a content and perhaps a type, and replaces no template and no encrypted version. Its names are
-    valid, and its sender has the permission.
+    Each names only a content and perhaps a type. Its configuration is no template, is not encrypted and has no gray
+    release. Its names are valid, and its sender has the permission.
     """
 
     def __len__(self) -> int: ...
@@ -192,7 +192,7 @@ class Publications:
     def has_header(self, name: str) -> bool:
         """Return whether any request has this header, in upper or lower case."""
 
-    def request(self, number: int) -> GrpcRequest:
+    def request(self, number: int) -> HttpRequest | GrpcRequest:
         """Return one of them as an ordinary request."""
 
 @final
@@ -734,8 +734,19 @@ class Connections:
         Return the number of unwritten output bytes, or None if the request is no longer waiting.
         """
     def reply_grpc(self, connection: int, call: int, type: str, body: bytes) -> None: ...
-    def prepare_publications(self, types: dict[str, str]) -> None:
-        """Deliver plain publications over gRPC as `Publications`. `types` has the types by name and file extension."""
+    def prepare_publications(
+        self,
+        types: dict[str, str],
+        replies: dict[str, tuple[int, Sequence[tuple[str, str]], bytes]] = ...,
+        unusual_headers: Sequence[str] = ...,
+    ) -> None:
+        """Deliver plain publications as `Publications`.
+
+        Args:
+            types: the types by name and file extension.
+            replies: the HTTP paths that publish, each with status, headers and body of a success.
+            unusual_headers: an HTTP request with one of these headers is not plain. They are in lower case.
+        """
 
     def confirm_publication(self, publications: Publications, number: int) -> None:
         """Answer that one of them has succeeded."""

@@ -5,8 +5,8 @@ it to each step, and the last one to the log. The result comes back through ``Wr
 
 Features declare the steps (``Feature.steps``). One that is switched off declares none, and so costs nothing.
 
-Plain publications over gRPC pass the same steps in batches (``PlainWrites``). If one step has a doubt about a batch,
-its requests go to their handler one by one. So only ``Step.handle`` refuses, holds or changes a write.
+Plain publications pass the same steps in batches (``PlainWrites``). If one step has a doubt about a batch, its
+requests go to their handler one by one. So only ``Step.handle`` refuses, holds or changes a write.
 """
 
 import logging
@@ -88,7 +88,7 @@ class Step(msgspec.Struct, frozen=True):
     stop: Callable[[], None] | None = None
     """Resumes the writes that the step holds, because the node stops."""
     passes_batch: Callable[["PlainWrites"], bool] | None = None
-    """Returns True if ``handle`` would pass all writes of a batch on. None: this node takes no batches."""
+    """Returns True if ``handle`` would pass all writes of a batch on. None: the node warns and takes no batches."""
 
 
 class PlainWrites(msgspec.Struct, eq=False):
@@ -104,6 +104,11 @@ class PlainWrites(msgspec.Struct, eq=False):
 def passes_every_batch(batch: PlainWrites) -> bool:
     """Stand for ``Step.passes_batch`` of a step that never concerns a plain publication."""
     return True
+
+
+def passes_no_batch(batch: PlainWrites) -> bool:
+    """Stand for ``Step.passes_batch`` of a step that must see each write. A node with this step takes no batches."""
+    return False
 
 
 class Write(msgspec.Struct, eq=False):
@@ -177,6 +182,8 @@ class Writes:
         self._batch_checks: list[Callable[[PlainWrites], bool]] = []
         self.takes_batches = False
         """Whether every step of a request can check a batch."""
+        self.batched_count = 0
+        """Number of publications that went to the log in batches."""
 
     def open(self, steps: Iterable[Step]) -> None:
         """Sort the steps into the way of each origin. Raise ``ValueError`` for a stage that ``STAGES`` lacks."""
@@ -189,8 +196,10 @@ class Writes:
             unchecked = [step.handle for step in passed if step.handle and not step.check_all]
             self._after_bulk_checks[origin] = unchecked + log
         of_requests = [step for step in self._steps if step.handle and "request" in STAGES[step.stage]]
-        batch_checks = [step.passes_batch for step in of_requests if step.passes_batch]
-        self.takes_batches = len(batch_checks) == len(of_requests)
+        if stages := [step.stage for step in of_requests if step.passes_batch is None]:
+            _logger.warning("publications are slower, because a step lacks passes_batch: stages=%s", ",".join(stages))
+        batch_checks = [step.passes_batch or passes_no_batch for step in of_requests]
+        self.takes_batches = passes_no_batch not in batch_checks
         self._batch_checks = [check for check in batch_checks if check is not passes_every_batch]
 
     def stop(self) -> None:
@@ -237,6 +246,7 @@ class Writes:
             if not passes(batch):
                 return False
         self._raft.propose_all(batch.entries, batch.completes)
+        self.batched_count += len(batch.entries)
         return True
 
     # --- bulk writes

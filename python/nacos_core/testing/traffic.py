@@ -19,7 +19,7 @@ from nacos_core.server import responses
 from nacos_core.server.grpc_endpoint import GrpcParameters
 from nacos_core.server.grpc_responses import ERROR_RESPONSE, SERVER_ERROR, fail
 from nacos_core.server.response_styles import RequestError, style_of
-from nacos_core.server.writes import Step, Write
+from nacos_core.server.writes import Step, Write, passes_no_batch
 from nacos_core.testing.faults import REQUEST_EFFECTS, Effect, Fault, Faults
 from nacos_core.testing.requests import OTHER, Arrival, Request, check_selection, read_grpc, read_http
 
@@ -107,7 +107,7 @@ class Traffic:
     ) -> list[Step]:
         """Handle the events about requests. The node calls this when it is created."""
         self._node = _Interceptor(self, context, handlers, nursery, process_events)
-        return [Step("faults", self._require_leader)]
+        return [Step("faults", self._require_leader, passes_batch=passes_no_batch)]
 
     def confirm(self, confirm: "Confirm", confirmed: "Callable[[NacosCoreError | None], None]") -> None:
         """Refuse a linearizable read while there is no leader. The node calls this."""

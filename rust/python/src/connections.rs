@@ -14,7 +14,7 @@ fn refused(error: &ForwardError) -> PyErr {
     PyValueError::new_err(error.to_string())
 }
 
-fn borrowed(headers: &[(String, String)]) -> Vec<(&str, &str)> {
+pub fn borrowed(headers: &[(String, String)]) -> Vec<(&str, &str)> {
     headers.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect()
 }
 

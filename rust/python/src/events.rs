@@ -181,8 +181,8 @@ pub fn to_list(py: Python<'_>, events: Vec<Event>) -> PyResult<Bound<'_, PyList>
         if batch.is_empty() { Ok(()) } else { list.append(Publications(std::mem::take(batch))) }
     };
     for event in events {
-        if let Event::Publication(request, prepared) = event {
-            batch.push((request, prepared));
+        if let Event::Publication(prepared) = event {
+            batch.push(prepared);
         } else {
             end_batch(&mut batch)?;
             list.append(to_object(py, event)?)?;
@@ -190,6 +190,28 @@ pub fn to_list(py: Python<'_>, events: Vec<Event>) -> PyResult<Bound<'_, PyList>
     }
     end_batch(&mut batch)?;
     Ok(list)
+}
+
+pub fn http_request(py: Python<'_>, request: serve::HttpRequest) -> PyResult<Bound<'_, PyAny>> {
+    let converted = HttpRequest {
+        repeated: repeated(&request.method, &request.parameters),
+        connection: request.connection,
+        call: request.call,
+        method: request.method,
+        path: request.path,
+        has_trailing_slash: request.has_trailing_slash,
+        parameters: first_wins(py, &request.parameters)?,
+        names_after_content: request.names_after_content,
+        is_foreign: request.is_foreign,
+        headers: first_wins(py, &request.headers)?,
+        body: PyBytes::new(py, &request.body).unbind(),
+        client_ip: request.client_ip,
+        remote_ip: request.remote_ip,
+        authorized: request.authorized,
+        user: request.user,
+        denied: request.denied,
+    };
+    Ok(Bound::new(py, converted)?.into_any())
 }
 
 pub fn grpc_request(py: Python<'_>, request: serve::GrpcRequest) -> PyResult<Bound<'_, PyAny>> {
@@ -217,29 +239,9 @@ fn repeated(method: &str, pairs: &[(String, String)]) -> Vec<(String, String)> {
 
 fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
     Ok(match event {
-        Event::Http(request) => Bound::new(
-            py,
-            HttpRequest {
-                repeated: repeated(&request.method, &request.parameters),
-                connection: request.connection,
-                call: request.call,
-                method: request.method,
-                path: request.path,
-                has_trailing_slash: request.has_trailing_slash,
-                parameters: first_wins(py, &request.parameters)?,
-                names_after_content: request.names_after_content,
-                is_foreign: request.is_foreign,
-                headers: first_wins(py, &request.headers)?,
-                body: PyBytes::new(py, &request.body).unbind(),
-                client_ip: request.client_ip,
-                remote_ip: request.remote_ip,
-                authorized: request.authorized,
-                user: request.user,
-                denied: request.denied,
-            },
-        )?
-        .into_any(),
-        Event::Grpc(request) | Event::Publication(request, _) => grpc_request(py, request)?,
+        Event::Http(request) => http_request(py, request)?,
+        Event::Grpc(request) => grpc_request(py, request)?,
+        Event::Publication(prepared) => Bound::new(py, Publications(vec![prepared]))?.into_any(),
         Event::RequestShown(request) => {
             let request = to_object(py, *request)?.unbind();
             Bound::new(py, RequestShown { request })?.into_any()

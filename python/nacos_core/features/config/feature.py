@@ -48,7 +48,7 @@ from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
-from nacos_core.server.writes import Step, passes_every_batch
+from nacos_core.server.writes import Step, passes_every_batch, passes_no_batch
 
 
 def _open(host: Host) -> None:
@@ -66,6 +66,8 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
+    # Where every batch passes, the step concerns only templates, encrypted versions, gray releases or named attributes.
+    # The core puts no such publication into a batch.
     context = host.context
     if context.authenticator is not None:
         references = ReferenceGuard(context)
@@ -77,9 +79,8 @@ def _steps(host: Host) -> Iterator[Step]:
     protections = Protections(context.state, context.background)
     yield Step("protections", protections.check, protections.check_all, passes_batch=passes_every_batch)
     validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF
-    yield Step("validation", None if is_off else validator.check, validator.check_all)
-    orphans = OrphanRemover(context)
-    yield Step("orphans", orphans.watch, passes_batch=orphans.passes_batch)
+    yield Step("validation", None if is_off else validator.check, validator.check_all, passes_batch=passes_no_batch)
+    yield Step("orphans", OrphanRemover(context).watch, passes_batch=passes_every_batch)
 
 
 async def _start(host: Host) -> None:
@@ -106,6 +107,8 @@ def _measure(context: Context) -> Iterator[Family]:
     yield Family("config_reports_total", "counter", text, samples)
     rejections_count = sum(map(len, context.own(ReportService).find_rejected().values()))
     yield single("config_rejections", "gauge", "Rejections of versions that clients still get.", rejections_count)
+    meaning = "Publications that took the fast path. Validation of contents and traces turn that path off."
+    yield single("batched_publications_total", "counter", meaning, context.writes.batched_count)
 
 
 FEATURE: Final = Feature(

@@ -9,7 +9,7 @@ from nacos_core.features.telemetry.api.sources import Sources
 from nacos_core.features.telemetry.tasks.slow_requests import run_slow_requests
 from nacos_core.server.context import Tracer
 from nacos_core.server.feature import Basis, Feature, Host
-from nacos_core.server.writes import Step
+from nacos_core.server.writes import Step, passes_no_batch
 
 
 def _make_tracer(basis: Basis) -> Tracer | None:
@@ -39,7 +39,7 @@ def _steps(host: Host) -> Iterator[Step]:
     if host.settings.otlp_endpoint:
         from nacos_core.features.telemetry.tasks.traces import Traces
 
-        yield Step("traces", host.context.own(Traces).trace_write)
+        yield Step("traces", host.context.own(Traces).trace_write, passes_batch=passes_no_batch)
 
 
 async def _start(host: Host) -> None:

@@ -1,5 +1,7 @@
 //! Events from the hub to Python: delegated requests and changes of connections.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
 use super::{CallId, ConnectionId};
@@ -11,7 +13,7 @@ pub enum Event {
     Http(HttpRequest),
     Grpc(GrpcRequest),
     /// A plain publication. Python proposes its command, or handles the request like any other.
-    Publication(GrpcRequest, Prepared),
+    Publication(Prepared),
     /// A new HTTP or gRPC request, not routed yet. Only if the hub shows its traffic.
     RequestShown(Box<Event>),
     /// A user has registered or removed an instance with this HTTP request, through a route for people.
@@ -39,7 +41,7 @@ pub enum Event {
 }
 
 /// An HTTP request that the core does not answer itself.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct HttpRequest {
     pub connection: ConnectionId,
     pub call: CallId,
@@ -90,14 +92,46 @@ pub struct GrpcRequest {
     pub denied: Option<String>,
 }
 
-/// What the core has built for a plain publication.
+/// A plain publication with the command that the core has built for it.
 #[derive(Debug)]
 pub struct Prepared {
     pub namespace: Box<str>,
     /// The command for the log.
     pub command: Vec<u8>,
-    /// The body of the response if the command succeeds.
-    pub response: Bytes,
+    pub exchange: Exchange,
+}
+
+/// A request with the response that it gets if its command succeeds.
+#[derive(Debug)]
+pub enum Exchange {
+    Http(HttpRequest, Arc<HttpResponse>),
+    /// The response is only the body.
+    Grpc(GrpcRequest, Bytes),
+}
+
+impl Exchange {
+    pub fn connection(&self) -> ConnectionId {
+        match self {
+            Self::Http(request, _) => request.connection,
+            Self::Grpc(request, _) => request.connection,
+        }
+    }
+
+    /// Return the headers of the request.
+    pub fn headers(&self) -> &[(String, String)] {
+        match self {
+            Self::Http(request, _) => &request.headers,
+            Self::Grpc(request, _) => &request.headers,
+        }
+    }
+}
+
+/// A response that Python has built in advance.
+#[derive(Debug)]
+pub struct HttpResponse {
+    pub status: u16,
+    pub headers: Vec<(String, String)>,
+    pub body: Vec<u8>,
 }
 
 /// A request of the server to a gRPC client.

@@ -27,8 +27,8 @@ pub use connections::push::{Messages, Offered};
 pub use connections::traffic::Damage;
 pub use errors::{ApplyError, Refusal};
 pub use event::{
-    Api, ConnectionReady, Event, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, InstanceRemoved, ListenKey,
-    LongPoll, OutdatedPoll, PersistentInstance, Prepared, Push, UdpSubscribed, Watchable,
+    Api, ConnectionReady, Event, Exchange, ForwardRequired, FuzzyWatched, GrpcRequest, HttpRequest, HttpResponse,
+    InstanceRemoved, ListenKey, LongPoll, OutdatedPoll, PersistentInstance, Prepared, Push, UdpSubscribed, Watchable,
 };
 pub use metrics::{BOUNDS, Metrics, Route, Series, SlowRequest};
 pub use panics::describe_panic;
@@ -37,7 +37,7 @@ pub use routing::context_path::ContextPath;
 pub use routing::forwarded::ForwardError;
 pub use routing::grpc::{FAILURE_FIELDS, RESPONSE_TYPES};
 pub use routing::input::{IdStyle, InputError, InstanceInput, ServiceName, check_config_key, parse_metadata};
-pub use routing::publications::{Additions, ContentTypes, keep_named};
+pub use routing::publications::{Additions, ContentTypes, PublicationRules, keep_named};
 pub use routing::scalar::read_flag;
 pub use routing::values::has_more_values;
 pub use snapshot::{DecodedSnapshot, Frozen, SnapshotError};
@@ -288,7 +288,8 @@ impl Hub {
     /// Return whether the newest event is a request of this connection, which the caller will answer.
     pub fn has_just_delegated(&self, id: ConnectionId) -> bool {
         match self.state.events.last() {
-            Some(Event::Grpc(request) | Event::Publication(request, _)) => request.connection == id,
+            Some(Event::Publication(prepared)) => prepared.exchange.connection() == id,
+            Some(Event::Grpc(request)) => request.connection == id,
             Some(Event::Http(request)) => request.connection == id,
             _ => false,
         }

@@ -11,7 +11,7 @@ use super::HubSettings;
 use super::clients::Clients;
 use super::connections::encryption::ServerTls;
 use super::rights::access::Access;
-use super::routing::publications::ContentTypes;
+use super::routing::publications::PublicationRules;
 use super::routing::route_set::RouteSet;
 use super::routing::snowflake::Snowflakes;
 use crate::configs::Configs;
@@ -36,7 +36,7 @@ pub struct Stores {
     /// Whether instances registered over HTTP are ephemeral if the request does not specify it.
     pub(super) ephemeral_default: bool,
     /// `None`: Python handles each publication by itself.
-    pub(super) content_types: Option<ContentTypes>,
+    pub(super) publication_rules: Option<PublicationRules>,
 }
 
 impl Stores {
@@ -53,7 +53,7 @@ impl Stores {
             admits_clients: true,
             light_beat: true,
             ephemeral_default: true,
-            content_types: None,
+            publication_rules: None,
         }
     }
 }

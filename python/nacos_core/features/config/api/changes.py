@@ -3,7 +3,7 @@
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.common.names import Key
+from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.partial_writes import explain_stop, is_error
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config import gray
@@ -28,13 +28,14 @@ from nacos_core.server.authorization import config_reader, may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, CLIENT, CONSOLE, DELETE, POST, PUT, Variant, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, flag, optional_text, text
-from nacos_core.server.response_styles import MissingParameter, RequestError
+from nacos_core.server.response_styles import MissingParameter, RequestError, style_of
 from nacos_core.server.responses import NOT_FOUND, VALIDATION, RestResult, rest_result
 from nacos_core.server.streaming import each_found
 
 if TYPE_CHECKING:
-    from nacos_core._core import ConfigView
+    from nacos_core._core import ConfigView, HttpRequest
     from nacos_core.replication.proposals import Result
+    from nacos_core.server.context import Context
 
 _WRITES_AT_ONCE_COUNT: Final = 64
 _BETA_NAMES: Final = ("beta", "betaIps")
@@ -140,6 +141,15 @@ def publish_config(call: Call, asked: PublishedConfig) -> Deferred:
             gray.refuse_own_rules(parameters.get)
         gray.refuse_unused(asked.gray_terms, parameters.get)
     return _publish(call, asked)
+
+
+def refuse_publication(context: "Context", request: "HttpRequest", error: NacosCoreError) -> None:
+    """Answer a plain publication that has failed in the log."""
+    route = next(each for each in publish_config.routes if each.path == request.path)
+    get = request.parameters.get
+    namespace = namespace_of(get("tenant") or get("namespaceId"))
+    call = Call(context, request, route.version, style_of(route.path))
+    call.fail(hide_usage(config_reader(context, request), namespace, error))
 
 
 class PublishedTagv2(PublishedConfig):

@@ -1,4 +1,4 @@
-"""Plain publications over gRPC, whose commands the core has built. They go to the log in batches."""
+"""Plain publications, whose commands the core has built. They go to the log in batches."""
 
 from functools import partial
 from typing import TYPE_CHECKING
@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 from nacos_core._core import GrpcRequest, Publications
 from nacos_core.common.content_types import TYPE_ALIASES, TYPES
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config.api.grpc import refuse_publication
+from nacos_core.features.config.api import changes, grpc
+from nacos_core.server.response_styles import style_of
 from nacos_core.server.writes import PlainWrites
 
 if TYPE_CHECKING:
@@ -16,9 +17,15 @@ if TYPE_CHECKING:
 
 def take_plain_publications(host: "Host") -> None:
     """Ask the core for batches, if every step of the way to the log can check them."""
-    if host.context.writes.takes_batches:
-        host.handle(Publications, partial(_publish, host))
-        host.hub.connections.prepare_publications({each: each for each in TYPES} | TYPE_ALIASES)
+    if not host.context.writes.takes_batches:
+        return
+    host.handle(Publications, partial(_publish, host))
+    endpoint = changes.publish_config
+    host.hub.connections.prepare_publications(
+        {each: each for each in TYPES} | TYPE_ALIASES,
+        {route.path: style_of(route.path).success(True) for route in endpoint.routes},
+        [input.header.lower() for each in endpoint.declarations for input in each.inputs if input.header],
+    )
 
 
 def _publish(host: "Host", publications: Publications) -> None:
@@ -26,12 +33,14 @@ def _publish(host: "Host", publications: Publications) -> None:
     confirm = context.hub.connections.confirm_publication
 
     def answer(number: int, result: "Result") -> None:
-        if isinstance(result, NacosCoreError):
-            refuse_publication(context, publications.request(number), result)
-        else:
+        if not isinstance(result, NacosCoreError):
             confirm(publications, number)
+        elif isinstance(request := publications.request(number), GrpcRequest):
+            grpc.refuse_publication(context, request, result)
+        else:
+            changes.refuse_publication(context, request, result)
 
     batch = PlainWrites(publications, publications.commands(), [partial(answer, each) for each in numbers])
     if not context.writes.propose_batch(batch):
-        for number in numbers:
-            host.handlers[GrpcRequest](publications.request(number))
+        for request in map(publications.request, numbers):
+            host.handlers[type(request)](request)

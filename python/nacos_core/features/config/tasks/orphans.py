@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Complete, Result
     from nacos_core.server.context import Context
-    from nacos_core.server.writes import PlainWrites, Write
+    from nacos_core.server.writes import Write
 
 _logger = logging.getLogger(__name__)
 
@@ -27,14 +27,11 @@ class OrphanRemover:
 
     def watch(self, write: "Write") -> bool:
         """Delay the result of a write until its orphans have ended. It becomes ``OutcomeUnknown`` if one remains."""
-        if type(write.command) is PublishConfig and not self._configs.gray_count():
-            return True  # it removes nothing, and there are no orphans that a new configuration could inherit
-        write.complete = partial(self._follow_up, write.command, write.complete, self._configs.last_event_id)
+        command, configs = write.command, self._configs
+        if type(command) is PublishConfig and not (configs.gray_count() and configs.grays(*command.key)):
+            return True  # it removes nothing, and its key has no orphans that a new configuration could inherit
+        write.complete = partial(self._follow_up, command, write.complete, configs.last_event_id)
         return True
-
-    def passes_batch(self, batch: "PlainWrites") -> bool:
-        """See ``Step.passes_batch``."""
-        return not self._configs.gray_count()
 
     def _follow_up(self, command: "Command", complete: "Complete", after_id: int, result: "Result") -> None:
         if isinstance(result, NacosCoreError) or not self._configs.gray_count():

@@ -161,10 +161,7 @@ pub(crate) fn route(
         state.body.clear();
     }
     let request = describe(&call, message, denied);
-    state.events.push(match publications::prepare(state, &call) {
-        Some(prepared) => Event::Publication(request, prepared),
-        None => Event::Grpc(request),
-    });
+    state.events.push(publications::delegate_grpc(state, &call, request));
     if matches!(call.sender, Sender::Unknown) { Outcome::SenderRequired } else { Outcome::Delegated }
 }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::input::InputError;
 use super::responses::{self, Head};
 use super::scalar::read_flag;
-use super::{config_http, naming_http};
+use super::{config_http, naming_http, publications};
 use crate::configs::ClientContext;
 use crate::http1::{Params, Request, names_after_unencoded_value, normal_path};
 use crate::serve::event::{Event, HttpRequest};
@@ -172,10 +172,10 @@ pub(crate) fn route(
         }
     }
     let mut denied = None;
-    if !matches!(call.sender, Sender::Unknown)
+    let is_served = !matches!(call.sender, Sender::Unknown)
         && state.stores.ready
-        && !state.fixed.retired.has(request.method, request.path)
-    {
+        && !state.fixed.retired.has(request.method, request.path);
+    if is_served {
         match answer_locally(state, &call) {
             Some(Outcome::Denied(reason)) => denied = Some(reason),
             Some(outcome) => {
@@ -190,7 +190,8 @@ pub(crate) fn route(
         state.body.clear();
     }
     let delegated = describe(state, &call, denied);
-    state.events.push(Event::Http(delegated));
+    let event = if is_served { publications::delegate_http(state, &call, delegated) } else { Event::Http(delegated) };
+    state.events.push(event);
     Outcome::Delegated
 }
 
