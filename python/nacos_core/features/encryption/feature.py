@@ -1,4 +1,4 @@
-"""Encryption of the stored data (encryption.md). The log and the backups encrypt; this feature changes keys."""
+"""Encryption of the stored data (reference/encryption.md). This feature only changes the keys."""
 
 from collections.abc import Iterator
 from functools import partial
