@@ -35,8 +35,12 @@ class Crash(Exception):
 async def call_http(stream, method: str, path: str, form: dict, headers: str = "") -> tuple[int, str]:
     text = urlencode(form)
     target, body = (path, text) if method == "POST" else (f"{path}?{text}", "")
-    head = f"{method} {target} HTTP/1.1\r\nHost: node\r\n{headers}Content-Length: {len(body)}\r\n"
-    await stream.send_all(f"{head}Content-Type: application/x-www-form-urlencoded\r\n\r\n{body}".encode())
+    head = f"{method} {target} HTTP/1.1\r\nHost: node\r\n{headers}"
+    return await exchange(stream, head, "application/x-www-form-urlencoded", body.encode())
+
+
+async def exchange(stream, head: str, type: str, body: bytes) -> tuple[int, str]:
+    await stream.send_all(f"{head}Content-Length: {len(body)}\r\nContent-Type: {type}\r\n\r\n".encode() + body)
     data = b""
     while True:
         data += await _receive(stream)
@@ -176,6 +180,12 @@ class Fleet:
         name = max(filter(self.is_ready, NAMES), key=lambda name: name != self.leader)
         async with self.connect(name, "127.0.0.1") as stream:
             return json.loads((await call_http(stream, method, f"/nacos/v3/{api}/{path}", KEY | form))[1])
+
+    async def send(self, path: str, body: str, **query: object) -> Any:
+        """Return the result of a request with a body in JSON."""
+        head = f"POST /nacos/v3/admin/{path}?{urlencode(query)} HTTP/1.1\r\nHost: node\r\n"
+        async with self.connect(self.leader, "127.0.0.1") as stream:
+            return json.loads((await exchange(stream, head, "application/json", body.encode()))[1])
 
     async def do(self, method: str, path: str, **form: object) -> Any:
         result = await self.ask(method, path, **form)
