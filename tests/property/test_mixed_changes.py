@@ -106,7 +106,9 @@ class World:
     async def commit_newest(self, change):
         """Record a change whose route does not return its id: it is the one that is new in the list."""
         known = {each.id for each in (*self.done, *self.pending)}
-        (change.id,) = (id for id, row in (await self.list_changes()).items() if row["state"] == "done" and id not in known)
+        (change.id,) = (
+            id for id, row in (await self.list_changes()).items() if row["state"] == "done" and id not in known
+        )
         self.commit(change)
 
     async def compare(self):
@@ -115,7 +117,9 @@ class World:
             assert (text if status == 200 else None) == self.served(name), name
         assert (await self.do("GET", "ns/instance", **ADDRESS))["weight"] == self.items["weight"]
         listed = {
-            id: (row["user"], row["itemsCount"]) for id, row in (await self.list_changes()).items() if row["state"] == "done"
+            id: (row["user"], row["itemsCount"])
+            for id, row in (await self.list_changes()).items()
+            if row["state"] == "done"
         }
         assert listed == {each.id: (each.user, len(each.after)) for each in self.done}
 
@@ -134,7 +138,9 @@ class World:
 
     async def set_value(self, name, terms):
         change = self.propose({name: self.new_text()})
-        await self.write(change, terms, "POST", "cs/value", name=name, value=change.after[name], secret=name == "secret")
+        await self.write(
+            change, terms, "POST", "cs/value", name=name, value=change.after[name], secret=name == "secret"
+        )
 
     async def change_value(self, terms):
         await self.set_value(self.random.choice(VALUES), terms)
@@ -161,7 +167,9 @@ class World:
         change = self.propose(after | ({removed: None} if self.items.get(removed) else {}))
 
         async def read(name):
-            found = self.items.get(name) and await self.do("GET", "/nacos/v3/console/cs/config/version", **PLACE, dataId=name)
+            found = self.items.get(name) and await self.do(
+                "GET", "/nacos/v3/console/cs/config/version", **PLACE, dataId=name
+            )
             return PLACE | {"dataId": name, "revision": found["revision"] if found else ""}
 
         attributes = {"values": str(published in "ab").lower()}

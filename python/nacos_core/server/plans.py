@@ -1,23 +1,13 @@
 """How a request asks that its change reaches the clients in steps (docs/reference/rollouts.md)."""
 
-import msgspec
-
-from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, STEPS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
+from nacos_core.common.rollout_defaults import (
+    PAUSE_SECONDS_DEFAULT,
+    STEPS_DEFAULT,
+    TOLERANCE_PERCENT_DEFAULT,
+    RolloutPlan,
+)
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import Parameters, text
-
-
-class RolloutPlan(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):
-    """The steps of a rollout and its outside checks, with the names and meanings of the parameters of `/cs/rollout`."""
-
-    steps: str = STEPS_DEFAULT
-    pause_seconds: int = PAUSE_SECONDS_DEFAULT
-    tolerance_percent: int = TOLERANCE_PERCENT_DEFAULT
-    health_path: str = ""
-    health_service: str = ""
-    prometheus_url: str = ""
-    prometheus_query: str = ""
-    check_url: str = ""
 
 
 class PlanParameters(Parameters):

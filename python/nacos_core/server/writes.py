@@ -24,8 +24,8 @@ from nacos_core.replication.proposals import Complete, Consensus, Proposer, Resu
 from nacos_core.replication.versions import unwrap_entry
 
 if TYPE_CHECKING:
+    from nacos_core.common.rollout_defaults import RolloutPlan
     from nacos_core.server.background import Background
-    from nacos_core.server.plans import RolloutPlan
 
 Request: TypeAlias = HttpRequest | GrpcRequest
 

@@ -63,7 +63,10 @@ async def test_bad_set_is_taken_back_as_a_whole(fleet):
     await prepare(fleet)
     await fleet.do("POST", "cs/config", dataId="removed", content="stays")
     revision = (await fleet.do("GET", "cs/config/version", api="console", dataId="removed"))["revision"]
-    created, removed = {"dataId": "created", "revision": "", "content": "x"}, {"dataId": "removed", "revision": revision}
+    created, removed = (
+        {"dataId": "created", "revision": "", "content": "x"},
+        {"dataId": "removed", "revision": revision},
+    )
     started = await start(fleet, "exit", publish=[created], remove=[removed])
     found = await fleet.until()
     assert (found["state"], found["step"], found["configsCount"], found["valuesCount"]) == ("taken-back", 1, 5, 1)
@@ -111,7 +114,9 @@ async def test_parts_of_a_rollout_are_not_promoted_or_rolled_out_alone(fleet):
     await prepare(fleet)
     await start(fleet, "new")
     assert "one part of a rollout" in str(await fleet.ask("POST", "cs/config/gray/promote", grayName="rollout"))
-    assert "has not ended" in str(await fleet.ask("POST", "cs/rollout", dataId="third.txt", content="x", values="false"))
+    assert "has not ended" in str(
+        await fleet.ask("POST", "cs/rollout", dataId="third.txt", content="x", values="false")
+    )
     assert "has not ended" in str(await start(fleet, "newer"))
     unused = [{"name": "unused", "revision": None, "value": "x"}]
     assert "nothing to roll out" in str(await start(fleet, "", values=unused))

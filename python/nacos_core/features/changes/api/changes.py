@@ -6,6 +6,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
+from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import Denied
 from nacos_core.features.changes.api.clients import count_clients
 from nacos_core.features.changes.api.rows import ChangeRow, Rights, RowBuilder
@@ -21,7 +22,7 @@ from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer, positive
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, flag, optional_text, text
-from nacos_core.server.plans import PlanParameters, RolloutPlan
+from nacos_core.server.plans import PlanParameters
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.review_terms import read_terms

@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, read_refusal
 from nacos_core.features.change_log.commands import PartOf
 from nacos_core.features.change_log.state import ChangeLog
@@ -17,7 +18,6 @@ from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.authorization import ANY, REFUSED, config_reader
 from nacos_core.server.call import Call
-from nacos_core.server.plans import RolloutPlan
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT
 from nacos_core.server.review_terms import wants_review

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 import msgspec
 
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
+from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import DECODING_ERRORS, CasMismatch, ConfigRefused, NacosCoreError
 from nacos_core.features.change_log.records import Record
 from nacos_core.features.change_log.state import ChangeLog
@@ -24,7 +25,6 @@ from nacos_core.server.authorization import ANY, check, check_administrator, con
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.parameters import Body, Parameters, composed, flag
-from nacos_core.server.plans import RolloutPlan
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, VALIDATION
 from nacos_core.server.review_terms import wants_review

@@ -2,13 +2,13 @@
 
 from collections.abc import Sequence
 
+from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.rollouts.checks import Checks, validate
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.plan import parse_plan
 from nacos_core.features.rollouts.tasks.probes import check_reach
 from nacos_core.server.context import Context
-from nacos_core.server.plans import RolloutPlan
 from nacos_core.server.review_terms import wants_review
 from nacos_core.server.writes import Write
 
