@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.change_sets import ApplyChanges, Change, add_values, build_reversals, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, build_reversals, revision_of
 from nacos_core.features.values.changes import ValueChange, build_reversal
 from nacos_core.features.values.state import Values
 from support.sample_commands import Log
@@ -33,7 +33,7 @@ def build_apply(state, texts, wanted):
     changes, value_changes = [], []
     for key, version in wanted.items():
         command = config.RemoveConfig(*key) if version is None else publication(state, key, *version)
-        changes.append(Change(command, revision_of(state.hub.configs.get(*key))))
+        changes.append(ConfigChange(command, revision_of(state.hub.configs.get(*key))))
     for name, (text, is_shared) in texts.items():
         old = state[Values].get(f"dev/{name}")
         base = 0 if old is None else old.current.revision

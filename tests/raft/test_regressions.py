@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from nacos_core._core import Log, unpack
-from nacos_core.consensus.raft.configuration import AddMember, Change, Configuration, Member, RemoveMember
+from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, MemberChange, RemoveMember
 from nacos_core.consensus.raft.effects import Effect, Send, SendSnapshot
 from nacos_core.consensus.raft.events import LogSynced, PeerLost, Received, Started, Tick
 from nacos_core.consensus.raft.machine import Machine, bootstrap
@@ -113,7 +113,7 @@ def test_write_of_readded_member_is_applied_once() -> None:
     cluster.elect("a")
     leader = cluster.nodes["a"]
 
-    def change_members(change: Change) -> None:
+    def change_members(change: MemberChange) -> None:
         leader.replica.change(change, lambda _: None, cluster.now)
         leader.work()
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core._core import Log
-from nacos_core.consensus.raft.configuration import AddMember, Change, Member, RemoveMember
+from nacos_core.consensus.raft.configuration import AddMember, Member, MemberChange, RemoveMember
 from support.raft_cluster import Cluster, Flight, Node, log_of, members
 
 if TYPE_CHECKING:
@@ -197,7 +197,7 @@ class Story:
         shown = f"{type(outcome).__name__}: {outcome}" if isinstance(outcome, Exception) else str(outcome)
         self._lines.append(f"{what}: {shown}")
 
-    def _change(self, leader_id: str, change: Change) -> None:
+    def _change(self, leader_id: str, change: MemberChange) -> None:
         def complete(result: object) -> None:
             self._report("members", result if isinstance(result, Exception) else _members(self._node(leader_id)))
 

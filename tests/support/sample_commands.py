@@ -12,7 +12,7 @@ from nacos_core.features.change_log.commands import NoteBulkWrite, PartOf
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, Change, UndoChange, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, ConfigChange, UndoChange, revision_of
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder
 from nacos_core.features.locks import commands as locks
 from nacos_core.features.locks.model import Claimant, Link
@@ -112,11 +112,11 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield release("a")
     yield config.PromoteGray(*key, RELEASE)
     yield transact(publish("b"), config.RemoveConfig(*key), naming.RegisterPersistent("dev", "G", "b", INSTANCE))
-    removal = Change(config.RemoveConfig("dev", "G", "b"), revision_of(configs.get("dev", "G", "b")))
-    yield ApplyChanges([Change(publish("a"), ""), removal], new_namespaces=["new"])
+    removal = ConfigChange(config.RemoveConfig("dev", "G", "b"), revision_of(configs.get("dev", "G", "b")))
+    yield ApplyChanges([ConfigChange(publish("a"), ""), removal], new_namespaces=["new"])
     yield config.RemoveConfig(*key)
     yield NoteBulkWrite("removal", "ann", "", [(configs.last_event_id, configs.last_event_id)])
-    yield UndoChange([Change(publish("undone"), "")], change_id="bulk-1")
+    yield UndoChange([ConfigChange(publish("undone"), "")], change_id="bulk-1")
     yield PartOf(publish("imported"), "action-1", "import", "ann")
     yield config.TrimHistory(2**40, 0, 0, 100)
     yield config.SetQuotaDefaults(True, 1000, 100, 1000)
@@ -130,7 +130,7 @@ def _values(state: StateMachine) -> Iterator[Command]:
     yield config.PublishGrayTemplate(*key, "beta", 0, "percent", "0", template, "text")
     revision = state[Values].get("dev/host").current.revision
     yield ApplyWithValues([], values=[ValueChange("dev", "host", "db2", False, (), revision)])
-    yield ApplyFolder([Change(config.PublishConfig("dev", "G", "from-folder", b"a", "text"), "")])
+    yield ApplyFolder([ConfigChange(config.PublishConfig("dev", "G", "from-folder", b"a", "text"), "")])
     yield ConfirmFolder([(key, revision_of(state.hub.configs.get(*key)))])
 
 
@@ -190,7 +190,10 @@ def _rollouts(state: StateMachine) -> Iterator[Command]:
     yield rollouts.StartCheckedRollout(release("c", b"checked"), [100], 1, 0, checks)
     yield rollouts.DecideWithEvidence(rollouts.NoteRollout(*survey()), Evidence(checks, clients_count=1))
     yield rollouts.AbortRollout(key, 0, "ann")
-    edits = [Change(publish("c", b"3"), revision_of(state.hub.configs.get(*key))), Change(publish("staged"), "")]
+    edits = [
+        ConfigChange(publish("c", b"3"), revision_of(state.hub.configs.get(*key))),
+        ConfigChange(publish("staged"), ""),
+    ]
     changes = ApplyWithValues(edits, values=[ValueChange("dev", "token", "t0ken", True, (), 0)])
     yield rollouts.StartChangeRollout(changes, [100], 1, 0, Checks(), "why")
     yield rollouts.BeginRound(*survey(), step=1, threshold=10_000, baseline=Baseline())
@@ -202,7 +205,7 @@ def _reviews(state: StateMachine) -> Iterator[Command]:
     yield review.Protect("dev")
     yield review.Permit("ann", change_prompt("d", transact(publish("d"))))
     yield review.Permit("ann", accounts.AddToken("deploy", "", bytes(32), 2**40))
-    yield review.Override("nacos", ApplyChanges([Change(publish("e"), "")]), "urgent")
+    yield review.Override("nacos", ApplyChanges([ConfigChange(publish("e"), "")]), "urgent")
     yield request(change_prompt("f", transact(publish("f"))))
     yield review.ReviseRequest(reviews.last_id, "ann", 1, "better", None, False, False)
     yield review.ApproveRequest(reviews.last_id, "bob", 2, "")

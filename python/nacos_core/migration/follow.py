@@ -12,7 +12,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.ledger import Options
 from nacos_core.migration.model import Key, Listed, Namespace
-from nacos_core.migration.registry_bridge import BEAT_SECONDS, Change, RegistryBridge
+from nacos_core.migration.registry_bridge import BEAT_SECONDS, CopyEvent, RegistryBridge
 from nacos_core.migration.report import Report
 from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import RunningServer
@@ -152,8 +152,8 @@ class Follower:
         for namespace in list(self._bridges):
             await self._sync_configs(namespace)
 
-    def _report_instance(self, namespace: str) -> Callable[[Server, Change], None]:
-        def report(server: Server, change: Change) -> None:
+    def _report_instance(self, namespace: str) -> Callable[[Server, CopyEvent], None]:
+        def report(server: Server, change: CopyEvent) -> None:
             name = f"{namespace}/{change.service[0]}/{change.service[1]} {change.instance.ip}:{change.instance.port}"
             result = "refused" if change.refusal else "copied" if change.is_added else "removed"
             self._notify(Event(result, "instance", name, _address(server), change.refusal))

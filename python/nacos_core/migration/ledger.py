@@ -14,7 +14,7 @@ from nacos_core.migration.server import Server
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import MARKED, UNKNOWN, Base, State
 
-Change: TypeAlias = Callable[[], Awaitable[object]]
+LedgerWrite: TypeAlias = Callable[[], Awaitable[object]]
 
 CHANGED_HERE: Final = "it was changed on the target since the last run (--overwrite replaces it)"
 REMOVED_HERE: Final = "it was removed on the target since the last run (--overwrite creates it again)"
@@ -95,7 +95,7 @@ class Ledger:
                 return True
         return False
 
-    async def attempt(self, result: str, change: Change) -> tuple[str, str]:
+    async def attempt(self, result: str, change: LedgerWrite) -> tuple[str, str]:
         """Make a change unless this is a dry run. Return its result, or "refused" and the reason of the target."""
         try:
             if not self.options.is_dry_run:
@@ -107,7 +107,14 @@ class Ledger:
         return result, ""
 
     async def copy(
-        self, item: Item, digest: str, present: str | None, write: Change, *, is_free: bool = False, written: str = ""
+        self,
+        item: Item,
+        digest: str,
+        present: str | None,
+        write: LedgerWrite,
+        *,
+        is_free: bool = False,
+        written: str = "",
     ) -> str:
         """Copy an object unless the target has changed or removed it. Report the result, and return it.
 

@@ -34,7 +34,7 @@ _SETTLE_COUNT: Final = 12
 _OVERRIDDEN: Final = "its copy has attributes that an operator has set there, which stay: change the original instead"
 
 
-class Change(NamedTuple):
+class CopyEvent(NamedTuple):
     """A copy that was registered, removed or refused."""
 
     is_added: bool
@@ -64,7 +64,7 @@ class RegistryBridge:
     """Copies the instances of one namespace in both directions."""
 
     def __init__(
-        self, servers: tuple[Server, Server], namespace: str, changed: Callable[[Server, Change], None], state: State
+        self, servers: tuple[Server, Server], namespace: str, changed: Callable[[Server, CopyEvent], None], state: State
     ) -> None:
         self._servers, self._namespace, self._changed = servers, namespace, changed
         self._copies: dict[Server, dict[tuple[Key, Place], Instance]] = {server: {} for server in servers}
@@ -140,12 +140,12 @@ class RegistryBridge:
             except ServerRefused as error:
                 refused.add(item)
                 if item not in self._refused[target]:
-                    self._changed(target, Change(True, item[0], wanted[item], str(error)))
+                    self._changed(target, CopyEvent(True, item[0], wanted[item], str(error)))
             else:
                 copy, last = wanted[item], sent.get(item)
                 if last is None or last.digest != copy.digest() or not last.waiting_count:
                     sent[item] = _Sent(copy.digest())
-                    self._changed(target, Change(True, item[0], copy))
+                    self._changed(target, CopyEvent(True, item[0], copy))
                 if not copy.ephemeral:  # a plain run removes it if the original is gone by then
                     base = Base(origin.own[item[0]][item[1]].digest(), copy.digest(), "", MARKED, "target")
                     state.put(copy.item(self._namespace, item[0]), base)
@@ -163,7 +163,7 @@ class RegistryBridge:
         return {each.item(self._namespace, key): each for key, found in side.own.items() for each in found.values()}
 
     def _report(self, target: Server, item: Item, instance: Instance, is_added: bool, refusal: str) -> None:
-        self._changed(target, Change(is_added, item.pair, instance, refusal))
+        self._changed(target, CopyEvent(is_added, item.pair, instance, refusal))
 
     def _is_due(self, target: Server, item: tuple[Key, Place], wanted: Instance, present: Instance | None) -> bool:
         """Return whether a copy needs a registration. One that cannot win against an operator is reported once."""
@@ -175,7 +175,7 @@ class RegistryBridge:
             return True
         if present is not None and not last.waiting_count and not last.is_reported:
             last.is_reported = True
-            self._changed(target, Change(True, item[0], wanted, _OVERRIDDEN))
+            self._changed(target, CopyEvent(True, item[0], wanted, _OVERRIDDEN))
         last.waiting_count = max(last.waiting_count - 1, 0)
         return present is None
 
@@ -195,7 +195,7 @@ class RegistryBridge:
         self._copies[target].pop(item, None)
         if not copy.ephemeral and not self._lasting[target].is_paired(copy.item(self._namespace, key)):
             self._states[target].drop(copy.item(self._namespace, key))
-        self._changed(target, Change(False, key, copy))
+        self._changed(target, CopyEvent(False, key, copy))
 
 
 def _mark(instance: Instance) -> Instance:

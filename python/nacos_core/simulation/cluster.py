@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Final
 from nacos_core._core import LogError
 from nacos_core.consensus.raft.configuration import (
     AddMember,
-    Change,
     Configuration,
     EnrolMember,
     Member,
+    MemberChange,
     MoveMember,
     PromoteMember,
     RemoveMember,
@@ -41,7 +41,7 @@ class Cluster(Members[Process]):
         self.invariants = invariants
         self.timeline = timeline
         self.links: Links[ReplicaMessage] = Links(timeline, links, self._deliver)
-        self.tasks: list[Change] = []
+        self.tasks: list[MemberChange] = []
         """Membership changes that the operator still has to make, in order."""
         self._profile = node
         self._slots_count = 0
@@ -159,7 +159,7 @@ class Cluster(Members[Process]):
             host.crash(is_power_cut=False)
 
 
-def _is_done(task: Change, configuration: Configuration) -> bool:
+def _is_done(task: MemberChange, configuration: Configuration) -> bool:
     match task:
         case AddMember(member):
             return configuration.find(member.node_id) is not None

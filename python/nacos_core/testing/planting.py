@@ -34,7 +34,7 @@ _logger = logging.getLogger(__name__)
 _VARIABLE_START: Final = "NACOS_CORE_STAND_IN_"
 
 
-class Change(NamedTuple):
+class PlantingStep(NamedTuple):
     """A step that makes the data of a node match its seeds."""
 
     done: str
@@ -55,35 +55,37 @@ async def plant(node: "Node", seeds: Seeds) -> None:
             raise SettingsError(f"seeds: not {change.done}: {error}") from None
 
 
-def plan_changes(old: Seeds, new: Seeds) -> Iterator[Change]:
+def plan_changes(old: Seeds, new: Seeds) -> Iterator[PlantingStep]:
     """Yield the steps from the old seeds to the new ones. Data of other origin stays."""
     for namespace in new.namespaces:
         if namespace not in old.namespaces:
-            yield Change(f"created namespace {namespace}", partial(_propose, CreateNamespace(namespace, namespace)))
+            yield PlantingStep(
+                f"created namespace {namespace}", partial(_propose, CreateNamespace(namespace, namespace))
+            )
     for name, value in new.values.items():
         if value != old.values.get(name):
-            yield Change(f"set the value {'/'.join(name)}", partial(_set_value, name, value))
+            yield PlantingStep(f"set the value {'/'.join(name)}", partial(_set_value, name, value))
     for key, config in new.configs.items():
         if config != old.configs.get(key):
-            yield Change(f"published {describe(key)}", partial(_publish, key, config))
+            yield PlantingStep(f"published {describe(key)}", partial(_publish, key, config))
     for key in old.configs.keys() - new.configs.keys():
-        yield Change(f"removed {describe(key)}", partial(_remove, key))
+        yield PlantingStep(f"removed {describe(key)}", partial(_remove, key))
     for name in sorted(old.values.keys() - new.values.keys()):
-        yield Change(f"removed the value {'/'.join(name)}", partial(_set_value, name, None))
+        yield PlantingStep(f"removed the value {'/'.join(name)}", partial(_set_value, name, None))
     for key in sorted(old.services.keys() | new.services.keys()):
         before = {(*place_of(each), each.ephemeral): each for each in old.services.get(key, ())}
         after = {(*place_of(each), each.ephemeral): each for each in new.services.get(key, ())}
         for place, instance in before.items():
             if place not in after:
                 done = f"deregistered {address_of(instance)} from {describe(key)}"
-                yield Change(done, partial(_deregister, key, instance))
+                yield PlantingStep(done, partial(_deregister, key, instance))
         for place, instance in after.items():
             if instance != before.get(place):
                 done = f"registered {address_of(instance)} as {describe(key)}"
-                yield Change(done, partial(_register, key, instance))
+                yield PlantingStep(done, partial(_register, key, instance))
     for namespace in old.namespaces:
         if namespace not in new.namespaces:
-            yield Change(f"removed namespace {namespace}", partial(_propose, RemoveNamespace(namespace)))
+            yield PlantingStep(f"removed namespace {namespace}", partial(_propose, RemoveNamespace(namespace)))
 
 
 async def _propose(command: CreateNamespace | RemoveNamespace, node: "Node") -> None:

@@ -14,7 +14,7 @@ from nacos_core.consensus.membership.formation import Adopt, AskToJoin, Decision
 from nacos_core.consensus.membership.requests import Introduce, Introduction, Join, Members
 from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
 from nacos_core.consensus.peers.wire import Callbacks
-from nacos_core.consensus.raft.configuration import AddMember, Change, Configuration, Member, MoveMember
+from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, MemberChange, MoveMember
 from nacos_core.consensus.raft.state import State
 from nacos_core.errors import CallRefused, PeerUnreachable
 from nacos_core.system.identity import load_identity, remember
@@ -166,7 +166,7 @@ class Asking:
         if holds is not None:
             self.takes(1, holds)
         self.joined_count = 0
-        self.changes: list[Change] = []
+        self.changes: list[MemberChange] = []
         """Changes that it has appended as the leader; only used in one test."""
         self.replica = SimpleNamespace(machine=SimpleNamespace(state=self.state), is_leader=False)
         raft = SimpleNamespace(replica=self.replica, process_messages=None, peer_lost=None, change=self._change)
@@ -187,7 +187,7 @@ class Asking:
     def _joined(self) -> None:
         self.joined_count += 1
 
-    async def _change(self, change: Change) -> Configuration:
+    async def _change(self, change: MemberChange) -> Configuration:
         self.changes.append(change)
         assert self.state.configuration is not None
         return self.state.configuration.changed(change)

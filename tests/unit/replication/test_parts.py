@@ -9,7 +9,7 @@ import pytest
 
 from nacos_core.features.ai.commands import AI_RESOURCE
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.change_sets import ApplyChanges, Change
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange
 from nacos_core.features.config.commands import CONFIGURATION, find_config_edits
 from nacos_core.features.namespaces.commands import NAMESPACE
 from nacos_core.features.review.commands import ApproveRequest, Override, Permit, Protect, RunDueRequest
@@ -146,7 +146,7 @@ def test_every_edit_declares_its_new_version() -> None:
 CARRIERS: dict[str, Callable[[bytes], Command]] = {
     "plain": lambda content: publish("a", content),
     "transaction": lambda content: transact(publish("a", content)),
-    "apply": lambda content: ApplyChanges([Change(publish("a", content), "")]),
+    "apply": lambda content: ApplyChanges([ConfigChange(publish("a", content), "")]),
     "prompt": lambda content: change_prompt("p", transact(publish("a", content))),
     "rollout": lambda content: StartRollout(release("a", content), [100], 1, 0),
 }

@@ -9,7 +9,7 @@ from nacos_core.errors import InvalidParameter, OutcomeUnknown
 from nacos_core.features.ai.state import Resources
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.change_sets import ApplyChanges, Change, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, revision_of
 from nacos_core.features.locks import state as locks
 from nacos_core.features.locks.commands import AcquireLock
 from nacos_core.features.naming import commands as naming
@@ -44,7 +44,7 @@ def log() -> Log:
         (PauseRollout(KEY, 0, "ann"), "absent", "a has no active rollout"),
         (config.Transaction(*KEY, "old", [], []), "cas", ""),
         (ApplyChanges([]), "refused", "this apply has no changes"),
-        (ApplyChanges([Change(publish("a"), "old")]), "cas", "dev/G/a"),
+        (ApplyChanges([ConfigChange(publish("a"), "old")]), "cas", "dev/G/a"),
         (CREATION, "refused", "already exists"),
         (naming.ChangeMetadata(*SERVICE, b"{"), "refused", "JSON"),
         (BAD_INSTANCE, "refused", "'ip'"),
@@ -70,7 +70,7 @@ def test_deliberate_refusal_keeps_its_stored_form(
 
 @pytest.mark.parametrize("error", [ValueError("bug"), InvalidParameter("bug"), KeyError("bug")])
 @pytest.mark.parametrize(
-    "command", [publish("a"), Permit("ann", publish("a")), ApplyChanges([Change(publish("a"), "")])]
+    "command", [publish("a"), Permit("ann", publish("a")), ApplyChanges([ConfigChange(publish("a"), "")])]
 )
 def test_error_of_a_bug_starts_a_comparison(
     log: Log, command: Command, error: Exception, monkeypatch: pytest.MonkeyPatch
@@ -131,7 +131,7 @@ def test_edit_that_is_refused_after_its_check_is_a_failure(
     monkeypatch.setattr(
         config.PublishConfig, "_edit", lambda self, *args: Refusal("cas") if self.key == KEY else edit(self, *args)
     )
-    outcome = log.apply(ApplyChanges([Change(each, "") for each in parts]) if is_apply else transact(*parts))
+    outcome = log.apply(ApplyChanges([ConfigChange(each, "") for each in parts]) if is_apply else transact(*parts))
     assert outcome == ["failed", "the change was made without its part config.publish dev:G:config/a: cas"]
     assert (log.state.hub.configs.count("dev"), log.state[ChangeLog].last_number("apply")) == (1, int(is_apply))
     assert list(log.state.failed_indexes) == [1]
@@ -141,7 +141,7 @@ def test_apply_above_a_lowered_quota_is_not_called_done(log: Log) -> None:
     """Its check takes the place of a removed configuration for free. Members of 0.2.0 apply the same half."""
     for each in (publish("a"), publish("b"), config.SetQuotaDefaults(True, 100, 1, 100)):
         log.apply(each)
-    removal = Change(config.RemoveConfig(*KEY), revision_of(log.state.hub.configs.get(*KEY)))
-    outcome = read_outcome(log.apply(ApplyChanges([removal, Change(publish("c"), "")])))
+    removal = ConfigChange(config.RemoveConfig(*KEY), revision_of(log.state.hub.configs.get(*KEY)))
+    outcome = read_outcome(log.apply(ApplyChanges([removal, ConfigChange(publish("c"), "")])))
     assert isinstance(outcome, OutcomeUnknown)
     assert str(outcome).endswith("without its part config.publish dev:G:config/c: a quota would be exceeded")

@@ -31,10 +31,10 @@ from nacos_core.consensus.peers.network import TcpNetwork
 from nacos_core.consensus.peers.transport import Peers
 from nacos_core.consensus.raft.configuration import (
     AddMember,
-    Change,
     Configuration,
     EnrolMember,
     Member,
+    MemberChange,
     MetadataChangeError,
     MoveMember,
     RemoveMember,
@@ -318,7 +318,7 @@ class ClusterDriver(Listener):
 
     # --- members -----------------------------------------------------------------------------------------------------
 
-    async def change_members(self, change: Change) -> Configuration:
+    async def change_members(self, change: MemberChange) -> Configuration:
         """Change the membership at the current leader. If this is cancelled, the outcome is unknown.
 
         Raises:
@@ -453,7 +453,7 @@ class ClusterDriver(Listener):
 
     async def _handle_join(self, peer: "PeerIdentity", request: Join) -> Members:
         configuration, member = self._state.configuration, request.member
-        change: Change = AddMember(member)
+        change: MemberChange = AddMember(member)
         if configuration is not None and configuration.find(member.node_id) is not None:
             if configuration.has_at(member.node_id, member.address, member.peer_port):
                 return Members(configuration)

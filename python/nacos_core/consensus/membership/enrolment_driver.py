@@ -27,10 +27,10 @@ from nacos_core.consensus.membership.requests import (
 )
 from nacos_core.consensus.peers.addresses import Member as ListedMember
 from nacos_core.consensus.raft.configuration import (
-    Change,
     Configuration,
     EnrolMember,
     Member,
+    MemberChange,
     MoveMember,
     RemoveMember,
 )
@@ -92,7 +92,7 @@ class Enrolment:
         has_joined: bool,
         joined: Callable[[], None],
         new_cluster_id: Callable[[], str],
-        change_members: Callable[[Change], Awaitable[Configuration]],
+        change_members: Callable[[MemberChange], Awaitable[Configuration]],
         former: tuple[ListedMember, ...] = (),
     ) -> None:
         self._node_id = node_id
@@ -382,7 +382,7 @@ class Enrolment:
                     self._log_once(f"cannot update this node in the cluster yet: {error}: address={self._own.name}")
             await trio.sleep(ADDRESS_INTERVAL_SECONDS)
 
-    def _next_own_change(self) -> Change | None:
+    def _next_own_change(self) -> MemberChange | None:
         known, own = self._state.configuration, self._own
         member = None if known is None else known.find(self._node_id)
         if member is None or self._state.is_removed:

@@ -5,7 +5,7 @@ from typing import Annotated
 import msgspec
 
 from nacos_core.consensus.membership.data_summary import DataSummary
-from nacos_core.consensus.raft.configuration import Change, Configuration, Member
+from nacos_core.consensus.raft.configuration import Configuration, Member, MemberChange
 
 _Text = Annotated[str, msgspec.Meta(max_length=4096)]
 
@@ -57,7 +57,7 @@ class Join(_Request, frozen=True, tag="join"):
 class ChangeMembers(_Request, frozen=True, tag="change"):
     """A request to change the membership. The receiver forwards it to the leader."""
 
-    change: Change
+    change: MemberChange
 
 
 class TransferLeadership(_Request, frozen=True, tag="hand-over"):

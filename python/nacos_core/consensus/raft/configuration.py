@@ -66,7 +66,7 @@ class ResumeCopy(msgspec.Struct, frozen=True, array_like=True, tag="resume"):
     """End the pause of a restored cluster. Members before 0.3.0 must not get this request."""
 
 
-Change: TypeAlias = AddMember | EnrolMember | PromoteMember | RemoveMember | MoveMember | ResumeCopy
+MemberChange: TypeAlias = AddMember | EnrolMember | PromoteMember | RemoveMember | MoveMember | ResumeCopy
 
 
 class MetadataChangeError(Exception):
@@ -116,7 +116,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         """Return the member with this address."""
         return next((member for member in self.members if member.address == address), None)
 
-    def changed(self, change: Change, live: Collection[str] | None = None) -> "Configuration":
+    def changed(self, change: MemberChange, live: Collection[str] | None = None) -> "Configuration":
         """Return the configuration after ``change``, which adds or removes at most one vote.
 
         Args:
@@ -145,7 +145,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
                 f"`nacos-core cluster remove {silent[0]}` if that member is gone for good"
             )
 
-    def _after(self, change: Change) -> "Configuration":
+    def _after(self, change: MemberChange) -> "Configuration":
         match change:
             case AddMember(member):
                 return self._added(member)

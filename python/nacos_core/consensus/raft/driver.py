@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     import msgspec
 
     from nacos_core._core import Log
-    from nacos_core.consensus.raft.configuration import Change, Configuration
+    from nacos_core.consensus.raft.configuration import Configuration, MemberChange
     from nacos_core.consensus.raft.messages import ReplicaMessage
     from nacos_core.replication.proposals import Complete
     from nacos_core.system.services import ThreadRunner
@@ -197,7 +197,7 @@ class RaftDriver:
         else:
             self.replica.read(self._supervisor.guard("reads", confirmed), self._now())
 
-    async def change(self, change: "Change") -> "Configuration":
+    async def change(self, change: "MemberChange") -> "Configuration":
         """Change the membership; only at the leader. If this is cancelled, the outcome is unknown.
 
         Raises:

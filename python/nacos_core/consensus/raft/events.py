@@ -5,7 +5,7 @@ from typing import TypeAlias
 
 import msgspec
 
-from nacos_core.consensus.raft.configuration import Change, Configuration
+from nacos_core.consensus.raft.configuration import Configuration, MemberChange
 from nacos_core.consensus.raft.messages import Message
 
 
@@ -65,7 +65,7 @@ class ChangeRequested(msgspec.Struct, frozen=True):
     """An operator requests a membership change. ``ChangeResult`` reports the result with the same ``change_id``."""
 
     change_id: int
-    change: Change
+    change: MemberChange
 
 
 class TransferRequested(msgspec.Struct, frozen=True):

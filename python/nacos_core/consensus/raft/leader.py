@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Final
 
 from nacos_core._core import LogCorrupt
-from nacos_core.consensus.raft.configuration import Change, Configuration, MetadataChangeError, PromoteMember
+from nacos_core.consensus.raft.configuration import Configuration, MemberChange, MetadataChangeError, PromoteMember
 from nacos_core.consensus.raft.effects import (
     ChangeResult,
     EntriesUnreadable,
@@ -418,7 +418,7 @@ class Leader:
 
     # --- members ---------------------------------------------------------------------------------------------------
 
-    def change(self, change_id: int, change: Change, now: float) -> None:
+    def change(self, change_id: int, change: MemberChange, now: float) -> None:
         """Append a new configuration, which takes effect at once, or report why it was refused."""
         server = self._server
         refusal = self._why_no_change() or self._why_no_promotion(change)
@@ -443,7 +443,7 @@ class Leader:
             return "the leader is handing over, try again"
         return ""
 
-    def _why_no_promotion(self, change: Change) -> str:
+    def _why_no_promotion(self, change: MemberChange) -> str:
         progress = self.progress.get(change.node_id) if isinstance(change, PromoteMember) else None
         if progress is None or self._has_caught_up(progress):
             return ""

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.consensus.raft import entries, snapshots
-from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Change, Configuration
+from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration, MemberChange
 from nacos_core.consensus.raft.effects import (
     ChangeResult,
     Committed,
@@ -260,7 +260,7 @@ class Replica:
         """Call ``confirmed`` once this node has applied everything that was committed at the time of this call."""
         self._reads.add(confirmed, now)
 
-    def change(self, change: Change, complete: ChangeComplete, now: float) -> None:
+    def change(self, change: MemberChange, complete: ChangeComplete, now: float) -> None:
         """Change the membership; only at the leader.
 
         ``complete`` is called at once, when the new configuration is in force.

@@ -65,7 +65,7 @@ def revision_of(config: "ConfigView | None") -> str:
     return md5(encode((config.md5, config.type, config.encrypted_data_key, attributes)))
 
 
-class Change(msgspec.Struct, frozen=True, array_like=True):
+class ConfigChange(msgspec.Struct, frozen=True, array_like=True):
     """A publication or a removal."""
 
     command: PublishConfig | PublishWithValues | RemoveConfig
@@ -89,7 +89,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
     best_version = RECORDS_VERSION
     need = "nothing"
 
-    changes: list[Change]
+    changes: list[ConfigChange]
     message: str = ""
     source_user: str | None = None
     guards: list[tuple[Key, str]] = msgspec.field(default_factory=list)
@@ -358,7 +358,7 @@ def republish(
     return PublishConfig(*key, config.content, config.type, **fields).with_values(is_template, current)
 
 
-def build_reversals(hub: "Hub", items: Iterable[ConfigItem], user: str | None, ip: str | None) -> list[Change]:
+def build_reversals(hub: "Hub", items: Iterable[ConfigItem], user: str | None, ip: str | None) -> list[ConfigChange]:
     """Return the changes that take applied ones back. They are refused if a configuration has changed since.
 
     Raises:
@@ -371,5 +371,5 @@ def build_reversals(hub: "Hub", items: Iterable[ConfigItem], user: str | None, i
             if (event := hub.configs.history_event(each.event_id)) is None:
                 raise ConfigRefused(f"the history of {'/'.join(each.key)} has expired")
             command = republish(each.key, event.config, hub.configs.get(*each.key), user, ip)
-        changes.append(Change(command, each.revision))
+        changes.append(ConfigChange(command, each.revision))
     return changes

@@ -122,7 +122,7 @@ class Expire(_Change, frozen=True, tag="expire"):
     """``ip:port:cluster``, and revision of the metadata."""
 
 
-Change: TypeAlias = (
+MetadataChange: TypeAlias = (
     CreateService
     | UpdateService
     | DeleteService

@@ -21,7 +21,7 @@ def describe_change(encoded: bytes) -> str:
         return kind
 
 
-def _list_details(change: n.Change) -> list[str]:
+def _list_details(change: n.MetadataChange) -> list[str]:
     """Return the details without values of metadata and fields of health checks, which may contain passwords."""
     match change:
         case n.CreateService(_, threshold, metadata, selector) | n.UpdateService(_, threshold, metadata, selector):
@@ -77,5 +77,5 @@ class _Instance(msgspec.Struct):
 
 
 _read_kind: Final = msgspec.json.Decoder(_Kind).decode
-_read_change: Final = msgspec.json.Decoder(n.Change).decode
+_read_change: Final = msgspec.json.Decoder(n.MetadataChange).decode
 _read_instance: Final = msgspec.json.Decoder(_Instance).decode

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 AGREE: Final = "Replicas Agree"
 
 
-class Change(NamedTuple):
+class JournalEvent(NamedTuple):
     """An event of the history. An empty content stands for an absent configuration."""
 
     id: int
@@ -28,12 +28,12 @@ class Journal:
     """The changes that any member has applied. The history of a member forgets old ones; this list does not."""
 
     def __init__(self) -> None:
-        self.changes: list[Change] = []
+        self.changes: list[JournalEvent] = []
         self.publications: Counter[str] = Counter()
         """How often each content has become the formal version of a configuration."""
         self._outcomes: dict[int, RawOutcome] = {}
 
-    def read(self, process: Process) -> list[Change]:
+    def read(self, process: Process) -> list[JournalEvent]:
         """Check the entries that a member has just applied. Return the changes that no member had made before."""
         notes, process.recorder.notes = process.recorder.notes, []
         for note in filter(None, notes):
@@ -46,7 +46,7 @@ class Journal:
             assert event is not None, "the first member has recorded it in its last step"
             before = "" if event.operation == "I" else event.config.content.decode()
             after = "" if event.updated is None else event.updated.content.decode()
-            self.changes.append(Change(id, event.namespace, event.data_id, event.gray is not None, before, after))
+            self.changes.append(JournalEvent(id, event.namespace, event.data_id, event.gray is not None, before, after))
             if event.gray is None:
                 self.publications[after] += 1
         return self.changes[known_count:]

@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 
 import trio
 
-from nacos_core.simulation.changes.journal import Change, Journal
+from nacos_core.simulation.changes.journal import Journal, JournalEvent
 from nacos_core.simulation.changes.users import CONFIG_PATH, GROUP, User
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.node import EPOCH_MS
@@ -72,7 +72,7 @@ class Reviews:
             for user in self._reviewers:
                 nursery.start_soon(user.work, partial(self._review, user), PAUSE_SECONDS, until)
 
-    def on_change(self, change: Change) -> None:
+    def on_change(self, change: JournalEvent) -> None:
         """Check a change that the first member has just applied."""
         if change.namespace != PROTECTED or change.after in self._unprotected:
             return

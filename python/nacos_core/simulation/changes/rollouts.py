@@ -6,7 +6,7 @@ from typing import Any, Final
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.simulation.changes.journal import Change, Journal
+from nacos_core.simulation.changes.journal import Journal, JournalEvent
 from nacos_core.simulation.changes.users import CONFIG_PATH, GROUP, User
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.applications import open_application
@@ -97,7 +97,7 @@ class Rollouts:
         """Let the operator work."""
         await self._user.work(self._act, PAUSE_SECONDS, until)
 
-    def on_change(self, change: Change) -> None:
+    def on_change(self, change: JournalEvent) -> None:
         """Check a change that the first member has just applied."""
         if change.data_id != DATA_ID:
             return

@@ -136,7 +136,7 @@ CHECKED = changes.Cluster(changes.HealthChecker("MYSQL", pwd="secret"), 81, Fals
         (changes.DeleteService(), "service.delete"),
     ],
 )
-def test_change_of_a_service_names_its_target_and_values(change: changes.Change, detail: str) -> None:
+def test_change_of_a_service_names_its_target_and_values(change: changes.MetadataChange, detail: str) -> None:
     command = ChangeMetadata("dev", "G", "orders", changes.write_change(change))
     assert command.describe() == ("dev:G:naming/orders", detail)
 

@@ -8,7 +8,7 @@ from nacos_core.errors import ConfigRefused
 from nacos_core.features.change_log import released
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import change_sets
-from nacos_core.features.config.change_sets import ApplyChanges, Change, build_reversals, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, build_reversals, revision_of
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, TrimHistory
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import encode
@@ -28,7 +28,7 @@ def build(state, **contents):
     for name, content in contents.items():
         key = ("public", "g", name)
         command = RemoveConfig(*key) if content is None else PublishConfig(*key, content, "text")
-        changes.append(Change(command, revision_of(state.hub.configs.get(*key))))
+        changes.append(ConfigChange(command, revision_of(state.hub.configs.get(*key))))
     return ApplyChanges(changes)
 
 

@@ -13,7 +13,7 @@ from nacos_core.errors import MemoryFull
 from nacos_core.features.accounts.commands import CreateUser, RemoveUser, SetAdministrator
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, Version
-from nacos_core.features.config.change_sets import ApplyChanges, Change, revision_of
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, revision_of
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, RollbackConfig
 from nacos_core.features.locks.commands import AcquireLock, ReleaseLock
 from nacos_core.features.memory import feature
@@ -100,7 +100,7 @@ KINDS: dict[str, Callable[[int], Command]] = {
     "small configurations": lambda number: config(number, 1),
     "versions": lambda number: config(number, 2 * LARGE, "same"),
     "gray releases": lambda number: PublishGray("public", "G", f"c{number}", "g", 1, "tag", "t", bytes(LARGE), "text"),
-    "applies": lambda number: ApplyChanges([Change(config(number), "")]),
+    "applies": lambda number: ApplyChanges([ConfigChange(config(number), "")]),
     "permitted changes": lambda number: Permit("ann", config(number)),
     "requests": request,
     "skills": skill,
@@ -145,7 +145,7 @@ async def test_full_node_keeps_removals_locks_and_passwords(node: Node) -> None:
         RemoveUser("u0"),
         Permit("ann", RemoveConfig("public", "G", "c0")),
         ApplyChanges(
-            [Change(RemoveConfig("public", "G", "c1"), revision_of(node.hub.configs.get("public", "G", "c1")))]
+            [ConfigChange(RemoveConfig("public", "G", "c1"), revision_of(node.hub.configs.get("public", "G", "c1")))]
         ),
         ChangeMetadata("public", "G", "s0", write_change(DeleteService())),
         ChangeResource(*key, node.state_machine[Resources].get(key).revision, None, "delete"),

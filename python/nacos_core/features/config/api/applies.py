@@ -15,7 +15,7 @@ from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.api.value_changes import WantedValue, build_change, check_change
 from nacos_core.features.config.apply_summaries import ApplySummary, describe_apply
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.change_sets import ApplyChanges, Change, add_values, describe_items
+from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder, records_folders
 from nacos_core.features.config.service import ConfigCommands
@@ -172,10 +172,12 @@ async def _build_apply(call: Call, asked: Apply, wanted: ChangeSet) -> ApplyChan
             source_user=user,
             source_ip=ip,
         )
-        command.changes.append(Change(part, each.revision))
+        command.changes.append(ConfigChange(part, each.revision))
 
     def remove(each: ReadConfig) -> None:
-        command.changes.append(Change(build.build_remove(*each.key, source_user=user, source_ip=ip), each.revision))
+        command.changes.append(
+            ConfigChange(build.build_remove(*each.key, source_user=user, source_ip=ip), each.revision)
+        )
 
     def guard(each: ReadConfig) -> None:
         rules.check_key(*each.key)
@@ -202,11 +204,11 @@ async def prepare_apply(call: Call, command: ApplyChanges) -> ApplyChanges:
     command.check_limits()
     old_sizes: list[int] = []
 
-    def check_rights(change: Change) -> None:
+    def check_rights(change: ConfigChange) -> None:
         check(context, request, "w", "config", change.command.key)
         check(context, request, "r", "config", change.command.key)  # the result confirms a guess of the revision
 
-    def measure(change: Change) -> None:
+    def measure(change: ConfigChange) -> None:
         if old := context.hub.configs.get(*change.command.key):
             old_sizes.append(len(old.content) + len(old.schema or ""))
 

@@ -9,7 +9,14 @@ import msgspec
 from nacos_core import _core
 from nacos_core.common.names import Key
 from nacos_core.errors import DECODING_ERRORS, CommandRefused, NacosCoreError, ParameterRefused
-from nacos_core.features.naming.changes import Change, MergeMetadata, Pairs, StripMetadata, UpdateInstance, write_change
+from nacos_core.features.naming.changes import (
+    MergeMetadata,
+    MetadataChange,
+    Pairs,
+    StripMetadata,
+    UpdateInstance,
+    write_change,
+)
 from nacos_core.features.naming.commands import ChangeMetadata
 from nacos_core.features.naming.instance_log import MESSAGE_CHARACTERS_MAX, ChangeInstances
 from nacos_core.server.authorization import ANY, action_of, author_of, check, may
@@ -209,7 +216,7 @@ def grouped(key: Key) -> str:
 # --- changes
 
 
-def encode_change(change: Change, code: Code) -> bytes:
+def encode_change(change: MetadataChange, code: Code) -> bytes:
     """Return a change as the log stores it. Raise the error with this code if one of its values is invalid."""
     encoded = write_change(change)
     try:
@@ -219,7 +226,9 @@ def encode_change(change: Change, code: Code) -> bytes:
     return encoded
 
 
-def change_service(call: Call, key: Key, change: Change, *, code: Code = VALIDATION, data: object = "ok") -> Deferred:
+def change_service(
+    call: Call, key: Key, change: MetadataChange, *, code: Code = VALIDATION, data: object = "ok"
+) -> Deferred:
     """Append a change of a service to the log and answer with ``data`` once it is applied.
 
     Args:
