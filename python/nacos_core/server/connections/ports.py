@@ -1,5 +1,6 @@
 """Listening sockets: HTTP on a port p and gRPC on p + 1000, on every address of the host."""
 
+import errno
 import os
 import random
 import socket
@@ -85,5 +86,6 @@ def _listen(family: Place, port: int) -> socket.socket:
         listener.setblocking(False)
     except OSError as error:
         listener.close()
-        raise StartError(f"cannot listen on {family[1]} port {port}: {error.strerror}") from None
+        remedy = ". Stop the program that uses it, or choose another --port" if error.errno == errno.EADDRINUSE else ""
+        raise StartError(f"cannot listen on {family[1]} port {port}: {error.strerror}{remedy}") from None
     return listener

@@ -149,7 +149,7 @@ def _print_members(response: Any) -> None:
         role = "leader" if info["leader"] else info["part"]
         lag = lags.get(info["nodeId"])
         rows.append((member["address"] or "-", info["nodeId"], role, member["state"], "" if lag is None else str(lag)))
-    print_table(("ADDRESS", "ID", "PART", "STATE", "BEHIND"), rows)
+    print_table(("ADDRESS", "ID", "PART", "STATE", "BEHIND"), sorted(rows))
     leader = next((member["address"] for member in response["members"] if member["extendInfo"]["leader"]), None)
     hint = f"; ask the leader {leader} for the lag of other members" if leader and raft["role"] != "leader" else ""
     print_line(f"cluster {raft['clusterId']}, term {raft['term']}, committed up to entry {raft['commitIndex']}{hint}")
