@@ -43,6 +43,10 @@ def apply(user: User, body: dict[str, Any], **fields: Any) -> HttpAnswer:
     return user.ask("POST", APPLY, json.dumps(body).encode(), **fields)
 
 
+def roll_out(user: User, body: dict[str, Any], **fields: Any) -> HttpAnswer:
+    return user.ask("POST", "/nacos/v3/admin/change/rollout", json.dumps(body | {"plan": {}}).encode(), **fields)
+
+
 def done(answer: HttpAnswer) -> Any:
     assert (answer.status, answer.json.get("code")) == (200, 0), answer
     return answer.json["data"]

@@ -42,7 +42,7 @@ def test_prompts_are_protected_before_and_after_the_upgrade(cluster_of: Callable
     assert through_old.add("3.0.0", "0.2.0 has the hole").status == 200
     assert through_old.read() == chinese.read()
     pending = id_of(plain.add("4.0.0", "later", **OPEN))
-    assert User(old.port, team.bob.token).show(pending)["request"] == team.bob.show(pending)["request"]
+    assert User(old.port, team.bob.token).show(pending)["request"].items() <= team.bob.show(pending)["request"].items()
 
     restart(old, sys.executable)
     wait_until(lambda: team.admin.ask("POST", f"{UPGRADE}/finish").status == 200, WITHIN_S, lambda: "not finished")

@@ -6,7 +6,7 @@ from nacos_core.features.review.state import Reviews
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import CONFIG, KEY, PROTECTION, REQUEST, Team, User, id_of, upload_of
-from support.values import done, publish_template, refusal, served, set_value
+from support.values import done, publish_template, refusal, roll_out, served, set_value
 from wire.review.test_review import NEW, OLD, in_node, in_seconds
 
 
@@ -40,12 +40,13 @@ def test_writes_are_applied_at_their_time(server, team):
         set_value(ann, "host", "db1", **later()),
         ann.ask("POST", f"{CONFIG}/import", upload, namespaceId="prod", **later()),
         ann.ask("POST", "/nacos/v3/admin/cs/rollout", **KEY | {"dataId": "c.yaml"}, content="c: 1", **later()),
+        roll_out(ann, {"publish": [KEY | {"dataId": "d.yaml", "revision": "", "content": "d: 1"}]}, **later()),
     ]
-    assert [each.json["data"]["state"] for each in answers] == ["scheduled"] * 4
+    assert [each.json["data"]["state"] for each in answers] == ["scheduled"] * 5
     server.advance(seconds=50)
     assert ann.content() == OLD
     server.advance(seconds=100)
-    assert [ann.state(id_of(each)) for each in answers] == ["applied"] * 4
+    assert [ann.state(id_of(each)) for each in answers] == ["applied"] * 5
     assert (ann.content(), ann.content(dataId="b.yaml")) == (NEW, "b: 1")
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from nacos_core.features.config.reports import ClientReports
 from support.reviews import KEY
-from support.values import done, publish_template, served, set_value
+from support.values import done, publish_template, roll_out, served, set_value
 from wire.client import GrpcConnection
 from wire.review.test_review import in_node
 from wire.values.test_templates import md5
@@ -53,6 +53,12 @@ def test_secret_is_hidden_in_every_spelling(team, report):
 def test_short_secret_is_hidden_unless_it_is_a_part_of_a_word(admin, report):
     done(set_value(admin, "pw", "postgres"))
     assert report(admin, "postgresql refuses postgres") == "postgresql refuses ******"
+
+
+def test_secret_is_hidden_while_it_is_rolled_out(team, admin, report):
+    done(roll_out(admin, {"values": [{"namespaceId": "prod", "name": "pw", "revision": None, "value": "Next-3"}]}))
+    for user in (admin, add_user(team, "app", ("prod:G:config/a.yaml", "r"))):
+        assert report(user, "wrong: Next-3", "password: Next-3\n") == "wrong: ******"
 
 
 def test_secret_is_hidden_over_grpc(server, admin):

@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 
 from support.reviews import CONFIG, KEY, REQUEST, id_of
-from support.values import VALUE, done, publish_template, read_as_client, refusal, served, set_value
+from support.values import VALUE, done, publish_template, read_as_client, refusal, roll_out, served, set_value
 from wire.review.test_review import OPEN, in_node, in_seconds
 
 TEMPLATE = "url: ${{ url }}\n"
@@ -93,6 +93,15 @@ def test_author_needs_the_right_to_a_secret_until_the_request_is_applied(server,
     server.advance(seconds=200)
     assert "needs the right 'u'" in team.bob.show(later)["request"]["comment"]
     assert served(team.bob) == "threads: 1\n"
+
+
+def test_rollout_makes_a_secret_of_an_unused_value_only_with_the_right(team):
+    """The value stays plain until the end, so anybody can add a reference meanwhile."""
+    done(set_value(team.bob, "url", "none"))
+    secret = {"namespaceId": "prod", "name": "url", "revision": None, "value": "real-secret", "secret": True}
+    body = {"values": [secret], "publish": [KEY | {"dataId": "b.yaml", "revision": "", "content": "a: 1"}]}
+    assert "'u'" in refusal(roll_out(team.bob, body))
+    done(roll_out(team.admin, body))
 
 
 NAMES, DATA_IDS = ("x", "y"), ("b.yaml", "c.yaml")

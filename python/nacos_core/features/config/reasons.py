@@ -7,7 +7,7 @@ gets anyway. The work depends on the length of the reason, and hardly on the num
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from itertools import takewhile
+from itertools import chain, repeat, takewhile
 from typing import Final
 
 from nacos_core.features.config.hiding import MASK
@@ -20,16 +20,20 @@ _SEARCHED_CHARACTERS_MAX: Final = 4096
 
 
 class ReasonMasks:
-    """The present and earlier texts of some secrets, as far as a namespace has got them."""
+    """The present and earlier texts of some secrets, as far as a namespace has got them.
 
-    def __init__(self, secrets: Iterable[Value], namespace: str) -> None:
+    Args:
+        tried: texts that rollouts have given out. They count as earlier ones.
+    """
+
+    def __init__(self, secrets: Iterable[Value], tried: Iterable[Value], namespace: str) -> None:
         self._by_head: defaultdict[str, set[tuple[str, bool]]] = defaultdict(set)
         """Texts without white space, and whether each is a present one."""
-        for secret in secrets:
+        for secret, is_stored in chain(zip(secrets, repeat(True)), zip(tried, repeat(False))):
             for version in secret.versions:
                 if version.text and namespace in (secret.namespace, *version.shared_with):
                     for text in _spell(version.text):
-                        self._by_head[text[:_HEAD_CHARACTERS]].add((text, version is secret.current))
+                        self._by_head[text[:_HEAD_CHARACTERS]].add((text, is_stored and version is secret.current))
 
     def hide(self, reason: str, characters_count: int) -> str:
         """Return the first characters of a reason with masks, also for a secret that reaches beyond them."""

@@ -154,6 +154,10 @@ class Values:
         self._tried = (self._tried + tried)[-max(TRIED_KEPT_COUNT, len(tried)) :]
         self._secret_texts = {}
 
+    def list_tried(self) -> list[Value]:
+        """Return the secrets of ``note_tried``, each with that one version."""
+        return list(self._tried)
+
     def secret_texts(self, namespace: str) -> frozenset[str]:
         """Return the present and earlier texts of the secrets that a namespace has or gets.
 

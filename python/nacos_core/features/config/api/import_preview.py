@@ -13,7 +13,6 @@ from nacos_core.features.config.api.copies import NotCopied, check_write
 from nacos_core.features.config.api.hidden import find_known_secrets
 from nacos_core.features.config.commands import PublishConfig, check_fillings
 from nacos_core.features.config.protections import check_protections
-from nacos_core.features.config.tasks.places import PlaceGuard, asks_for_force
 from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
 from nacos_core.server import responses
 from nacos_core.server.authorization import check, may
@@ -144,8 +143,7 @@ async def _check_contents(call: Call, accepted: list[tuple[ImportedConfig, Publi
 
     async def find_refusal(commands: list[PublishConfig]) -> str:
         try:
-            await call.context.writes.check(commands)
-            await call.context.own(PlaceGuard).inspect(commands, is_forced=asks_for_force(call.request))
+            await call.context.writes.check(commands, call.request)
         except (ConfigRefused, CommandRefused) as error:
             return str(error)
         return ""

@@ -34,18 +34,21 @@ class ReasonFilter:
         formal = configs.get(*key)
         versions = [*(each.config for each in configs.grays(*key)), *([formal] if formal else [])]
         used = {it for each in versions for it in list_stored_references(key, each, formal.type if formal else "")}
-        own = [each for each in map(values.get, used - self._obtainable.keys()) if each is not None and each.is_secret]
-        masks = self._build_masks(own) if own else self._common_masks
-        return masks.hide(reason, REASON_CHARACTERS_MAX)
+        own = used - self._obtainable.keys()
+        return (self._build_masks(own) if own else self._common_masks).hide(reason, REASON_CHARACTERS_MAX)
 
-    def _build_masks(self, own: list[Value]) -> "ReasonMasks":
+    def _build_masks(self, own: set[str]) -> "ReasonMasks":
+        """Return the masks for the obtainable secrets, and for those among the values of one configuration."""
         from nacos_core.features.config.reasons import ReasonMasks  # the patterns of hiding would delay the start
 
-        return ReasonMasks([*own, *self._obtainable.values()], self._namespace)
+        values = self._context.state[Values]
+        secrets = [each for each in map(values.get, own) if each is not None and each.is_secret]
+        tried = [each for each in values.list_tried() if each.reference in own or each.reference in self._obtainable]
+        return ReasonMasks([*secrets, *self._obtainable.values()], tried, self._namespace)
 
     @cached_property
     def _common_masks(self) -> "ReasonMasks":
-        return self._build_masks([])
+        return self._build_masks(set())
 
     @cached_property
     def _obtainable(self) -> dict[str, Value]:

@@ -5,9 +5,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import Denied
+from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
-from nacos_core.server.authorization import REFUSED, may
+from nacos_core.features.values.state import Values
+from nacos_core.server.authorization import ANY, REFUSED, check, may
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context
@@ -36,7 +38,17 @@ class ReferenceGuard:
         """Check the edits of a write, and yield after each."""
         if (request := write.request) is None:
             return
+        if write.plan is not None:
+            yield from self._check_new_secrets(request, write)
         for secret in find_forbidden(self._context.state, write.command, partial(may, self._context, request)):
             if secret is not None:
                 raise Denied(f"{REFUSED} User {explain_forbidden(request.user, secret)}.")
+            yield
+
+    def _check_new_secrets(self, request: "Request", write: "Write") -> Iterator[None]:
+        """Demand the right ``u`` for a secret that stays a plain value during a rollout: anybody can refer to that."""
+        context = self._context
+        for new in find_filler(write.command, context.state).changed.values():
+            if new.is_secret and (old := context.state[Values].get(new.reference)) is not None and not old.is_secret:
+                check(context, request, "u", "value", (new.namespace, ANY, new.name))
             yield

@@ -12,7 +12,7 @@ from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.review.visibility import find_own_edits
-from nacos_core.replication.commands import walk
+from nacos_core.replication.commands import find_resources, walk
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context
@@ -66,7 +66,9 @@ def _may_make(context: "Context", request: Request) -> bool:
     parts = (part for each in state[Reviews].decode(request) for part in walk(each, state))
     if not state[Accounts].is_administrator(user) and any(isinstance(each, CreateNamespace) for each in parts):
         return False
-    if any(each.action == "value.fill" for each in request.edits):  # as in ``check_change``
+    resources = (it for each in state[Reviews].decode(request) for it in find_resources(each, state))
+    # As in ``check_change`` and ``ReferenceGuard``: the value has users, or can get some before the rollout ends.
+    if any(each.action == "value.fill" for each in request.edits) or any(each.kind == "rollout" for each in resources):
         for each in filter(_makes_secret, request.edits):
             if context.hub.access.denial_reason(user, "u", "value", *each.permission_key):
                 return False
