@@ -9,9 +9,9 @@ import pytest
 from nacos_core._core import Log
 from nacos_core.consensus.raft.configuration import (
     AddMember,
-    Change,
     Configuration,
     Member,
+    MemberChange,
     MetadataChangeError,
     MoveMember,
     PromoteMember,
@@ -49,7 +49,7 @@ ABC = ("a", "b", "c")
 D = Member("d", "d:8848", 9849, "joining")
 
 
-def change(server: Server, wanted: Change) -> ChangeResult:
+def change(server: Server, wanted: MemberChange) -> ChangeResult:
     effects = server.step(ChangeRequested(7, wanted))
     (decided,) = [effect for effect in effects if isinstance(effect, ChangeResult)]
     return decided
@@ -220,7 +220,7 @@ def test_bootstrap_requires_an_empty_log() -> None:
         (MoveMember("a", "b:8848", 9849), "is the address of node b"),
     ],
 )
-def test_invalid_changes_are_refused_with_a_reason(wanted: Change, reason: str) -> None:
+def test_invalid_changes_are_refused_with_a_reason(wanted: MemberChange, reason: str) -> None:
     with pytest.raises(MetadataChangeError, match=reason):
         members(*ABC).changed(wanted)
 

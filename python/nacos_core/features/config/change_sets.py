@@ -108,9 +108,9 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         return ()
 
     def parts(self, state: "StateMachine") -> Parts:
-        return *self._creations(), *self.edits(), *self._find_refills(state)
+        return *self._creations(), *self.edits(), *self.find_refills(state)
 
-    def _find_refills(self, state: "StateMachine") -> list[Refill]:
+    def find_refills(self, state: "StateMachine") -> list[Refill]:
         """Return the stored templates that its values change, except those that it replaces or removes."""
         references = {each.reference for each in self.values if each.concerns_users(state[Values])}
         if not references:
@@ -125,7 +125,7 @@ class ApplyChanges(Command, frozen=True, tag="config.apply"):
         """Yield its edits and the other users of its values, with their finished contents. See ``fill_all``."""
         check_together(state[Values], self.values)
         filler = Filler(state[Values], (each.build_value(state[Values]) for each in self.values))
-        return fill_all((*self.edits(), *self._find_refills(state)), state.hub.configs, filler)
+        return fill_all((*self.edits(), *self.find_refills(state)), state.hub.configs, filler)
 
     def edits(self) -> list[PublishConfig | RemoveConfig]:
         """Return the publications and removals."""

@@ -54,6 +54,10 @@ class Staged(msgspec.Struct, frozen=True, array_like=True):
         for reference, number in self.value_revisions.items():
             if state[Values].find_revision(reference) != number:
                 return f"somebody changed the value {reference}"
+        known = set(self.keys)
+        for each in self.apply.find_refills(state):  # a new template would get the value without any step
+            if not each.release and each.key not in known:
+                return f"somebody changed {each.group}/{each.data_id}"
         return None
 
 

@@ -13,7 +13,6 @@ import trio
 from nacos_core import _core
 from nacos_core.errors import CommandRefused
 from nacos_core.features.naming.changes import (
-    Change,
     Cluster,
     CreateService,
     DeleteService,
@@ -21,6 +20,7 @@ from nacos_core.features.naming.changes import (
     HealthChecker,
     InstanceName,
     MergeMetadata,
+    MetadataChange,
     Selector,
     SetHealth,
     StripMetadata,
@@ -45,7 +45,7 @@ SERVICE = ("public", "DEFAULT_GROUP", "orders")
 NAME = InstanceName("10.0.0.1", 80, "DEFAULT")
 NO_SELECTOR = Selector("none")
 CLUSTER = Cluster(HealthChecker("HTTP", "/x", "a:b", 204), 81, False, {"c": "1"})
-EVERY_CHANGE: list[Change] = [
+EVERY_CHANGE: list[MetadataChange] = [
     CreateService(False, 0.5, {"a": "1"}, Selector("label", "x = y")),
     UpdateService(True, 1 / 3, {"a": "2"}, NO_SELECTOR),
     UpdateCluster("c1", CLUSTER),
@@ -68,7 +68,7 @@ class Replica:
         (raw,) = self.machine.apply([(1, stamped_ms, msgspec.Raw(commands.encode(command)))])
         return read_outcome(raw)
 
-    def change(self, change: Change, service: tuple[str, str, str] = SERVICE) -> Outcome:
+    def change(self, change: MetadataChange, service: tuple[str, str, str] = SERVICE) -> Outcome:
         return self.apply(ChangeMetadata(*service, write_change(change)))
 
     def hosts(self) -> list[Any]:

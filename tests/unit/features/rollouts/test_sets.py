@@ -94,6 +94,7 @@ async def test_set_survives_the_death_of_the_leader(fleet):
     [
         ("POST", "cs/value", {"name": "mode", "value": "theirs"}, ["theirs"] * 3),
         ("POST", "cs/config", {"dataId": "third.txt", "content": "theirs", "values": "false"}, [OLD, OLD, "theirs"]),
+        ("POST", "cs/config", {"dataId": "new.txt", "content": TEMPLATE, "values": "true"}, [OLD] * 3),
         ("DELETE", "cs/config", {"dataId": "third.txt"}, [OLD, OLD, None]),
         ("DELETE", "cs/config/gray", {"dataId": "other.txt", "grayName": "rollout"}, [OLD] * 3),
     ],
