@@ -23,6 +23,7 @@ SHARED = {
     "Server options": "--server --json --username --password --ca-file --cert-file --key-file --timeout",
     "Namespace options": "--namespace --group --cache",
     "Review options": "--review --override --draft --request --at",
+    "Rollout options": "--steps --pause --tolerance --health-path --health-service --prometheus --query --check-url",
 }
 """Options of many commands. A command repeats one only if its text differs from the most frequent one."""
 EVERYWHERE = re.compile(r"NACOS_CORE_SERVER, _NAMESPACE.*?of user nacos\.|Exit codes: 0 success, 1 refused.*?pted\.")

@@ -81,6 +81,8 @@ class Changed(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     users: list[User]
     users_count: int
     warnings: list[str] = []
+    change_id: str | None = None
+    """None like ``apply_id``, and from servers up to 0.3.0."""
 
 
 class Reference(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):

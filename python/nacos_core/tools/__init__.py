@@ -32,13 +32,11 @@ SUMMARIES: Final = {
     "serve": "run a node; this is the default",
     "dev": "run a node for development and tests, with its data in memory",
     "config": "read, publish, list, compare, roll back, export and import configurations",
-    "changes": "list what has changed, who did it and who has it, and take a change back",
+    "changes": "list changes and who has them; follow, approve, pause or take back one",
     "value": "set and list named values and secrets, which fill in configurations",
-    "rollout": "change a configuration in steps that stop themselves",
     "naming": "register and list instances of services, and watch them",
     "ai": "list, publish and compare MCP servers, agent cards, prompts, skills and agent specs",
     "namespace": "list, add, remove and protect namespaces",
-    "review": "list, show, approve and reject the requests for changes of protected namespaces",
     "user": "list, add and remove users, and change their passwords",
     "role": "list the roles of users, grant and revoke them",
     "permission": "list the permissions of roles, grant and revoke them",
@@ -54,4 +52,4 @@ SUMMARIES: Final = {
     "completion": "print the completion script for bash or zsh",
     "simulate": "test a simulated cluster; for developers",
 }
-"""Summary of each command, in the order of ``--help``."""
+"""Summary of each command, in the order of ``--help``. Older names have none."""

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
     from nacos_core.node import Node
     from nacos_core.settings import Option, Settings
+    from nacos_core.tools.shared.parser import Parser
 
 
 _logger = logging.getLogger("nacos_core")
@@ -30,7 +31,8 @@ _logger = logging.getLogger("nacos_core")
 _EPILOG: Final = """\
 Each option of serve can also be set by NACOS_CORE_<OPTION> in the environment and in the TOML file
 of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; without it, the first start
-generates a password and prints it."""
+generates a password and prints it.
+The commands review and rollout still work: they are older names of parts of changes."""
 _EPILOG_WITHOUT_CORE: Final = """\
 This installation has no Rust core. These commands need it: serve, dev, simulate, restore,
 cluster recover, cluster set-aside, value extract, and those that read or write a key file."""
@@ -54,7 +56,7 @@ class Guide(Protocol):
         """Run from the moment at which the node has its ports, which is before it is ready, until its end."""
 
 
-def build_parser(*, shows_all: bool = True) -> "argparse.ArgumentParser":
+def build_parser(*, shows_all: bool = True) -> "Parser":
     """Build the parser of ``serve``. Its result omits options that were not given, so that other sources apply.
 
     Args:

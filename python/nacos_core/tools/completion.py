@@ -1,6 +1,5 @@
 """``python -m nacos_core completion``: a completion script for bash and zsh, built from the parsers of all commands."""
 
-import argparse
 from collections.abc import Iterator
 from typing import Final
 
@@ -56,7 +55,7 @@ def main(arguments: list[str]) -> int:
     return 0
 
 
-def _paths() -> Iterator[tuple[str, argparse.ArgumentParser]]:
+def _paths() -> Iterator[tuple[str, Parser]]:
     """Yield each command with its parser, as `` config get``. The empty command is the program itself."""
     from nacos_core.tools.cli import build_parser
 
@@ -69,7 +68,7 @@ def _paths() -> Iterator[tuple[str, argparse.ArgumentParser]]:
             yield f" {name} {below}", parser_below
 
 
-def _words(parser: argparse.ArgumentParser) -> list[str]:
+def _words(parser: Parser) -> list[str]:
     options = [option for action in parser._actions for option in action.option_strings if option.startswith("--")]
     places = [str(word) for action in parser._actions if not action.option_strings for word in action.choices or ()]
-    return places + options
+    return (parser.listed_commands() or places) + options

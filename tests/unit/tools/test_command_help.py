@@ -32,6 +32,7 @@ def usage_error(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> str
         ),
         (["help"], "nacos-core: unknown command 'help'; did you mean nacos-core --help?"),
         (["version"], "nacos-core: unknown command 'version'; did you mean nacos-core --version?"),
+        (["approve"], "nacos-core: unknown command 'approve'; did you mean nacos-core changes approve?"),
         (["xyzzy"], "nacos-core: unknown command 'xyzzy'"),
         (
             ["config", "get", "a", "--sever", "b"],
@@ -50,7 +51,7 @@ def test_help_lists_commands_with_summaries(capsys: pytest.CaptureFixture[str]) 
         cli.main(["--help"])
     lines = [line.split(maxsplit=1) for line in capsys.readouterr().out.splitlines()]
     assert {line[0]: line[1] for line in lines if len(line) == 2 and line[0] in cli.SUMMARIES} == cli.SUMMARIES
-    assert cli.SUMMARIES.keys() == cli.TOOLS.keys() | {"serve"}
+    assert cli.SUMMARIES.keys() == cli.TOOLS.keys() - {"review", "rollout"} | {"serve"}
 
 
 def complete(script: str, *words: str) -> set[str]:
@@ -73,6 +74,9 @@ def test_bash_completes_commands_options_and_values(capsys: pytest.CaptureFixtur
     assert complete(script, "nacos-core", "config", "get", "a", "--ser") == {"--server"}
     assert complete(script, "nacos-core", "config", "set", "a", "--type", "ya") == {"yaml"}
     assert complete(script, "nacos-core", "--dn") == {"--dns-port"}
+    assert complete(script, "nacos-core", "changes", "w") == {"wait", "withdraw"}
+    assert complete(script, "nacos-core", "value", "set", "a", "--st") == {"--steps"}
+    assert complete(script, "nacos-core", "config", "app") == {"apply"}, "older names are not offered"
 
 
 def test_control_characters_are_escaped_in_output(capsys: pytest.CaptureFixture[str]) -> None:

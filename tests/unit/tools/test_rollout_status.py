@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from nacos_core.tools.changes.rollout import _describe
+from nacos_core.tools.changes.steps import describe
 
 RUNNING = {"id": 1, "dataId": "a", "state": "running", "step": 1, "steps": [5, 100], "endTime": 0, "reason": ""}
 
@@ -18,5 +18,5 @@ RUNNING = {"id": 1, "dataId": "a", "state": "running", "step": 1, "steps": [5, 1
     ],
 )
 def test_running_step_counts_healthy_addresses_by_version(selected: dict, others: dict, counts: str) -> None:
-    line = _describe(RUNNING | {"selected": selected, "others": others})
+    line = describe(RUNNING | {"selected": selected, "others": others}, "rollout 1 of a")
     assert line == f"rollout 1 of a: running, step 1 of 2 (5 %){counts}"

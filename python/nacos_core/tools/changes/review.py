@@ -1,4 +1,4 @@
-"""``python -m nacos_core review``: show and decide the requests for changes of protected namespaces."""
+"""``python -m nacos_core review``: requests by their numbers. ``changes`` shows and decides them with this code."""
 
 import sys
 from functools import partial
@@ -14,11 +14,13 @@ from nacos_core.tools.shared.remote import DONE, administer, print_json, print_l
 
 if TYPE_CHECKING:
     import argparse
+    from collections.abc import Callable
 
     from nacos_core.client.admin import Admin
 
 _PATH: Final = "/nacos/v3/admin/review/request"
 _STATES: Final = ("pending", "all", "draft", "open", "scheduled", "applied", "rejected", "withdrawn")
+REVEAL_HELP: Final = "show the secrets in the difference of a request; the audit log records this"
 _LISTED_COUNT: Final = 2000
 """More than a server keeps."""
 
@@ -27,7 +29,7 @@ def build_parser() -> Parser:
     """Build a parser with one subcommand per operation."""
     parser = Parser(
         prog="nacos-core review",
-        description="Show and decide requests for changes. The option --review of other commands opens them.",
+        description="Older names: `nacos-core changes` shows and decides requests.",
         epilog=remote.EPILOG,
     )
     common = remote.server_options()
@@ -44,9 +46,15 @@ def build_parser() -> Parser:
     listing.add_argument("--namespace", default="", help="namespace id (default: all)")
     listing.add_argument("--state", choices=_STATES, default="pending", help="(default: draft, open and scheduled)")
     show = command("show", "print a request with its difference")
-    show.add_argument("--reveal", action="store_true", help="show secrets; the audit log records this")
+    show.add_argument("--reveal", action="store_true", help=REVEAL_HELP)
+    add_decisions(command)
+    return parser
+
+
+def add_decisions(command: "Callable[[str, str], argparse.ArgumentParser]") -> None:
+    """Add the subcommands of ``decide``. ``command`` adds one from its name and its help."""
     approve = command("approve", "approve the request of another person, which applies or schedules it")
-    seen = "the revision that `review show` printed; without it, a terminal shows the difference and asks"
+    seen = "the revision that `changes show` printed; without it, a terminal shows the difference and asks"
     approve.add_argument("--revision", type=int, help=seen)
     remote.add_force(approve)
     for each in (approve, command("reject", "reject a request"), command("withdraw", "withdraw a request of yours")):
@@ -59,7 +67,6 @@ def build_parser() -> Parser:
     time = schedule.add_mutually_exclusive_group(required=True)
     time.add_argument("--at", metavar="TIME", type=review_options.read_time, help=review_options.TIME_HELP)
     time.add_argument("--now", dest="at", action="store_const", const=0, help="apply it as soon as it is approved")
-    return parser
 
 
 def main(arguments: list[str]) -> int:
@@ -72,46 +79,61 @@ async def _run(args: "argparse.Namespace") -> int:
     async with administer(args, DEFAULT_NAMESPACE) as admin:
         if args.command == "list":
             return await _list(args, admin)
-        id = {"id": str(args.id)}
         if args.command == "show":
-            shown = await admin.request("GET", _PATH, id | {"reveal": str(args.reveal).lower()})
-            print_json(shown) if args.json else _print(shown)
+            shown = await load(admin, args.id, reveals=args.reveal)
+            print_json(shown) if args.json else _print(shown, f"request {args.id}")
             return DONE
-        if args.command == "approve":
-            shown = await admin.request("GET", _PATH, id)
-            if args.revision is not None:  # a release may have begun since the user has read the request
-                for text in (text for each in shown["changes"] for text in _describe_releases(each)):
-                    remote.print_message("review approve", text)
-            elif not _confirm(args, shown):
-                remote.print_message("review approve", "nothing was approved")
-                return remote.REFUSED
-            id["revision"] = str(args.revision)
-        if args.command in ("approve", "reject", "withdraw"):
-            request = await admin.request("POST", f"{_PATH}/{args.command}", id | {"comment": args.comment})
-        elif args.command == "schedule":
-            request = await admin.request("PUT", _PATH, id | {"scheduledTime": str(args.at)})
-        else:
-            step = {"renew": "true"} if args.command == "renew" else {"draft": "false"}
-            request = await admin.request("PUT", _PATH, id | step | {"changeMessage": args.message})
-        if args.json:
-            print_json(request)
-        elif args.command == "renew":
-            _print(await admin.request("GET", _PATH, id))
-        else:
-            print_line(f"request {args.id}: {_describe_state(request)}")
+        return await decide(admin, args, args.id, f"request {args.id}", f"review {args.command}")
+
+
+async def load(admin: "Admin", number: int, *, reveals: bool = False) -> Any:
+    """Return a request with its difference."""
+    return await admin.request("GET", _PATH, {"id": str(number), "reveal": str(reveals).lower()})
+
+
+async def list_requests(admin: "Admin", state: str, namespace: str = "") -> Any:
+    """Return the requests with a state, without their differences."""
+    query = {"namespaceId": namespace, "state": state, "pageSize": str(_LISTED_COUNT)}
+    return (await admin.request("GET", f"{_PATH}/list", query))["pageItems"]
+
+
+async def decide(admin: "Admin", args: "argparse.Namespace", number: int, name: str, command: str) -> int:
+    """Run a subcommand of ``add_decisions`` for the request with this number. The output calls it ``name``."""
+    id = {"id": str(number)}
+    if args.command == "approve":
+        shown = await load(admin, number)
+        if args.revision is not None:  # a release may have begun since the user has read the request
+            for text in (text for each in shown["changes"] for text in _describe_releases(each)):
+                remote.print_message(command, text)
+        elif not _confirm(args, shown, name):
+            remote.print_message(command, "nothing was approved")
+            return remote.REFUSED
+        id["revision"] = str(args.revision)
+    if args.command in ("approve", "reject", "withdraw"):
+        request = await admin.request("POST", f"{_PATH}/{args.command}", id | {"comment": args.comment})
+    elif args.command == "schedule":
+        request = await admin.request("PUT", _PATH, id | {"scheduledTime": str(args.at)})
+    else:
+        step = {"renew": "true"} if args.command == "renew" else {"draft": "false"}
+        request = await admin.request("PUT", _PATH, id | step | {"changeMessage": args.message})
+    if args.json:
+        print_json(request)
+    elif args.command == "renew":
+        _print(await load(admin, number), name)
+    else:
+        print_line(f"{name}: {describe_state(request)}")
     return DONE
 
 
 async def _list(args: "argparse.Namespace", admin: "Admin") -> int:
-    query = {"namespaceId": args.namespace, "state": args.state, "pageSize": str(_LISTED_COUNT)}
-    found = (await admin.request("GET", f"{_PATH}/list", query))["pageItems"]
+    found = await list_requests(admin, args.state, args.namespace)
     if args.json:
         print_json(found)
         return DONE
     rows = [
         (
             str(each["id"]),
-            _describe_state(each),
+            describe_state(each),
             each["author"],
             ",".join(each["namespaces"]),
             each["firstDataId"] + (f" and {each['changesCount'] - 1} more" if each["changesCount"] > 1 else ""),
@@ -123,11 +145,12 @@ async def _list(args: "argparse.Namespace", admin: "Admin") -> int:
     return DONE
 
 
-def _confirm(args: "argparse.Namespace", shown: dict[str, Any]) -> bool:
+def _confirm(args: "argparse.Namespace", shown: dict[str, Any], name: str) -> bool:
     """Show a request in the terminal and ask. Set the revision of the options to the one that was shown."""
     if args.json or not (sys.stdin and sys.stdin.isatty()):
-        raise SettingsError(f"give --revision: `nacos-core review show {args.id}` prints it with the difference")
-    _print(shown)
+        id = id_of(shown["request"])
+        raise SettingsError(f"give --revision: `nacos-core changes show {id}` prints it with the difference")
+    _print(shown, name)
     args.revision = shown["request"]["revision"]
     try:
         return input("Approve this difference? [y/N] ").strip().lower() in ("y", "yes")
@@ -135,7 +158,13 @@ def _confirm(args: "argparse.Namespace", shown: dict[str, Any]) -> bool:
         return False
 
 
-def _describe_state(request: dict[str, Any]) -> str:
+def id_of(request: dict[str, Any]) -> str:
+    """Return the id of the change of a request. Servers up to 0.3.0 return only its number."""
+    return str(request.get("changeId") or f"request-{request['id']}")
+
+
+def describe_state(request: dict[str, Any]) -> str:
+    """Return the state of a request, with its time."""
     is_timed = request["scheduledTime"] and request["state"] in ("draft", "open", "scheduled")
     time = f" for {format_time(request['scheduledTime'])}" if is_timed else ""
     return f"{request['state']}{time}{', must be renewed' if request['isStale'] else ''}"
@@ -157,16 +186,19 @@ def _describe_releases(change: dict[str, Any]) -> list[str]:
     return [f"the gray release {each} of {name} {effect}" for each in change.get("runningReleases", ())]
 
 
-def _print(shown: dict[str, Any]) -> None:
-    """Print a request. Control characters are escaped, so that a content cannot hide a part of the difference."""
+def _print(shown: dict[str, Any], name: str) -> None:
     request = shown["request"]
-    print_line(f"request {request['id']}, revision {request['revision']}: {_describe_state(request)}")
-    lines = [(name, request[name]) for name in ("author", "message", "reviewer", "comment")]
+    print_line(f"{name}, revision {request['revision']}: {describe_state(request)}")
+    print_difference(shown, [(field, request[field]) for field in ("author", "message", "reviewer", "comment")], 9)
+
+
+def print_difference(shown: dict[str, Any], lines: list[tuple[str, str]], width: int = 1) -> None:
+    """Print named lines and a request. Control characters are escaped, so that a content cannot hide a part of it."""
     lines += (("also", each) for each in shown["notes"])
     lines += (("warning", text) for each in shown["changes"] for text in _describe_releases(each))
     for name, text in lines:
         if text:
-            print_line(f"{name + ':':9} {text}")
+            print_line(f"{name + ':':{width}} {text}")
     for each in shown["changes"]:
         effect = " (removed)" if not each["remains"] else "" if each["existed"] else " (new)"
         print_line("")

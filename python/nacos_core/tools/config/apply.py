@@ -19,6 +19,7 @@ from nacos_core.migration import configs
 from nacos_core.migration.model import Namespace
 from nacos_core.migration.server import Server, open_server
 from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder
+from nacos_core.tools.changes import following, steps
 from nacos_core.tools.config import checkout, gray
 from nacos_core.tools.config import drift as config_drift
 from nacos_core.tools.config import plan as config_plan
@@ -53,9 +54,9 @@ async def plan(args: argparse.Namespace) -> int:
 
 async def apply(args: argparse.Namespace) -> int:
     """Print the differences between a folder and the server, and make them."""
-    args.message, id = read_message(args.message or args.review or ""), None
+    args.message, id, change_id = read_message(args.message or args.review or ""), None, None
     if args.one_by_one and review_options.read_terms(args):
-        raise SettingsError("a review decides on the whole apply: omit --one-by-one")
+        raise SettingsError("a review or a time concerns the whole apply: omit --one-by-one")
     async with administer(args, DEFAULT_NAMESPACE) as admin:
         server = await open_server(admin)
         found, drift, is_valid = await _prepare(args, server)
@@ -65,15 +66,22 @@ async def apply(args: argparse.Namespace) -> int:
         is_recorded = not drift.obstacle and args.override is None  # an override is a change in an emergency
         if is_recorded:
             await _record(server, drift.unconfirmed)
+        query = {"folder": "true"} if is_recorded else {}
+        if found.has_changes and args.steps:
+            rollout = await steps.start(admin, args, _build_set(found), **query)
+            if args.json:  # ``id`` is the number of an apply
+                result = {"id": None, "changeId": rollout["changeId"], "rollout": rollout}
+                print_json(_describe(found, drift, args) | result, is_line=args.wait)
+            return await steps.report(admin, args, rollout) if args.wait or not args.json else DONE
         if found.has_changes and found.is_atomic and not args.one_by_one:
-            query = {"changeMessage": args.message} if args.message else {}
-            query |= {"folder": "true"} if is_recorded else {}
+            query |= {"changeMessage": args.message} if args.message else {}
             try:
-                id = (await admin.send_json(APPLY_PATH, query, msgspec.json.encode(_build_set(found))))["id"]
+                applied = await admin.send_json(APPLY_PATH, query, msgspec.json.encode(_build_set(found)))
             except OutcomeUnknown as error:
-                remedy = "All or nothing was applied: `config applies` shows which, and it is safe to apply again"
+                remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
                 raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
-            done = f"Applied as apply {id}. `nacos-core config undo {id}` takes it back."
+            id, change_id = applied["id"], applied.get("changeId")
+            done = following.describe_applied(id, change_id)
         elif found.has_changes:
             await _apply_one_by_one(args, server, found)
             if is_recorded:
@@ -83,7 +91,7 @@ async def apply(args: argparse.Namespace) -> int:
         else:
             done = ""
     if args.json:
-        print_json(_describe(found, drift, args) | {"id": id})
+        print_json(_describe(found, drift, args) | {"id": id, "changeId": change_id}, is_line=args.wait)
     elif done:
         print_line(done)
     return DONE
@@ -211,8 +219,8 @@ def _print_plan(found: Plan, args: argparse.Namespace) -> None:
         print_line(f"{count} only on the server: --prune lists and removes them.")
 
 
-def _count_steps(steps: Sequence[Step | ValueStep]) -> str:
-    counts = Counter(step.action for step in steps)
+def _count_steps(planned: Sequence[Step | ValueStep]) -> str:
+    counts = Counter(step.action for step in planned)
     return ", ".join(f"{counts[each]} to {each}" for each in _SIGNS)
 
 

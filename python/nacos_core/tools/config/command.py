@@ -16,7 +16,8 @@ from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.config.rules import known_type
 from nacos_core.system.atomic_file import replace_atomically
-from nacos_core.tools.config import attributes, delivery, gray, line_ends
+from nacos_core.tools.changes import following, options
+from nacos_core.tools.config import attributes, delivery, gray, in_steps, line_ends, timeline
 from nacos_core.tools.config import content as config_content
 from nacos_core.tools.config.gray import format_time, key_of
 from nacos_core.tools.namespace import add_namespace
@@ -39,7 +40,7 @@ if TYPE_CHECKING:
     from nacos_core.client import Config
     from nacos_core.client.admin import Admin, HistoryEvent
 
-_COMMANDS: Final = "get|set|remove|list|watch|delivery|history|rollback|diff|gray|export|import|plan|apply|applies|undo"
+_COMMANDS: Final = "get|set|remove|list|watch|delivery|history|rollback|diff|gray|export|import|plan|apply"
 _SHOWN_COUNT: Final = 10
 """Maximum number of configurations listed per reason after an import."""
 _NAMESPACE_ABSENT: Final = 22001
@@ -51,7 +52,7 @@ def build_parser() -> Parser:
     parser = Parser(
         prog="nacos-core config",
         description="Read and change the configurations of a running nacos-core or Nacos server.",
-        epilog=remote.EPILOG,
+        epilog=f"{remote.EPILOG} `applies` and `undo` are older names of parts of `nacos-core changes`.",
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar=_COMMANDS)
     common = {group: remote.common_options(group) for group in (DEFAULT_GROUP, "")}
@@ -123,13 +124,15 @@ def build_parser() -> Parser:
     imported.add_argument("file", metavar="FILE", type=Path)
     policy = "handling of configurations that already exist (%(default)s)"
     imported.add_argument("--policy", choices=["abort", "skip", "overwrite"], default="abort", help=policy)
-    writers = (change, removal, rollback, *_add_folder_commands(commands))
-    for each in writers:
+    apply, undo = _add_folder_commands(commands)
+    for each in (change, removal, rollback, apply, undo):
         each.add_argument("-m", "--message", default="", help="reason for the change, for the history")
-    for each in (*writers, imported):
+    for each in (change, removal, rollback, apply):
+        options.add(each)
+    for each in (undo, imported):
         review_options.add(each)
-        if each is not removal:
-            remote.add_force(each)
+    for each in (change, rollback, apply, undo, imported):
+        remote.add_force(each)
     return parser
 
 
@@ -161,9 +164,10 @@ def _add_folder_commands(commands: "argparse._SubParsersAction[Parser]") -> tupl
     apply.add_argument("-y", "--yes", action="store_true", help="remove without asking")
     one_by_one = "give up all or nothing: for very many changes, or while members are being upgraded"
     apply.add_argument("--one-by-one", action="store_true", help=one_by_one)
-    applies = _add_command(commands, "applies", "list the latest applies, or the changes of one")
+    older = partial(commands.add_parser, parents=[remote.server_options()], epilog=remote.EPILOG)  # no help: unlisted
+    applies = older("applies", description="list the latest applies, or the changes of one")
     applies.add_argument("apply", metavar="APPLY", type=_apply_number, nargs="?")
-    undo = _add_command(commands, "undo", "take an apply back as a whole")
+    undo = older("undo", description="take an apply back as a whole")
     undo.add_argument("apply", metavar="APPLY", type=_apply_number)
     for name in ("namespace", "group"):
         applies.add_argument(f"--{name}", help=f"only those with changes in this {name} (all)")
@@ -194,7 +198,7 @@ def main(arguments: list[str]) -> int:
     if args.command in ("plan", "apply", "applies", "undo"):
         from nacos_core.tools.config import apply as config_apply  # it takes long to import
 
-        return remote.run(name, partial(config_apply.HANDLERS[args.command], args))
+        return remote.run(name, partial(following.run_to_end, config_apply.HANDLERS[args.command], args))
     if args.command == "set":
         config_content.read_stdin(args, name)
     handler = {
@@ -211,7 +215,7 @@ def main(arguments: list[str]) -> int:
         "import": _import,
     }[args.command]
     key = (args.namespace or remote.default_namespace(), args.group, getattr(args, "data_id", ""))
-    return remote.run(name, partial(handler, args), is_endless=args.command == "watch", key=key)
+    return remote.run(name, partial(following.run_to_end, handler, args), is_endless=args.command == "watch", key=key)
 
 
 async def _get(args: argparse.Namespace) -> int:
@@ -259,7 +263,10 @@ async def _describe_schema(args: argparse.Namespace) -> dict[str, object]:
 async def _set(args: argparse.Namespace) -> int:
     content = config_content.read_content(args, "config set")
     schema = "" if args.no_schema else args.schema and config_content.read_schema(args.schema, "config set")
-    async with connect(args) as client:
+    if args.steps:
+        return await in_steps.publish(args, content, schema)
+    async with administer(args, args.namespace) as admin, connect(args) as client:
+        before = await timeline.read_latest(admin, args)
         kept = await attributes.read_kept(client, args)
         md5 = await client.config.publish(
             args.data_id,
@@ -276,13 +283,13 @@ async def _set(args: argparse.Namespace) -> int:
             message=args.message,
             values=args.values,
         )
-    if kept.warning:
-        remote.print_message("config set", kept.warning)
-    if args.json:
-        print_json({"md5": md5})
-    else:  # scripts read the plain MD5
-        print_line(f"published {args.data_id} of group {args.group}, md5 {md5}" if sys.stdout.isatty() else md5)
-    async with administer(args, args.namespace) as admin:
+        if kept.warning:
+            remote.print_message("config set", kept.warning)
+        if not args.json:  # scripts read the plain MD5
+            print_line(f"published {args.data_id} of group {args.group}, md5 {md5}" if sys.stdout.isatty() else md5)
+        named = await timeline.report_new(admin, args, before)
+        if args.json:
+            print_json({"md5": md5} | named)
         if schema or args.type:
             await _warn_if_unenforced(admin, args)
         await config_content.warn_if_unfilled(admin, args, content, "config set")
@@ -302,9 +309,13 @@ async def _warn_if_unenforced(admin: "Admin", args: argparse.Namespace) -> None:
 
 
 async def _remove(args: argparse.Namespace) -> int:
-    async with connect(args) as client:
+    if args.steps:
+        return await in_steps.remove(args)
+    async with administer(args, args.namespace) as admin, connect(args) as client:
+        before = await timeline.read_latest(admin, args)
         await client.config.remove(args.data_id, group=args.group, message=args.message)
-    print_json({"removed": True}) if args.json else print_line("done")
+        named = await timeline.report_new(admin, args, before)
+    print_json({"removed": True, **named}) if args.json else print_line("done")
     return DONE
 
 
@@ -383,13 +394,17 @@ async def _history(args: argparse.Namespace) -> int:
 
 
 async def _roll_back(args: argparse.Namespace) -> int:
+    if args.steps:
+        return await in_steps.roll_back(args)
     async with administer(args, args.namespace) as admin:
+        before = await timeline.read_latest(admin, args)
         md5 = await admin.roll_back(
             args.data_id, args.event, group=args.group, message=args.message, values=args.values
         )
+        named = await timeline.report_new(admin, args, before)
         await gray.warn_of_releases(admin, args, "config rollback")
     if args.json:
-        print_json({"md5": md5})
+        print_json({"md5": md5} | named)
     else:  # the first release removes a configuration on rollback to its first event
         print_line(md5 or f"this server removed {args.data_id}: it did not exist before event {args.event}")
     return DONE

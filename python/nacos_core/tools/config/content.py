@@ -17,7 +17,7 @@ from nacos_core.tools.shared.streams import END_KEYS
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
 
-_PAIR_PATH: Final = "/nacos/v3/console/cs/history/pair"
+PAIR_PATH: Final = "/nacos/v3/console/cs/history/pair"
 
 
 def add_arguments(parser: argparse.ArgumentParser, default_type: str) -> None:
@@ -72,7 +72,7 @@ async def warn_if_unfilled(admin: "Admin", args: argparse.Namespace, content: st
         return
     query = {"namespaceId": args.namespace, "groupName": args.group, "dataId": args.data_id}
     with suppress(NacosCoreError):  # the publication has succeeded; Nacos has no such route
-        pair = await admin.request("GET", _PAIR_PATH, query | {"new": f"gray:{gray}" if gray else "current"})
+        pair = await admin.request("GET", PAIR_PATH, query | {"new": f"gray:{gray}" if gray else "current"})
         if pair["new"]["attributes"].get("values") == "":
             remedy = "--values fills it in, and --no-values confirms the text"
             remote.print_message(name, f"clients get {reference} as it is written: {remedy}")

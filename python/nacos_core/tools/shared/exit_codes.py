@@ -19,7 +19,7 @@ MEANINGS: Final = {
     UNREACHABLE: "no server answers",
     UNKNOWN: "the request was sent, but its outcome is unknown",
     NOT_AS_PLANNED: "`config plan --exit-code` has found differences; `value extract` has left passwords in contents; "
-    "a rollout that the command waited for was taken back or aborted",
-    NEEDS_PERSON: "a rollout that the command waited for, or its review, needs a person",
+    "a change that the command waited for was taken back, aborted, rejected or withdrawn",
+    NEEDS_PERSON: "a change that the command waited for needs a person: it has no evidence, is a draft or is outdated",
     INTERRUPTED: "interrupted",
 }

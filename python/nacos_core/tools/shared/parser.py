@@ -33,7 +33,7 @@ class Parser(argparse.ArgumentParser):
             if args[0].startswith("-"):
                 command = next((word for word in args if word in commands), "COMMAND")
                 self.error(f"options follow the command: {self.prog} {command} {args[0]}")
-            guess = guess_of(args[0], [f"{self.prog} {name}" for name in commands])
+            guess = guess_of(args[0], [f"{self.prog} {name}" for name in self.listed_commands()])
             self.error(f"unknown command {args[0]!r}{guess}")
         chosen, rest = self.parse_known_args(args, namespace)
         parser = commands.get(getattr(chosen, "command", ""), self)
@@ -63,6 +63,11 @@ class Parser(argparse.ArgumentParser):
         found = (action.choices for action in self._actions if isinstance(action, argparse._SubParsersAction))
         return dict(next(found, {}))
 
+    def listed_commands(self) -> list[str]:
+        """Return the subcommands that ``--help`` lists. Older names have no help."""
+        groups = (action for action in self._actions if isinstance(action, argparse._SubParsersAction))
+        return [each.dest for group in groups for each in group._choices_actions]
+
     def options(self) -> list[str]:
         """Return the options as typed on the command line."""
         return [option for action in self._actions for option in action.option_strings]
@@ -70,8 +75,8 @@ class Parser(argparse.ArgumentParser):
 
 def load_parsers() -> dict[str, Parser]:
     """Return the parsers of the commands for users, by name. The options of ``dev`` are those of a node."""
-    omitted = ("simulate",) if HAS_CORE else ("simulate", "dev")
-    return {name: import_module(module).build_parser() for name, module in TOOLS.items() if name not in omitted}
+    omitted = ("serve", "simulate") if HAS_CORE else ("serve", "simulate", "dev")
+    return {name: import_module(TOOLS[name]).build_parser() for name in sorted(SUMMARIES) if name not in omitted}
 
 
 def guess_command(words: Sequence[str]) -> str:
@@ -79,7 +84,7 @@ def guess_command(words: Sequence[str]) -> str:
     options = {"help": "--help", "version": "--version", "start": "serve", "run": "serve"}
     if words[0] in options:
         return f"; did you mean nacos-core {options[words[0]]}?"
-    below = [f"nacos-core {name} {each}" for name, parser in load_parsers().items() for each in parser.subcommands()]
+    below = [f"nacos-core {name} {each}" for name, it in load_parsers().items() for each in it.listed_commands()]
     exact = [text for text in below if text.endswith(f" {words[0]}")]
     if exact:
         return f"; did you mean {' or '.join(exact)}?"

@@ -1,8 +1,8 @@
-"""The options with which every command that writes configurations asks for a review, or overrides one."""
+"""The options with which every command that writes asks for a review or a time, or overrides a review."""
 
 import argparse
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlencode
 
 from nacos_core.client.errors import NotFound, ServerRefused
@@ -14,19 +14,22 @@ if TYPE_CHECKING:
     from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls
 
+CHANGE_PATH: Final = "/nacos/v3/admin/change"
 PROTECTIONS_PATH: Final = "/nacos/v3/admin/review/protection"
-TIME_HELP: Final = "apply it at this time once it is approved, as in 2027-03-01T02:00+08:00 (default zone: local)"
+TIME_HELP: Final = (
+    "apply it at this time, after its review if it has one, as in 2027-03-01T02:00+08:00 (default zone: local)"
+)
 
 
 def add(parser: argparse.ArgumentParser) -> None:
     """Add the options to the parser of a command that writes."""
-    group = parser.add_argument_group("review (docs/reference/review.md)")
+    group = parser.add_argument_group("review and time (docs/reference/review.md)")
     either = group.add_mutually_exclusive_group().add_argument
     either("--review", metavar="MESSAGE", help="change nothing yet: request the approval of a second person")
     either("--override", metavar="REASON", help="change a protected namespace without a review; needs the right o")
     group.add_argument("--draft", action="store_true", help="save the request without asking for its review")
     group.add_argument("--at", metavar="TIME", type=read_time, help=TIME_HELP)
-    group.add_argument("--request", metavar="ID", type=int, help="put the change into this pending request of yours")
+    group.add_argument("--request", metavar="ID", help="put the change into this pending change of yours")
 
 
 def read_time(text: str) -> int:
@@ -46,17 +49,35 @@ def read_terms(args: argparse.Namespace) -> dict[str, str]:
     if not hasattr(args, "override"):
         return {}
     numbers = {name: str(it) for name, it in (("reviewAt", args.at), ("reviewId", args.request)) if it is not None}
-    if args.review is None and (args.request is None or args.override is not None) and (numbers or args.draft):
-        raise SettingsError("--draft, --at and --request belong to --review MESSAGE")
+    if args.override is not None and (numbers or args.draft):
+        raise SettingsError("--override changes at once: it takes neither --draft, --at nor --request")
+    is_reviewed = args.review is not None or args.request is not None
+    if args.draft and not is_reviewed:
+        raise SettingsError("--draft belongs to --review MESSAGE")
     if args.override is not None:
         terms = {"review": "override", "changeMessage": args.override}
-    elif args.review is not None or numbers:
+    elif is_reviewed:
         terms = {"review": "draft" if args.draft else "open", "changeMessage": args.review or "", **numbers}
+    elif numbers:
+        terms = {"review": "scheduled", "changeMessage": getattr(args, "message", ""), **numbers}
     else:
         return {}
     if args.username is None:
         raise SettingsError("a review needs a server with --auth on, and a login: give --username")
     return terms
+
+
+def number_of(change: dict[str, Any], kind: str) -> int | None:
+    """Return the number of the "request" or the "rollout" of a change; None if it has none."""
+    number: int | None = change.get(f"{kind}Id", change["number"] if change["kind"] == kind else None)
+    return number
+
+
+def require_request(change: dict[str, Any]) -> int:
+    """Return the number of the request of a change. Raise ``ServerRefused`` if it has none."""
+    if (number := number_of(change, "request")) is None:
+        raise ServerRefused(f"this change has no review and no time: its state is {change['state']}")
+    return number
 
 
 def add_reason(message: str, reason: str) -> str:
@@ -79,11 +100,15 @@ def add_terms(login: "Login", terms: dict[str, str], tls: "Tls | None", timeout_
 
     async def find_headers(server: "ServerAddress") -> dict[str, str]:
         if server not in checked:
-            try:
-                async with Admin([server], "", login, timeout_seconds=timeout_seconds, tls=tls) as admin:
+            async with Admin([server], "", login, timeout_seconds=timeout_seconds, tls=tls) as admin:
+                try:
                     await admin.request("GET", f"{PROTECTIONS_PATH}/list", {})
-            except NotFound:
-                raise ServerRefused(f"{server} has no reviews: it is Nacos, or an older version") from None
+                except NotFound:
+                    raise ServerRefused(f"{server} has no reviews: it is Nacos, or an older version") from None
+                if not (id := terms.get("reviewId", "0")).isdecimal():
+                    terms["reviewId"] = str(
+                        require_request((await admin.request("GET", CHANGE_PATH, {"id": id}))["change"])
+                    )
             checked.add(server)
         return {"nacos-review": urlencode(terms)}
 

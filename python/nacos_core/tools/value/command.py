@@ -4,7 +4,7 @@ import argparse
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
@@ -14,7 +14,8 @@ from nacos_core.common.names import namespace_of
 from nacos_core.common.optional_core import require_core
 from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.features.values.changes import check_name
-from nacos_core.tools.config.gray import describe_hidden, format_time
+from nacos_core.tools.changes import following, options, steps
+from nacos_core.tools.config.gray import describe_hidden, format_time, warn_of_values
 from nacos_core.tools.shared import remote, review_options
 from nacos_core.tools.shared.parser import Parser
 from nacos_core.tools.shared.remote import DONE, administer, print_json, print_line, print_table
@@ -38,13 +39,15 @@ def build_parser() -> Parser:
     parser = Parser(
         prog="nacos-core value",
         description="Read and change named values and secrets. Templates refer to them as ${{ NAME }}.",
-        epilog=remote.EPILOG,
+        epilog=f"{remote.EPILOG} `rollback` is an older way to do what `nacos-core changes undo` does.",
     )
-    commands = parser.add_subparsers(dest="command", required=True, metavar="|".join(_HANDLERS))
+    names = "|".join(name for name in _HANDLERS if name != "rollback")
+    commands = parser.add_subparsers(dest="command", required=True, metavar=names)
     common = remote.server_options()
 
     def command(name: str, help: str, *, of_one: bool = True) -> Parser:
-        added = commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
+        listed: dict[str, Any] = {} if name == "rollback" else {"help": help}
+        added = commands.add_parser(name, parents=[common], description=help, epilog=remote.EPILOG, **listed)
         added.add_argument("--namespace", default=remote.default_namespace(), help="namespace id (%(default)s)")
         if of_one:
             added.add_argument("name", metavar="NAME", type=_read_name)
@@ -84,7 +87,7 @@ def build_parser() -> Parser:
         each.add_argument("--revision", type=int, help="only if this is the current revision; 0: if there is none")
     for each in (change, rollback, share, removal, extraction):
         each.add_argument("-m", "--message", default="", help="reason for the change, for the history")
-        review_options.add(each)
+        review_options.add(each) if each is extraction else options.add(each)
     return parser
 
 
@@ -118,7 +121,7 @@ def main(arguments: list[str]) -> int:
         except SettingsError as error:
             remote.print_message(name, str(error))
             return remote.USAGE
-    return remote.run(name, partial(_run, args))
+    return remote.run(name, partial(following.run_to_end, _run, args))
 
 
 async def _run(args: argparse.Namespace) -> int:
@@ -137,31 +140,31 @@ async def _set(admin: "Admin", args: argparse.Namespace) -> int:
     from nacos_core.features.config import hiding  # it takes long to import
 
     if args.secret:
-        code = await _change(admin, args, {"value": args.text, "secret": "true"})
         if "#{" in args.text or "}" in args.text.partition("${")[2]:
             why = "Spring applications take a part of this secret for a placeholder or an expression"
             remote.print_message("value set", f"{why}: if they use it, choose one without braces")
-        return code
+        return await _change(admin, args, {"value": args.text, "secret": True})
     with suppress(NotFound, AccessDenied):  # the user may have only the right to write
         if (await values.read_value(admin, args.namespace, args.name)).value.is_secret:
             raise SettingsError(f"{args.name} is a secret: use `{describe_setting(args.namespace, args.name)}`")
-    code = await _change(admin, args, {"value": args.text})
     if args.text and hiding.hide_value(args.name, args.text) != args.text:
         remote.print_message("value set", f"{args.name} looks like a secret, but is a plain value: use --secret")
-    return code
+    return await _change(admin, args, {"value": args.text})
 
 
 async def _roll_back(admin: "Admin", args: argparse.Namespace) -> int:
-    return await _change(admin, args, {"restore": str(args.restore)})
+    return await _change(admin, args, {"restore": args.restore})
 
 
 async def _share(admin: "Admin", args: argparse.Namespace) -> int:
     if args.none == bool(args.others):
         raise SettingsError("name all namespaces that may use the value, or give --none")
-    return await _change(admin, args, {"sharedWith": ",".join(args.others)})
+    return await _change(admin, args, {"sharedWith": args.others})
 
 
 async def _remove(admin: "Admin", args: argparse.Namespace) -> int:
+    if args.steps:
+        return await _change(admin, args, {"value": None})
     _print_change(args, await values.remove_value(admin, args.namespace, args.name, _read_terms(args)))
     return DONE
 
@@ -173,10 +176,20 @@ async def _extract(admin: "Admin", args: argparse.Namespace) -> int:
     return await extract(admin, args)
 
 
-async def _change(admin: "Admin", args: argparse.Namespace, fields: dict[str, str]) -> int:
+async def _change(admin: "Admin", args: argparse.Namespace, wanted: dict[str, Any]) -> int:
+    """Make a change. ``wanted`` has the members of a value in an apply."""
+    if args.steps:
+        await warn_of_values(admin, [(args.namespace, args.name)], f"value {args.command}")
+        base = {"namespaceId": args.namespace, "name": args.name, "revision": args.revision}
+        return await steps.roll_out(admin, args, {"values": [base | wanted]})
+    fields = {name: _to_parameter(each) for name, each in wanted.items()}
     fields |= _read_terms(args) | ({"dryRun": "true"} if args.dry_run else {})
     _print_change(args, await values.set_value(admin, args.namespace, args.name, fields))
     return DONE
+
+
+def _to_parameter(value: object) -> str:
+    return ",".join(value) if isinstance(value, list) else "true" if value is True else str(value)
 
 
 def _read_terms(args: argparse.Namespace) -> dict[str, str]:
@@ -200,7 +213,7 @@ def _print_change(args: argparse.Namespace, changed: values.Changed) -> None:
     if is_dry_run:
         print_line("The checks have passed. Nothing was changed.")
     else:
-        print_line(f"Applied as apply {changed.apply_id}. `nacos-core config undo {changed.apply_id}` takes it back.")
+        print_line(following.describe_applied(changed.apply_id, changed.change_id))
 
 
 def _print_users(head: str, users: list[values.User], count: int, count_max: int = _SHOWN_COUNT) -> None:

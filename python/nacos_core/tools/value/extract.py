@@ -22,6 +22,7 @@ from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.features.config.known_texts import find_known
 from nacos_core.features.config.secret_values import find_secrets
 from nacos_core.migration.server import open_server, run_all
+from nacos_core.tools.changes.following import describe_applied
 from nacos_core.tools.config import plan as config_plan
 from nacos_core.tools.config.plan import APPLY_PATH, Current, query_of
 from nacos_core.tools.config.values import find_secret_texts
@@ -307,9 +308,7 @@ async def _apply(admin: Admin, args: argparse.Namespace, plan: Extraction) -> di
     ]
     query = {"changeMessage": args.message or args.review or args.override or "move secrets into values"}
     try:
-        id = (await admin.send_json(APPLY_PATH, query, msgspec.json.encode({"publish": publish, "values": created})))[
-            "id"
-        ]
+        applied = await admin.send_json(APPLY_PATH, query, msgspec.json.encode({"publish": publish, "values": created}))
     except OutcomeUnknown as error:
         raise OutcomeUnknown(f"{str(error).rstrip('.')}. All or nothing was applied: run this again") from None
     except ServerRefused as error:
@@ -319,6 +318,6 @@ async def _apply(admin: Admin, args: argparse.Namespace, plan: Extraction) -> di
             print_line(str(error))
         return {"request": error.data}
     if not args.json:
-        print_line(f"Applied as apply {id}. `nacos-core config undo {id}` takes it back.")
+        print_line(describe_applied(applied["id"], applied.get("changeId")))
         print_line("The history and earlier exports still have these secrets: change them with `nacos-core value set`.")
-    return {"applyId": id}
+    return {"applyId": applied["id"], "changeId": applied.get("changeId")}

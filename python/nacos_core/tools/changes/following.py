@@ -1,0 +1,72 @@
+"""Finds the change behind an id, and follows it through its review, its time and its steps."""
+
+import argparse
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+from nacos_core.client.errors import ServerRefused
+from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.tools.changes import review, steps
+from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.exit_codes import NEEDS_PERSON, NOT_AS_PLANNED
+from nacos_core.tools.shared.remote import DONE, print_json, print_line
+from nacos_core.tools.shared.review_options import CHANGE_PATH, number_of
+
+if TYPE_CHECKING:
+    from nacos_core.client.admin import Admin
+
+PENDING: Final = ("draft", "open", "scheduled")
+
+
+def id_of(change: dict[str, Any], old: str = "id", new: str = "changeId") -> str:
+    """Return the id to show. Servers up to 0.3.0 return only the old field."""
+    return str(change.get(new) or change[old])
+
+
+def describe_applied(apply_id: object, change_id: str | None) -> str:
+    """Return the sentence about an apply that has taken effect. Older servers give it only a number."""
+    if change_id is None:
+        return f"Applied as apply {apply_id}. `nacos-core config undo {apply_id}` takes it back."
+    return f"Applied as {change_id}. `nacos-core changes undo {change_id}` takes it back."
+
+
+async def load(admin: "Admin", id: str) -> Any:
+    """Return the details of the change with any form of id."""
+    return await admin.request("GET", CHANGE_PATH, {"id": id})
+
+
+async def run_to_end(handle: Callable[[argparse.Namespace], Awaitable[int]], args: argparse.Namespace) -> int:
+    """Run a command. With ``--wait``, follow the change that it has left for a review or a later time."""
+    try:
+        return await handle(args)
+    except ServerRefused as error:
+        if error.code != remote.SUBMITTED or not getattr(args, "wait", False):
+            raise
+        request: Any = error.data
+        print_json({"request": request}, is_line=True) if args.json else print_line(str(error))
+    async with remote.administer(args, DEFAULT_NAMESPACE) as admin:
+        return await follow(admin, args, (await steps.refresh(partial(load, admin, review.id_of(request))))["change"])
+
+
+async def follow(admin: "Admin", args: argparse.Namespace, change: dict[str, Any]) -> int:
+    """Print each state of a change until it ends or cannot go on by itself, and return the exit code."""
+    id, shown = id_of(change), ""
+    while change["state"] in PENDING:
+        # Unlike the change, this list costs the server no difference and no question to other members.
+        pending = await steps.refresh(partial(review.list_requests, admin, "pending", change["namespaces"][0]))
+        request = next((each for each in pending if each["id"] == number_of(change, "request")), None)
+        if request is None:
+            change = (await steps.refresh(partial(load, admin, id)))["change"]
+            continue
+        failure = request["comment"] if request["state"] == "open" else ""  # why it was not applied at its time
+        if (line := f"{id}: {review.describe_state(request)}: {failure}".removesuffix(": ")) != shown:
+            shown = line
+            print_json({"request": request}, is_line=True) if args.json else print_line(line)
+        if failure or request["isStale"] or request["state"] == "draft":
+            return NEEDS_PERSON
+    if (number := number_of(change, "rollout")) is not None:
+        return await steps.report(admin, args, await steps.find(admin, number))
+    line = f"{id}: {change['state']}: {change['reason']}".removesuffix(": ")
+    print_json({"change": change}, is_line=True) if args.json else print_line(line)
+    return DONE if change["state"] == "done" else NOT_AS_PLANNED

@@ -1,0 +1,32 @@
+"""Finds the id of the change of one configuration, which the responses of the Nacos protocol cannot carry."""
+
+import argparse
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from nacos_core.errors import NacosCoreError
+from nacos_core.tools.config.gray import key_of
+from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.review_options import CHANGE_PATH
+
+if TYPE_CHECKING:
+    from nacos_core.client.admin import Admin
+
+
+async def read_latest(admin: "Admin", args: argparse.Namespace) -> set[str] | None:
+    """Return the ids of the latest changes of the configuration; None if the server does not name them."""
+    with suppress(NacosCoreError, KeyError, TypeError):  # the write does not depend on it
+        page = await admin.request("GET", f"{CHANGE_PATH}/list", key_of(args) | {"pageSize": "10"})
+        return {each["changeId"] for each in page["changes"] if not each["isOpen"]}
+    return None
+
+
+async def report_new(admin: "Admin", args: argparse.Namespace, before: set[str] | None) -> dict[str, str]:
+    """Name the only change since ``before`` on stderr, or return its field for ``--json``. Several are ambiguous."""
+    new = set() if before is None else (await read_latest(admin, args) or set()) - before
+    if len(new) != 1:
+        return {}
+    id = new.pop()
+    if not args.json:
+        remote.print_message(f"config {args.command}", f"`nacos-core changes undo {id}` takes it back")
+    return {"changeId": id}
