@@ -149,6 +149,16 @@ class Login:
         return _read(server, response)
 
 
+class Anonymous(Login):
+    """No user. Its requests have only the headers of ``with_headers``."""
+
+    def __init__(self) -> None:
+        super().__init__("", "")
+
+    async def _authenticate(self, server: ServerAddress) -> dict[str, str]:
+        return {}
+
+
 def _read(server: ServerAddress, response: "httpx.Response") -> _LoggedIn:
     if response.status_code == 200:
         try:
@@ -167,5 +177,5 @@ def _read(server: ServerAddress, response: "httpx.Response") -> _LoggedIn:
 
 def explain_denial(denied: AccessDenied, login: Login | None, server: ServerAddress) -> ClientError:
     """Return the error for a request that a server has denied."""
-    denied.is_anonymous = login is None
+    denied.is_anonymous = login is None or isinstance(login, Anonymous)
     return denied if login is None else login.failures.get(server, denied)

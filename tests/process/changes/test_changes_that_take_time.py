@@ -229,6 +229,17 @@ def test_wait_ends_with_the_decision(team, meanwhile, decision, code, state):
     assert (printed.code, json.loads(printed.out.splitlines()[-1])["change"]["state"]) == (code, state)
 
 
+def test_time_needs_no_login_without_authentication():
+    with stopped.server(seeds={"configs": {"a": "1"}}) as server:
+        commands = Commands(server.url)
+        commands.ok("config", "set", "a", "2", "--at", from_now(10))
+        id = id_in(commands.ok("config", "set", "b", "2", "--at", from_now(10)))
+        assert commands.ok("changes", "withdraw", id) == f"{id}: withdrawn\n"
+        assert commands.ok("config", "get", "a") == "1"
+        server.advance(seconds=601)
+        assert (commands.ok("config", "get", "a"), commands.run("config", "get", "b").code) == ("2", 1)
+
+
 def test_time_needs_no_review_outside_protection(server, admin, meanwhile):
     meanwhile += [lambda: None, lambda: None, lambda: server.advance(seconds=601), lambda: None]
     lines = admin.ok("value", "set", "pw", "--secret", "--at", from_now(10), "--wait", stdin=b"third").splitlines()

@@ -169,16 +169,16 @@ def choose_tls(args: argparse.Namespace, servers: "Sequence[ServerAddress]") -> 
 
 
 def _prepare(args: argparse.Namespace) -> "tuple[Sequence[ServerAddress], Tls | None, Login | None]":
-    from nacos_core.client.login import Login
+    from nacos_core.client.login import Anonymous, Login
     from nacos_core.client.servers import parse_servers
     from nacos_core.tools.shared.review_options import add_terms, read_terms
 
     servers = parse_servers(args.server)
     tls = choose_tls(args, servers)
     terms = read_terms(args)
-    if args.username is None:
-        return servers, tls, None
     timeout = max(limits.CLIENT_CONNECT_SECONDS, args.timeout)
+    if args.username is None:
+        return servers, tls, add_terms(Anonymous(), terms, tls, timeout) if terms else None
     origin = credentials.origin_of(args)
     login = Login(args.username, args.password, tls, timeout_seconds=timeout, origin=origin)
     return servers, tls, add_terms(login, terms, tls, timeout) if terms else login

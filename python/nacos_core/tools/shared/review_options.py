@@ -59,7 +59,7 @@ def read_terms(args: argparse.Namespace) -> dict[str, str]:
     elif is_reviewed:
         terms = {"review": "draft" if args.draft else "open", "changeMessage": args.review or "", **numbers}
     elif numbers:
-        terms = {"review": "scheduled", "changeMessage": getattr(args, "message", ""), **numbers}
+        return {"review": "scheduled", "changeMessage": getattr(args, "message", "") or "scheduled", **numbers}
     else:
         return {}
     if args.username is None:
