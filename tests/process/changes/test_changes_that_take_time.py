@@ -114,7 +114,6 @@ def test_wrong_secret_reaches_one_application_and_apply_all(tmp_path):
     [
         ("config set app c=${{pw}}", "config get app", "b=second", "c=second"),
         ("config set new 1 --create-only", "config get new", "", "1"),
-        ("config remove app", "config get app", "b=second", ""),
         ("config rollback app {event}", "config get app", "b=second", "a=second"),
         ("value set pw --secret", "config get app", "b=second", "b=third"),
         ("value rollback pw {revision}", "config get app", "b=second", "b=first"),
@@ -170,12 +169,32 @@ def test_conditions_and_older_servers_refuse_steps(admin, monkeypatch):
     listed = admin.ok("changes")
     assert "already exist" in admin.refused("config", "set", "app", "1", "--create-only", *STEPS)
     assert "md5" in admin.refused("config", "set", "app", "1", "--cas", "0" * 32, *STEPS)
+    assert "nothing to roll out" in admin.refused("config", "remove", "app", *STEPS)
     assert "no event 999" in admin.refused("config", "rollback", "app", 999, *STEPS)
     admin.refused("value", "set", "pw", "--secret", "--revision", 999, *STEPS, stdin=b"third")
     monkeypatch.setattr(steps, "CHANGE_PATH", "/nacos/v3/admin/unknown")
     for words in ("config set app 1", "config remove app", "value remove unused", f"changes undo {id_in(listed)}"):
         assert "this server has no --steps" in admin.refused(*words.split(), *STEPS)
     assert admin.ok("changes") == listed
+
+
+def test_rollback_in_steps_asks_before_it_drops_a_reference(server, admin):
+    admin.ok("config", "set", "db", "pw=retired")
+    admin.ok("config", "set", "db", "pw=${{ pw }}", "--values")
+    rollback = ("config", "rollback", "db", admin.run("config", "history", "db", "--json").json()[0]["id"], *STEPS)
+    assert "--no-values" in admin.refused(*rollback)
+    admin.ok("config", "remove", "db")
+    assert "--no-values" in admin.refused(*rollback)
+    allow_all_steps(admin, server, id_in(admin.ok(*rollback, "--no-values")))
+    assert admin.ok("config", "get", "db") == "pw=retired"
+
+
+def test_user_who_may_only_write_a_value_follows_its_steps(server, team, admin, meanwhile):
+    team.add("rotator")
+    admin.ok("permission", "add", "role-rotator", "public:*:value/pw", "w")
+    meanwhile += [lambda: server.advance(seconds=5)] * 10
+    words = ("value", "set", "pw", "--secret", *STEPS, "--wait")
+    assert ": waiting" in log_in(team, "rotator").refused(*words, stdin=b"third", code=6)
 
 
 def test_writes_name_their_changes_for_timeline_and_undo(admin):
@@ -213,7 +232,7 @@ def test_draft_is_amended_submitted_shown_and_approved(team):
 
 
 def test_wait_follows_review_time_and_steps(server, team, meanwhile):
-    meanwhile += [lambda: None, lambda: None, lambda: done(team.bob.approve(1)), lambda: server.advance(seconds=601)]
+    meanwhile += [lambda: None, lambda: done(team.bob.approve(1)), lambda: server.advance(seconds=601)]
     meanwhile += [lambda: server.advance(seconds=5)] * 10
     options = (*PROD, *STEPS, "--review", "bigger pool", "--at", from_now(10), "--wait")
     lines = log_in(team, "ann").refused("config", "set", "a.yaml", "threads: 2", *options, code=6).splitlines()
@@ -224,7 +243,7 @@ def test_wait_follows_review_time_and_steps(server, team, meanwhile):
 
 @pytest.mark.parametrize(("decision", "code", "state"), [("approve", 0, "done"), ("reject", 5, "rejected")])
 def test_wait_ends_with_the_decision(team, meanwhile, decision, code, state):
-    meanwhile += [lambda: None, lambda: team.bob.do("POST", f"{REQUEST}/{decision}", id=1, revision=1), lambda: None]
+    meanwhile += [lambda: team.bob.do("POST", f"{REQUEST}/{decision}", id=1, revision=1), lambda: None]
     printed = log_in(team, "ann").run("config", "remove", "a.yaml", *PROD, "--review", "why", "--wait", "--json")
     assert (printed.code, json.loads(printed.out.splitlines()[-1])["change"]["state"]) == (code, state)
 
@@ -241,7 +260,7 @@ def test_time_needs_no_login_without_authentication():
 
 
 def test_time_needs_no_review_outside_protection(server, admin, meanwhile):
-    meanwhile += [lambda: None, lambda: None, lambda: server.advance(seconds=601), lambda: None]
+    meanwhile += [lambda: None, lambda: server.advance(seconds=601), lambda: None]
     lines = admin.ok("value", "set", "pw", "--secret", "--at", from_now(10), "--wait", stdin=b"third").splitlines()
     assert (": scheduled for" in lines[1], lines[-1].endswith(": done")) == (True, True)
     assert admin.ok("config", "get", "app") == "b=third"

@@ -122,7 +122,7 @@ async def _run(args: argparse.Namespace) -> int:
             return await (_show if args.command == "show" else _undo)(admin, args, found)
         change = found["change"]
         if args.command == "wait":
-            return await following.follow(admin, args, change)
+            return await following.follow(admin, args, id_of(change))
         if args.command in ("pause", "continue"):
             return await _steer(admin, args, change)
         return await review.decide(admin, args, require_request(change), id_of(change), f"changes {args.command}")
@@ -222,7 +222,7 @@ async def _undo(admin: "Admin", args: argparse.Namespace, found: dict[str, Any])
         return await _try_undo(admin, args, found)
     if args.steps:
         await _warn_of_releases(admin, change)
-        return await steps.report(admin, args, await steps.start_undo(admin, args, id))
+        return await following.follow(admin, args, await steps.start_undo(admin, args, id))
     done = await admin.request("POST", f"{CHANGE_PATH}/undo", {"id": id, "changeMessage": args.message})
     if args.json:
         print_json(done)
@@ -274,8 +274,9 @@ def _describe_change(change: dict[str, Any]) -> str:
     if change["kind"] in ("import", "clone"):
         text = f"{change['kind']}, {text}"
     if change["state"] != "done":
-        step = "" if change["percent"] is None else f" at {change['percent']} %"
-        text = f"{change['state']}{step}: {first['name']}" + (f" and {rest_count} more" if rest_count else "")
+        text = f"{following.describe_state(change)}: {first['name']}" + (
+            f" and {rest_count} more" if rest_count else ""
+        )
     links = [f" ({words} {id_of(change, name, f'{name}Id')})" for name, words in _LINKS.items() if change[name]]
     return text + "".join(links)
 

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from nacos_core.client.errors import ServerRefused
+from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.tools.changes import review, steps
 from nacos_core.tools.shared import remote
@@ -22,6 +22,11 @@ PENDING: Final = ("draft", "open", "scheduled")
 def id_of(change: dict[str, Any], old: str = "id", new: str = "changeId") -> str:
     """Return the id to show. Servers up to 0.3.0 return only the old field."""
     return str(change.get(new) or change[old])
+
+
+def describe_state(change: dict[str, Any]) -> str:
+    """Return the state of a change, with the share of the clients in its step."""
+    return str(change["state"] if change["percent"] is None else "{state} at {percent} %".format(**change))
 
 
 def describe_applied(apply_id: object, change_id: str | None) -> str:
@@ -46,12 +51,23 @@ async def run_to_end(handle: Callable[[argparse.Namespace], Awaitable[int]], arg
         request: Any = error.data
         print_json({"request": request}, is_line=True) if args.json else print_line(str(error))
     async with remote.administer(args, DEFAULT_NAMESPACE) as admin:
-        return await follow(admin, args, (await steps.refresh(partial(load, admin, review.id_of(request))))["change"])
+        return await follow(admin, args, review.id_of(request))
 
 
-async def follow(admin: "Admin", args: argparse.Namespace, change: dict[str, Any]) -> int:
-    """Print each state of a change until it ends or cannot go on by itself, and return the exit code."""
-    id, shown = id_of(change), ""
+async def follow(admin: "Admin", args: argparse.Namespace, id: str) -> int:
+    """Print the state of a change. With ``--wait``, go on until it ends or needs a person, and return the exit code."""
+    try:
+        change = (await load(admin, id))["change"]
+    except (NotFound, Unreachable):  # the change exists, and a pipeline must not take it for failed
+        change = (await steps.refresh(partial(load, admin, id)))["change"]
+    shown = ""
+
+    def show(field: str, found: dict[str, Any], *words: str) -> None:
+        nonlocal shown
+        if (line := ": ".join(filter(None, (id, *words)))) != shown:
+            shown = line
+            print_json({"changeId": id, field: found}, is_line=args.wait) if args.json else print_line(line)
+
     while change["state"] in PENDING:
         # Unlike the change, this list costs the server no difference and no question to other members.
         pending = await steps.refresh(partial(review.list_requests, admin, "pending", change["namespaces"][0]))
@@ -60,13 +76,16 @@ async def follow(admin: "Admin", args: argparse.Namespace, change: dict[str, Any
             change = (await steps.refresh(partial(load, admin, id)))["change"]
             continue
         failure = request["comment"] if request["state"] == "open" else ""  # why it was not applied at its time
-        if (line := f"{id}: {review.describe_state(request)}: {failure}".removesuffix(": ")) != shown:
-            shown = line
-            print_json({"request": request}, is_line=True) if args.json else print_line(line)
+        show("request", request, review.describe_state(request), failure)
         if failure or request["isStale"] or request["state"] == "draft":
             return NEEDS_PERSON
-    if (number := number_of(change, "rollout")) is not None:
-        return await steps.report(admin, args, await steps.find(admin, number))
-    line = f"{id}: {change['state']}: {change['reason']}".removesuffix(": ")
-    print_json({"change": change}, is_line=True) if args.json else print_line(line)
-    return DONE if change["state"] == "done" else NOT_AS_PLANNED
+    rollouts = [] if (number := number_of(change, "rollout")) is None else await steps.load(admin, {"namespaceId": "*"})
+    if rollout := next((each for each in rollouts if each["id"] == number), None):
+        return await steps.report(admin, args, rollout)
+    while True:  # it has no steps, or the user may write a value but not view its templates
+        show("change", change, describe_state(change), change["reason"])
+        if not args.wait or change["state"] == "done":
+            return DONE
+        if change["state"] == "waiting" or not change["isOpen"]:
+            return NEEDS_PERSON if change["isOpen"] else NOT_AS_PLANNED
+        change = (await steps.refresh(partial(load, admin, id)))["change"]

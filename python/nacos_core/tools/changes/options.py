@@ -23,10 +23,16 @@ _PLAN: Final = {
 _UNITS: Final = {"s": 1, "m": 60, "h": 3600}
 
 
-def add(parser: argparse.ArgumentParser) -> None:
-    """Add all options to the parser of a command that changes configurations or values."""
+def add(parser: argparse.ArgumentParser, *, lists_steps: bool = True) -> None:
+    """Add all options to the parser of a command that changes configurations or values.
+
+    Args:
+        lists_steps: False if the command gives no client a new content, so that servers refuse its steps.
+    """
     review_options.add(parser)
     add_plan(parser)
+    for each in parser._actions:
+        each.help = argparse.SUPPRESS if each.dest in _PLAN and not lists_steps else each.help
     add_wait(parser)
     parser.set_defaults(complete=_complete)
 

@@ -205,5 +205,13 @@ def print_difference(shown: dict[str, Any], lines: list[tuple[str, str]], width:
         print_line(_describe_change(each) + effect)
         for field in each["fields"]:
             print_line(f"{field['name']}: {field['before'] or '(none)'} -> {field['after'] or '(none)'}")
+        for value in each.get("usedValues", ()):
+            text = (
+                "(secret)" if value["isSecret"] else "(not shown)" if value["value"] is None else repr(value["value"])
+            )
+            print_line(
+                f"uses {value['namespaceId']}/{value['name']}: {text}"
+                + ", which has changed since" * value["hasChanged"]
+            )
         for line in each["difference"].split("\n")[:-1]:
             print("\t".join(map(to_line, line.split("\t"))))

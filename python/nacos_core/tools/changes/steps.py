@@ -26,14 +26,14 @@ _CODES: Final = {"finished": DONE, "taken-back": NOT_AS_PLANNED, "aborted": NOT_
 _REFRESH_SECONDS: Final = 0.5
 
 
-async def start(admin: "Admin", args: argparse.Namespace, changes: dict[str, Any], **query: str) -> Any:
-    """Start the rollout of a set of changes in the form of an apply, and return its status."""
+async def start(admin: "Admin", args: argparse.Namespace, changes: dict[str, Any], **query: str) -> str:
+    """Start the rollout of a set of changes in the form of an apply, and return the id of the change."""
     body = msgspec.json.encode(changes | {"plan": options.read_plan(args)})
     return await _send(admin.send_json(f"{CHANGE_PATH}/rollout", _read_message(args) | query, body))
 
 
-async def start_undo(admin: "Admin", args: argparse.Namespace, id: str) -> Any:
-    """Start the rollout that takes a change back, and return its status."""
+async def start_undo(admin: "Admin", args: argparse.Namespace, id: str) -> str:
+    """Start the rollout that takes a change back, and return the id of the new change."""
     form = {"id": id} | _read_message(args) | {name: str(it) for name, it in options.read_plan(args).items()}
     return await _send(admin.request("POST", f"{CHANGE_PATH}/undo/rollout", form))
 
@@ -42,18 +42,13 @@ def _read_message(args: argparse.Namespace) -> dict[str, str]:
     return {"changeMessage": text} if (text := args.message or args.review or args.override) else {}
 
 
-async def _send(request: Awaitable[Any]) -> Any:
+async def _send(request: Awaitable[Any]) -> str:
     try:
-        return await request
+        return str((await request)["changeId"])
     except NoSuchRoute:
         raise ServerRefused(NOT_SUPPORTED) from None
     except OutcomeUnknown as error:
         raise OutcomeUnknown(f"{str(error).rstrip('.')}. `nacos-core changes` shows whether it has begun") from None
-
-
-async def roll_out(admin: "Admin", args: argparse.Namespace, changes: dict[str, Any]) -> int:
-    """Start a set of changes, and continue as ``report``."""
-    return await report(admin, args, await start(admin, args, changes))
 
 
 async def load(admin: "Admin", query: dict[str, str]) -> list[dict[str, Any]]:

@@ -68,11 +68,10 @@ async def apply(args: argparse.Namespace) -> int:
             await _record(server, drift.unconfirmed)
         query = {"folder": "true"} if is_recorded else {}
         if found.has_changes and args.steps:
-            rollout = await steps.start(admin, args, _build_set(found), **query)
+            change_id = await steps.start(admin, args, _build_set(found), **query)
             if args.json:  # ``id`` is the number of an apply
-                result = {"id": None, "changeId": rollout["changeId"], "rollout": rollout}
-                print_json(_describe(found, drift, args) | result, is_line=args.wait)
-            return await steps.report(admin, args, rollout) if args.wait or not args.json else DONE
+                print_json(_describe(found, drift, args) | {"id": None, "changeId": change_id}, is_line=args.wait)
+            return await following.follow(admin, args, change_id) if args.wait or not args.json else DONE
         if found.has_changes and found.is_atomic and not args.one_by_one:
             query |= {"changeMessage": args.message} if args.message else {}
             try:

@@ -128,7 +128,7 @@ def build_parser() -> Parser:
     for each in (change, removal, rollback, apply, undo):
         each.add_argument("-m", "--message", default="", help="reason for the change, for the history")
     for each in (change, removal, rollback, apply):
-        options.add(each)
+        options.add(each, lists_steps=each is not removal)
     for each in (undo, imported):
         review_options.add(each)
     for each in (change, rollback, apply, undo, imported):

@@ -87,7 +87,7 @@ def build_parser() -> Parser:
         each.add_argument("--revision", type=int, help="only if this is the current revision; 0: if there is none")
     for each in (change, rollback, share, removal, extraction):
         each.add_argument("-m", "--message", default="", help="reason for the change, for the history")
-        review_options.add(each) if each is extraction else options.add(each)
+        review_options.add(each) if each is extraction else options.add(each, lists_steps=each in (change, rollback))
     return parser
 
 
@@ -181,7 +181,7 @@ async def _change(admin: "Admin", args: argparse.Namespace, wanted: dict[str, An
     if args.steps:
         await warn_of_values(admin, [(args.namespace, args.name)], f"value {args.command}")
         base = {"namespaceId": args.namespace, "name": args.name, "revision": args.revision}
-        return await steps.roll_out(admin, args, {"values": [base | wanted]})
+        return await following.follow(admin, args, await steps.start(admin, args, {"values": [base | wanted]}))
     fields = {name: _to_parameter(each) for name, each in wanted.items()}
     fields |= _read_terms(args) | ({"dryRun": "true"} if args.dry_run else {})
     _print_change(args, await values.set_value(admin, args.namespace, args.name, fields))
