@@ -4,15 +4,16 @@ import argparse
 from functools import partial
 from typing import Any, Final
 
+from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, STEPS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.rollouts import plan
 from nacos_core.tools.shared import credentials, remote, review_options
 
 EPILOG: Final = f"{remote.EPILOG} After waiting: 5 taken back, rejected or withdrawn, 6 a person must act."
 _PLAN: Final = {
-    "steps": ("steps", plan.STEPS_DEFAULT),
-    "pause": ("pauseSeconds", plan.PAUSE_SECONDS_DEFAULT),
-    "tolerance": ("tolerancePercent", plan.TOLERANCE_PERCENT_DEFAULT),
+    "steps": ("steps", STEPS_DEFAULT),
+    "pause": ("pauseSeconds", PAUSE_SECONDS_DEFAULT),
+    "tolerance": ("tolerancePercent", TOLERANCE_PERCENT_DEFAULT),
     "health_path": ("healthPath", ""),
     "health_service": ("healthService", ""),
     "prometheus": ("prometheusUrl", ""),
@@ -47,9 +48,9 @@ def add_plan(parser: argparse.ArgumentParser, default_steps: str = "all clients 
     """Add the options of a rollout."""
     add = partial(parser.add_argument_group("in steps (docs/reference/rollouts.md)").add_argument, type=_refuse_empty)
     add("--steps", metavar="PERCENTS", help=f"rising shares of the clients, as in 5,25,100 (default: {default_steps})")
-    pause = f"how long each step is watched, as in 90, 10m or 1h ({plan.PAUSE_SECONDS_DEFAULT} seconds)"
+    pause = f"how long each step is watched, as in 90, 10m or 1h ({PAUSE_SECONDS_DEFAULT} seconds)"
     add("--pause", type=_parse_duration, metavar="TIME", help=pause)
-    tolerance = f"share of a step's addresses that may fail without consequence ({plan.TOLERANCE_PERCENT_DEFAULT})"
+    tolerance = f"share of a step's addresses that may fail without consequence ({TOLERANCE_PERCENT_DEFAULT})"
     add("--tolerance", type=int, metavar="PERCENT", help=tolerance)
     add("--health-path", metavar="PATH", help="must stay good on the instances of a step: /PATH or :PORT/PATH")
     add("--health-service", metavar="NAME", help="only the instances of this service have the health path")
@@ -91,7 +92,7 @@ def _complete(args: argparse.Namespace) -> None:
     """Refuse options that do not fit together, before a secret is typed and before anything is written at once."""
     given = [f"--{option.replace('_', '-')}" for option in _PLAN if getattr(args, option) is not None]
     if given and args.steps is None:
-        raise SettingsError(f"{given[0]} belongs to a rollout: add --steps, as in --steps {plan.STEPS_DEFAULT}")
+        raise SettingsError(f"{given[0]} belongs to a rollout: add --steps, as in --steps {STEPS_DEFAULT}")
     if given and getattr(args, "one_by_one", False):
         raise SettingsError("a rollout gives its clients the whole apply: omit --one-by-one or --steps")
     if given and getattr(args, "dry_run", False):

@@ -5,8 +5,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused
+from nacos_core.common import rollout_defaults
 from nacos_core.features.config.rules import known_type
-from nacos_core.features.rollouts import plan, survey
+from nacos_core.features.rollouts import survey
 from nacos_core.tools.changes import options, steps
 from nacos_core.tools.changes.steps import ROLLOUT_PATH
 from nacos_core.tools.config import content as config_content
@@ -43,7 +44,7 @@ def build_parser() -> Parser:
     start = command("start", "start a rollout")
     config_content.add_arguments(start, "that of the formal version")
     start.add_argument("-m", "--message", default="", help="reason for the change, for the history and the audit log")
-    options.add_plan(start, plan.STEPS_DEFAULT)
+    options.add_plan(start, rollout_defaults.STEPS_DEFAULT)
     review_options.add(start)
     remote.add_force(start)
     command("list", "list the active and the latest rollouts; --namespace '*' lists all", of_one=False)

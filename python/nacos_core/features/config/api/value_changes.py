@@ -24,6 +24,8 @@ class WantedValue(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     """A secret stays one."""
     shared_with: list[str] | None = None
     """Other namespaces that may refer to it (default: unchanged)."""
+    restore: int = 0
+    """Revision of an earlier version, whose text it gets again unless `value` is given."""
 
 
 def has_right(call: Call, action: Action, namespace: str, name: str) -> bool:
@@ -56,7 +58,11 @@ def build_change(call: Call, wanted: WantedValue) -> ValueChange:
     if wanted.value is not msgspec.UNSET:
         text = wanted.value
     elif old is not None:
-        text = old.current.text
+        version = old.find_version(wanted.restore) if wanted.restore else old.current
+        if version is None or version.text is None:
+            kept = ", ".join(str(each.revision) for each in old.versions if each.text is not None)
+            raise ConfigRefused(f"{old.reference} has no text with the revision {wanted.restore}: use one of {kept}")
+        text = version.text
     else:
         raise ConfigRefused(f"namespace {namespace} has no value {wanted.name}: give it a text")
     if text is None and old is None and not wanted.revision:

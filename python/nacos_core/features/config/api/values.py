@@ -8,7 +8,7 @@ import msgspec
 
 from nacos_core.common.content_types import format_of
 from nacos_core.common.names import namespace_of
-from nacos_core.errors import DECODING_ERRORS, CommandRefused, ConfigRefused
+from nacos_core.errors import DECODING_ERRORS, CommandRefused
 from nacos_core.features.config import hiding, rules
 from nacos_core.features.config.api.applies import apply_checked, prepare_apply
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE_INPUT, read_namespace
@@ -207,6 +207,7 @@ async def set_value(call: Call, asked: SetValue) -> ChangedValue:
         namespace_id=asked.namespace,
         secret=asked.is_secret,
         shared_with=shared_with,
+        restore=asked.restored,
     )
     change = build_change(call, wanted)
     # Whether a secret has changed is never told: that would confirm a guess.
@@ -228,18 +229,14 @@ async def remove_value(call: Call, asked: ChangeOfValue) -> ChangedValue:
     return await _change(call, asked, build_change(call, wanted))
 
 
-def _choose_text(asked: SetValue, old: Value | None) -> str:
+def _choose_text(asked: SetValue, old: Value | None) -> str | msgspec.UnsetType:
     if asked.text is not None:
         if asked.restored:
             raise RequestError(400, VALIDATION, "Parameters 'value' and 'restore' exclude each other")
         return asked.text
     if old is None:
         raise _absent(asked)
-    version = old.find_version(asked.restored) if asked.restored else old.current
-    if version is None or version.text is None:
-        kept = ", ".join(str(each.revision) for each in old.versions if each.text is not None)
-        raise ConfigRefused(f"{old.reference} has no text with the revision {asked.restored}: use one of {kept}")
-    return version.text
+    return msgspec.UNSET
 
 
 async def _change(call: Call, asked: ChangeOfValue, change: ValueChange) -> ChangedValue:
