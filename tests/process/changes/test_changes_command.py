@@ -34,24 +34,23 @@ def log_in(team, user):
 def test_list_names_each_change_with_its_author_and_reason(team):
     bob = log_in(team, "bob")
     lines = [re.split(" {2,}", each) for each in bob.ok("changes", "--since", "1h").splitlines()]
-    assert [each[:1] + each[2:] for each in lines] == [
-        ["ID", "WHO", "NAMESPACES", "WHAT", "CLIENTS", "WHY"],
+    assert [each[0].partition("-")[0] for each in lines] == ["ID", "change", "change", "change"]
+    assert [each[2:] for each in lines] == [
+        ["WHO", "NAMESPACES", "WHAT", "CLIENTS", "WHY"],
         [
-            "instance-1",
             "bob",
             "prod",
             "changed 10.0.0.1:80 of orders: enabled as registered -> false",
             r"disk\x1b[2J full",
         ],
         [
-            "request-1",
             "ann, approved by bob",
             "prod",
             "a.yaml and 1 more: 1 created, 1 changed",
             "no listeners",
             "why",
         ],
-        ["event-1", "nacos", "prod", "created a.yaml"],
+        ["nacos", "prod", "created a.yaml"],
     ]
     assert [each["id"] for each in bob.run("changes", "--user", "ann", "--name", "b", "--json").json()] == ["request-1"]
     assert bob.run("changes", "--until", "2020-01-01", "--json").json() == []
@@ -65,15 +64,16 @@ def test_list_names_each_change_with_its_author_and_reason(team):
 
 def test_person_on_call_overrides_the_protection_to_undo(team):
     bob = log_in(team, "bob")
-    shown = bob.ok("changes", "show", "event-2")
-    assert "undo: nacos-core changes undo request-1" in shown
-    assert re.search(r"created b +prod +G +3", shown)
+    shown = bob.ok("changes", "show", "request-1")
+    id, event = shown.partition(":")[0], re.search(r"created b +prod +G +(\d+)", shown)[1]
+    assert f"undo: nacos-core changes undo {id}" in shown
+    assert bob.ok("changes", "show", f"event-{event}") == bob.ok("changes", "show", id) == shown
     assert "is protected" in bob.refused("changes", "undo", "request-1")
     assert "request 2 waits" in bob.ok("changes", "undo", "request-1", "--review", "no threads")
     assert "open: a.yaml and 1 more" in bob.ok("changes", "--open")
     assert "the right 'o'" in bob.refused("changes", "undo", "request-1", "--override", "incident")
     log_in(team, "nacos").ok("permission", "add", "role-bob", "prod:*:*", "o")
-    assert bob.ok("changes", "undo", "request-1", "--override", "incident") == "Took back request-1 as apply-1.\n"
+    undo = re.fullmatch(f"Took back {id} as (change-.*).\n", bob.ok("changes", "undo", id, "--override", "incident"))[1]
     assert (team.bob.content(), team.bob.content(dataId="b")) == (OLD, None)
     assert bob.run("changes", "show", "apply-1", "--json").json()["change"]["message"] == "incident"
-    assert "apply-1 has done that already" in bob.refused("changes", "undo", "request-1", "--override", "again")
+    assert f"{undo} has done that already" in bob.refused("changes", "undo", "request-1", "--override", "again")

@@ -5,11 +5,13 @@ import re
 import subprocess
 import sys
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 
 import pytest
 
 import nacos_core.testing
 from nacos_core.tools.changes import steps
+from nacos_core.tools.config import timeline
 from process.changes.test_changes_command import log_in
 from process.rollouts.test_rollout_commands import APPLICATIONS
 from support import stopped
@@ -197,7 +199,9 @@ def test_user_who_may_only_write_a_value_follows_its_steps(server, team, admin, 
     assert ": waiting" in log_in(team, "rotator").refused(*words, stdin=b"third", code=6)
 
 
-def test_writes_name_their_changes_for_timeline_and_undo(admin):
+def test_writes_name_their_changes_for_timeline_and_undo(admin, monkeypatch):
+    assert admin.run("config", "set", "app", "d=${{ pw }}").err == "", "scripts get no new output"
+    monkeypatch.setattr(timeline, "sys", SimpleNamespace(stderr=SimpleNamespace(isatty=lambda: True)))
     published = admin.run("config", "set", "app", "c=${{ pw }}")
     assert re.fullmatch(r"[0-9a-f]{32}\n", published.out)
     ids = [id_in(published.err), id_in(admin.ok("value", "set", "pw", "--secret", stdin=b"third"))]

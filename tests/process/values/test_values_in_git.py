@@ -98,7 +98,7 @@ def test_one_file_serves_namespaces_once_their_secrets_exist(new: Team) -> None:
         )
     assert len(json.loads(new.run("config", "plan", new.path, "--json", "--no-check").out)["missingSecrets"]) == 2
     new.set_secrets()
-    assert "Applied as apply 3." in new.ok("config", "apply", new.path), "the mask is too short for the schema"
+    assert "Applied as change-" in new.ok("config", "apply", new.path), "the mask is too short for the schema"
     assert new.read("dev") == {"word": f"{SECRET}dev", "pool": 2, "region": "eu"}
     assert (new.read("prod")["pool"], new.is_in_step()) == (50, True)
 

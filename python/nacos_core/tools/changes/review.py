@@ -60,10 +60,12 @@ def add_decisions(command: "Callable[[str, str], argparse.ArgumentParser]") -> N
     for each in (approve, command("reject", "reject a request"), command("withdraw", "withdraw a request of yours")):
         each.add_argument("-m", "--comment", default="", help="comment for the others")
     submit = command("submit", "ask for the review of a draft")
-    renew = command("renew", "compare a request with the present configurations, and print the new difference")
+    renew = command(
+        "renew", "compare a request with the present configurations and values, and print the new difference"
+    )
     for each in (submit, renew):
         each.add_argument("-m", "--message", default="", help="new message of the request")
-    schedule = command("schedule", "set the time of a request; it then needs a new approval")
+    schedule = command("schedule", "set the time of a request; a reviewed one then needs a new approval")
     time = schedule.add_mutually_exclusive_group(required=True)
     time.add_argument("--at", metavar="TIME", type=review_options.read_time, help=review_options.TIME_HELP)
     time.add_argument("--now", dest="at", action="store_const", const=0, help="apply it as soon as it is approved")

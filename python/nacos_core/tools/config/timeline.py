@@ -1,6 +1,7 @@
 """Finds the id of the change of one configuration, which the responses of the Nacos protocol cannot carry."""
 
 import argparse
+import sys
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -14,7 +15,9 @@ if TYPE_CHECKING:
 
 
 async def read_latest(admin: "Admin", args: argparse.Namespace) -> set[str] | None:
-    """Return the ids of the latest changes of the configuration; None if the server does not name them."""
+    """Return the ids of the latest changes of the configuration; None if they are not needed or not known."""
+    if not (args.json or sys.stderr.isatty()):  # a script may take any text on stderr for a failure
+        return None
     with suppress(NacosCoreError, KeyError, TypeError):  # the write does not depend on it
         page = await admin.request("GET", f"{CHANGE_PATH}/list", key_of(args) | {"pageSize": "10"})
         return {each["changeId"] for each in page["changes"] if not each["isOpen"]}
