@@ -77,7 +77,7 @@ def build_parser(*, shows_all: bool = True) -> "Parser":
         allow_abbrev=False,
         add_help=False,
     )
-    parser.add_argument("command", nargs="?", choices=list(SUMMARIES), default="serve", help=argparse.SUPPRESS)
+    parser.add_argument("command", nargs="?", choices=list(SUMMARIES | TOOLS), default="serve", help=argparse.SUPPRESS)
     for heading, options in groupby(_list_options(), lambda option: option.group.title):
         group = parser.add_argument_group(heading)
         for option in options:

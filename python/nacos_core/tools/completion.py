@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
+from nacos_core.tools import SUMMARIES, TOOLS
 from nacos_core.tools.shared.parser import Parser, load_parsers
 
 _SHELLS: Final = {"bash": "~/.bashrc", "zsh": "~/.zshrc"}
@@ -71,4 +72,5 @@ def _paths() -> Iterator[tuple[str, Parser]]:
 def _words(parser: Parser) -> list[str]:
     options = [option for action in parser._actions for option in action.option_strings if option.startswith("--")]
     places = [str(word) for action in parser._actions if not action.option_strings for word in action.choices or ()]
-    return (parser.listed_commands() or places) + options
+    older = TOOLS.keys() - SUMMARIES.keys()
+    return (parser.listed_commands() or [each for each in places if each not in older]) + options

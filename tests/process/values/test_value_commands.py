@@ -137,8 +137,9 @@ def test_change_is_tried_made_and_taken_back(nacos: Commands) -> None:
         "public/db.host is unchanged.\n",
     )
     assert "1 value " in nacos.ok("config", "applies")
-    assert "changed value  public" in nacos.ok("config", "applies", undo[-1])
-    assert "the value public/db.host" in nacos.refused("config", *undo[1:], "--namespace", "dev")
+    number = nacos.run("config", "applies", "--json").json()[0]["id"]
+    assert "changed value  public" in nacos.ok("config", "applies", number)
+    assert "the value public/db.host" in nacos.refused("config", "undo", number, "--namespace", "dev")
     nacos.ok(*undo)
     versions = nacos.run("value", "history", "db.host", "--json").json()
     assert ([each["value"] for each in versions], versions[1]["message"]) == (["db1", "db2", "db1"], "new machine")
