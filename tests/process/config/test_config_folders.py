@@ -120,7 +120,7 @@ def test_folder_is_planned_applied_and_taken_back(server: nacos_core.testing.Ser
     assert (folder.run("applies", "--group", "none"), len(folder.output.splitlines())) == (0, 1)
     assert (folder.run("undo", "1", "--namespace", "dev"), read_all(server.url)) == (1, after)
     assert (folder.run("undo", "1"), read_all(server.url)) == (0, before)
-    assert (folder.run("undo", "1"), "has changed since apply 1" in folder.errors) == (1, True)
+    assert (folder.run("undo", "1"), "has done that already" in folder.errors) == (1, True)
     assert (folder.run("applies"), "(taken back by 2)" in folder.output) == (0, True)
     assert (folder.run("applies", "1"), len(folder.output.splitlines())) == (0, 4)
     assert (folder.run("undo", "2"), read_all(server.url)) == (0, after)
