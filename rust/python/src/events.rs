@@ -1,7 +1,7 @@
 //! Events of the hub as Python objects. The classes are frozen, and handlers can `match` on them.
 
 use nacos_core::registry::ResourceKey;
-use nacos_core::serve::{self, Event, ListenKey};
+use nacos_core::serve::{self, Event, ListenKey, Pairs};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyList};
 
@@ -232,9 +232,10 @@ pub fn grpc_request(py: Python<'_>, request: serve::GrpcRequest) -> PyResult<Bou
 }
 
 /// Return the parameters of a GET request whose name has occurred before.
-fn repeated(method: &str, pairs: &[(String, String)]) -> Vec<(String, String)> {
+fn repeated(method: &str, pairs: &Pairs) -> Vec<(String, String)> {
     let mut seen = std::collections::HashSet::new();
-    pairs.iter().filter(|(name, _)| method == "GET" && !seen.insert(name)).cloned().collect()
+    let found = pairs.iter().filter(|&(name, _)| method == "GET" && !seen.insert(name));
+    found.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
 fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
@@ -336,7 +337,7 @@ fn poll_keys(py: Python<'_>, keys: Vec<(ListenKey, String)>) -> PyResult<Py<PyLi
 }
 
 /// Build a dict in which the first value of each name wins.
-fn first_wins(py: Python<'_>, pairs: &[(String, String)]) -> PyResult<Py<PyDict>> {
+fn first_wins(py: Python<'_>, pairs: &Pairs) -> PyResult<Py<PyDict>> {
     let dict = PyDict::new(py);
     for (name, value) in pairs.iter().rev() {
         dict.set_item(name, value)?;

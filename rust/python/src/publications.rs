@@ -45,7 +45,10 @@ impl Publications {
     }
 
     fn has_header(&self, name: &str) -> bool {
-        self.0.iter().flat_map(|prepared| prepared.exchange.headers()).any(|(sent, _)| sent.eq_ignore_ascii_case(name))
+        self.0
+            .iter()
+            .flat_map(|prepared| prepared.exchange.headers().iter())
+            .any(|(sent, _)| sent.eq_ignore_ascii_case(name))
     }
 
     fn request<'py>(&self, py: Python<'py>, number: usize) -> PyResult<Bound<'py, PyAny>> {

@@ -93,7 +93,7 @@ impl<'a> Params<'a> {
     }
 
     /// Return all pairs in the order sent, including repeated names.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> + Clone {
         self.pairs.iter().map(|(name, value)| (name.as_ref(), value.as_ref()))
     }
 
@@ -153,16 +153,22 @@ fn decode(text: &[u8]) -> Result<Cow<'_, str>, ParamsError> {
     decoded.extend_from_slice(&text[..first]);
     let mut rest = &text[first..];
     while let Some((&byte, after)) = rest.split_first() {
-        rest = after;
-        decoded.push(match byte {
-            b'+' => b' ',
+        rest = match byte {
+            b'+' => {
+                decoded.push(b' ');
+                after
+            }
             b'%' => {
                 let [high, low, ..] = *after else { return Err(ParamsError::Escape) };
-                rest = &after[2..];
-                hex(high)? << 4 | hex(low)?
+                decoded.push(hex(high)? << 4 | hex(low)?);
+                &after[2..]
             }
-            plain => plain,
-        });
+            _ => {
+                let (plain, escaped) = rest.split_at(memchr2(b'%', b'+', rest).unwrap_or(rest.len()));
+                decoded.extend_from_slice(plain);
+                escaped
+            }
+        };
     }
     String::from_utf8(decoded).map(Cow::Owned).map_err(|_| ParamsError::Utf8)
 }

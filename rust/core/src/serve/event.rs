@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{CallId, ConnectionId};
+use super::{CallId, ConnectionId, Pairs};
 use crate::registry::ResourceKey;
 
 /// An event for Python. Requests carry the numbers of connection and call, which the response needs.
@@ -52,11 +52,11 @@ pub struct HttpRequest {
     /// The path ended with a slash as sent. Relative redirects depend on that.
     pub has_trailing_slash: bool,
     /// Parameters of the query, then of a form body.
-    pub parameters: Vec<(String, String)>,
+    pub parameters: Pairs,
     /// Names of parameters that may be a part of an unencoded `content` value.
     pub names_after_content: Vec<String>,
     /// Names are in lower case.
-    pub headers: Vec<(String, String)>,
+    pub headers: Pairs,
     /// The part `file` of a multipart form. Empty for a form without it.
     pub body: Bytes,
     /// Sent by a web page of another site.
@@ -80,7 +80,7 @@ pub struct GrpcRequest {
     pub call: CallId,
     pub connection_id: String,
     pub kind: String,
-    pub headers: Vec<(String, String)>,
+    pub headers: Pairs,
     pub body: Bytes,
     /// Ip as reported by the client.
     pub client_ip: String,
@@ -118,7 +118,7 @@ impl Exchange {
     }
 
     /// Return the headers of the request.
-    pub fn headers(&self) -> &[(String, String)] {
+    pub fn headers(&self) -> &Pairs {
         match self {
             Self::Http(request, _) => &request.headers,
             Self::Grpc(request, _) => &request.headers,
@@ -288,5 +288,5 @@ pub struct ConnectionReady {
     pub client_ip: String,
     pub client_version: String,
     pub namespace: String,
-    pub labels: Vec<(String, String)>,
+    pub labels: Pairs,
 }

@@ -8,6 +8,7 @@ mod errors;
 mod event;
 mod metadata;
 mod metrics;
+mod pairs;
 mod panics;
 mod rights;
 mod routing;
@@ -31,6 +32,7 @@ pub use event::{
     InstanceRemoved, ListenKey, LongPoll, OutdatedPoll, PersistentInstance, Prepared, Push, UdpSubscribed, Watchable,
 };
 pub use metrics::{BOUNDS, Metrics, Route, Series, SlowRequest};
+pub use pairs::Pairs;
 pub use panics::describe_panic;
 pub use rights::{Action, Denied, Grant, GrantError, Kind, Resource};
 pub use routing::context_path::ContextPath;

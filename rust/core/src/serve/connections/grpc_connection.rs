@@ -17,7 +17,7 @@ use crate::serve::metrics::{Unanswered, grpc_status};
 use crate::serve::rights::Sender;
 use crate::serve::routing::grpc;
 use crate::serve::routing::grpc::{Acknowledgement, ConnectionSetup, Outcome as GrpcOutcome};
-use crate::serve::{CallId, ConnectionId, State, has_more_values};
+use crate::serve::{CallId, ConnectionId, Pairs, State, has_more_values};
 use crate::{gzip, limits};
 
 /// The only acknowledgement of a push whose body is passed to Python.
@@ -209,7 +209,7 @@ impl GrpcConnection {
             declared_ip: payload.client_ip.into(),
             version: setup.client_version.as_deref().unwrap_or_default().into(),
             app: labels.get(APP_LABEL).and_then(Option::as_deref).unwrap_or_default().into(),
-            labels: Arc::new(Labels::new(pairs)),
+            labels: Arc::new(Labels::new(pairs.clone())),
             last_active_ms: AtomicU64::new(state.now_ms),
         });
         state.stores.write().clients.add(Arc::clone(&self.client));
@@ -219,10 +219,7 @@ impl GrpcConnection {
             client_ip: self.client.client_ip().to_owned(),
             client_version: setup.client_version.unwrap_or_default().into_owned(),
             namespace: setup.tenant.unwrap_or_default().into_owned(),
-            labels: labels
-                .into_iter()
-                .filter_map(|(name, value)| value.map(|value| (name.into_owned(), value.into_owned())))
-                .collect(),
+            labels: Pairs::copy(pairs),
         }));
         if setup.ability_table.is_some() {
             let body =

@@ -12,6 +12,7 @@ use super::{config_grpc, fuzzy_grpc, naming_grpc, publications};
 use crate::configs::ClientContext;
 use crate::grpc::payload::Payload;
 use crate::limits;
+use crate::serve::Pairs;
 use crate::serve::event::{Event, GrpcRequest, Watchable};
 use crate::serve::rights::access::bearer;
 use crate::serve::rights::{Action, Denied, Resource, Sender};
@@ -199,7 +200,7 @@ pub(crate) fn add_trace_parent(state: &mut State, trace_parent: Option<&str>) {
         && let Some(Event::Grpc(request)) = state.events.last_mut()
         && !request.headers.iter().any(|(name, _)| name == NAME)
     {
-        request.headers.push((NAME.to_owned(), trace_parent.to_owned()));
+        request.headers.push(NAME, trace_parent);
     }
 }
 
@@ -233,7 +234,7 @@ fn describe(call: &Call<'_>, message: &Bytes, denied: Option<Denied>) -> GrpcReq
         call: call.call,
         connection_id: client.connection_id.to_string(),
         kind: payload.kind.to_owned(),
-        headers: payload.headers.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
+        headers: Pairs::copy(payload.headers.iter().copied()),
         body: message.slice_ref(payload.body),
         client_ip: call.client_ip().to_owned(),
         remote_ip: client.remote_ip.to_string(),

@@ -13,7 +13,7 @@ use crate::http1::{Params, Request, names_after_unencoded_value, normal_path};
 use crate::serve::event::{Event, HttpRequest};
 use crate::serve::rights::access::bearer;
 use crate::serve::rights::{Action, Denied, Resource, Sender};
-use crate::serve::{CallId, ConnectionId, State};
+use crate::serve::{CallId, ConnectionId, Pairs, State};
 
 /// Maximum number of characters of a parameter name in an error message.
 const SHOWN_CHARACTERS_MAX: usize = 40;
@@ -291,18 +291,17 @@ fn token<'a>(request: &Request<'a>, parameters: &'a Params<'a>) -> Option<&'a st
 /// Return the request for Python.
 fn describe(state: &State, call: &Call<'_>, denied: Option<Denied>) -> HttpRequest {
     let request = call.request;
+    let mut headers = Pairs::with_room(request.headers().map(|(name, value)| name.len() + value.len()));
+    request.headers().for_each(|(name, value)| headers.push_lowercase(name, &String::from_utf8_lossy(value)));
     HttpRequest {
         connection: call.connection,
         call: call.call,
         method: request.method.to_owned(),
         path: request.path.to_owned(),
         has_trailing_slash: request.has_trailing_slash,
-        parameters: call.parameters.iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+        parameters: Pairs::copy(call.parameters.iter()),
         names_after_content: if changes_something(request) { names_after_content(request) } else { Vec::new() },
-        headers: request
-            .headers()
-            .map(|(name, value)| (name.to_ascii_lowercase(), String::from_utf8_lossy(value).into_owned()))
-            .collect(),
+        headers,
         body: Bytes::copy_from_slice(call.parameters.other_body().unwrap_or_default()),
         is_foreign: is_foreign(state, call),
         client_ip: call.client_ip().to_owned(),
