@@ -218,7 +218,8 @@ def test_writes_name_their_changes_for_timeline_and_undo(admin, monkeypatch):
     assert f"(taken back by {undo})" in admin.ok("changes", "show", ids[2])
 
 
-def test_draft_is_amended_submitted_shown_and_approved(team):
+def test_draft_is_amended_submitted_shown_and_approved(team, meanwhile):
+    meanwhile.append(lambda: None)
     ann, bob = log_in(team, "ann"), log_in(team, "bob")
     id = id_in(
         ann.refused("config", "set", "a.yaml", "threads: 2", *PROD, "--review", "why", "--draft", "--wait", code=6)
