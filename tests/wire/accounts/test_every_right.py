@@ -60,7 +60,11 @@ BY_IDS = {
     ),
     ("POST", "/nacos/v3/console/cs/config/import/preview"),
     *(("POST", f"/nacos/v3/{api}/cs/apply{end}") for api in ("admin", "console") for end in ("", "/undo")),
-    *(("POST", f"/nacos/v3/{api}/change/undo") for api in ("admin", "console")),
+    *(
+        ("POST", f"/nacos/v3/{api}/change/{end}")
+        for api in ("admin", "console")
+        for end in ("undo", "undo/rollout", "rollout")
+    ),
     *(("POST", f"/nacos/v3/{api}/cs/value/preview") for api in ("admin", "console")),
     *(("POST", f"/nacos/v3/admin/cs/apply/{end}") for end in ("drift", "confirm")),
     ("DELETE", "/nacos/v3/admin/cs/config/batch"),
@@ -136,7 +140,7 @@ def test_user_without_permissions_is_refused_by_all_routes(node: NodeThread, acc
     passed = {route for route, answer in answers.items() if answer.status != 403}
     assert passed - BY_IDS == FOR_ALL_USERS
     for route in FOR_ALL_USERS:
-        assert "public" not in answers[route].text, route
+        assert "public" not in answers[route].text.replace("publication", ""), route
         assert "hidden" not in answers[route].text, route
     refusal = answers["GET", "/nacos/v3/client/cs/config"].json
     assert "User 'nobody' needs the right 'r' on dev:g:config/a" in refusal["message"]

@@ -27,8 +27,9 @@ KEY = {"namespaceId": "dev", "groupName": "g", "dataId": "a"}
 CONTENTS = [f"host: visible-{number}\npassword: hunter{number}{'x' * 7753}\n" for number in range(6)]
 MD5S = [hashlib.md5(each.encode()).hexdigest() for each in CONTENTS]
 CURRENT = 2
-NAMES = VALUES | dict.fromkeys(("nid", "to"), "2") | dict.fromkeys(("id", "ids", "from"), "1")
-NAMES |= {"grayName": "beta", "old": "before:2", "new": "current", "search": "blur"}
+# The apply has the event 1 and the number 2.
+NAMES = VALUES | dict.fromkeys(("nid", "to"), "3") | dict.fromkeys(("id", "ids", "from"), "1")
+NAMES |= {"grayName": "beta", "old": "before:3", "new": "current", "search": "blur"}
 
 
 @pytest.fixture(scope="module")
@@ -158,14 +159,14 @@ def test_only_revealing_a_secret_is_audited(node: NodeThread, accounts: Accounts
     assert get(node, reader, "config/version").json["data"]["content"] == CONTENTS[CURRENT]
     assert "hunter" not in get(node, reader, "config/version", secrets="hide").text
     assert get(node, reader, "config/version", secrets="hidden").status == 400
-    assert "hunter1" in get(node, reader, "history/change", nid="2", secrets="reveal").text
+    assert "hunter1" in get(node, reader, "history/change", nid="3", secrets="reveal").text
     found = call_http(node.port, "GET", "/nacos/v3/auth/audit/list", headers={"accessToken": accounts.token})
     entries = [
         (each["user"], each["object"], each["detail"])
         for each in found.json["data"]["entries"]
         if each["action"] == "config.reveal"
     ]
-    assert entries == [("reader", "dev:g:config/a", "event 2")]
+    assert entries == [("reader", "dev:g:config/a", "event 3")]
 
 
 def test_right_to_view_needs_upgraded_members() -> None:

@@ -192,7 +192,7 @@ def test_release_that_cannot_be_ended_is_reported(config: Config, monkeypatch: p
     admit = versions.encode
 
     def refuse_endings(command: Any) -> bytes:
-        if isinstance(command, RemoveGray) and command.name == "beta":
+        if isinstance(command.unwrap(), RemoveGray) and command.unwrap().name == "beta":
             raise NotReady("there is no leader")
         return admit(command)
 

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 WAYS = {
-    "request": "secrets review traces faults protections validation orphans memory version audit timing log",
+    "request": "secrets steps review traces faults protections validation orphans memory version audit timing log",
     "client": "secrets traces faults protections validation memory version timing log",
     "embedded": "secrets protections validation orphans memory version log",
     "node": "orphans memory version log",
@@ -121,7 +121,7 @@ async def test_writes_of_a_single_node_pass_the_stages_of_their_origin(observer:
 
         assert (await in_thread(admin.publish, "a: 2", betaIps="10.0.0.1")).status == 200
         await node.config.remove("a.yaml", group="G", namespace="prod")
-        assert without_upkeep(observer.take())[1:] == [("embedded", "RemoveConfig"), ("consequence", "RemoveGray")]
+        assert without_upkeep(observer.take())[1:] == [("embedded", "RemoveConfig"), ("consequence", "PartOf")]
 
 
 async def test_locks_and_persistent_instances_pass_the_stages_of_clients(observer: Observer) -> None:

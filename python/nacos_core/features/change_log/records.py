@@ -74,7 +74,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     number: int = 0
     """From the same counter as the ids of events. 0: it was recorded before ``RECORDS_VERSION``."""
     last_id: int = 0
-    """That counter after its latest part, which orders the changes whatever the clocks do."""
+    """That counter after its latest part."""
     state: State = "done"
     reviewer: str = ""
     reason: str = ""
@@ -108,6 +108,11 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     def is_open(self) -> bool:
         """Whether it waits for a review or for its time, or is still rolled out."""
         return self.state in OPEN_STATES
+
+    @property
+    def order(self) -> tuple[int, int]:
+        """Its place among the changes by their effect, whatever the clocks have done."""
+        return self.last_id if self.number else 0, self.find_number("apply")
 
     @property
     def bytes_count(self) -> int:

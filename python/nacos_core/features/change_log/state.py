@@ -105,6 +105,14 @@ class ChangeLog:
         at = bisect_right(self._ranges, event_id, key=lambda each: each[0])
         return self._ranges[at - 1] if at and event_id <= self._ranges[at - 1][1] else None
 
+    def is_reserved(self, id: int) -> bool:
+        """Return whether no event has ever had this id, because it is the number of a change."""
+        return f"change-{id}" in self._keys and self.find_range(id) is None
+
+    def count_reserved(self, after_id: int) -> int:
+        """Return how many of the later ids are reserved."""
+        return sum(each.number > after_id and self.is_reserved(each.number) for each in self._records.values())
+
     def last_number(self, prefix: str) -> int:
         """Return the latest result of ``take_number``."""
         return self._counters.get(prefix, 0)
@@ -142,9 +150,9 @@ class ChangeLog:
         return f"change-{draft.number}"
 
     def forget(self, name: str) -> None:
-        """Delete a change that has had no effect, such as a draft."""
-        if (record := self.find(name)) is not None:
-            self._remove([record])
+        """Close a change whose items are gone, such as a deleted draft. Its record only keeps its number."""
+        if (record := self.find(name)) is not None and record.is_open:
+            self._add(replace(record, state="withdrawn"))
 
     def _open(self) -> _Draft:
         self._draft = self._draft or _Draft()
@@ -184,8 +192,6 @@ class ChangeLog:
             return
         # A new number is never that of one of its events, which would pass for the whole once the record is gone.
         number = record.number or draft.number or self._configs.reserve_id()
-        if self._configs.last_event_id == self._after_id:
-            self._configs.reserve_id()
         self._add(replace(record, number=number, last_id=self._configs.last_event_id))
         if len(self._records) > RECORDS_COUNT_MAX or self._bytes_count > RECORDS_BYTES_MAX:
             self._trim(record.names[0])
@@ -236,7 +242,7 @@ class ChangeLog:
         closed = (each for key, each in self._records.items() if not each.is_open and key != newest_key)
         count = len(self._records) - RECORDS_COUNT_MAX * 9 // 10
         bytes_count, surplus = self._bytes_count - RECORDS_BYTES_MAX * 9 // 10, list[Record]()
-        for each in sorted(closed, key=lambda it: (it.number and it.last_id, it.time_ms, it.names)):
+        for each in sorted(closed, key=lambda it: (it.order, it.time_ms, it.names)):
             if len(surplus) >= count and bytes_count <= 0:
                 break
             surplus.append(each)

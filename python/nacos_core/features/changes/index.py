@@ -68,7 +68,7 @@ class Index:
             yield
         self._ranked.sort(key=lambda each: each[0])
         undos = [each for _, each in self._ranked if each.undoes and each.state == "done"]
-        for undo in sorted(undos, key=lambda each: each.number and each.last_id)[::-1]:
+        for undo in sorted(undos, key=lambda each: each.order)[::-1]:
             if undo.id not in self._undone_by and (undone := self._find_record(undo.undoes)) is not None:
                 self._undone_by.setdefault(undone.id, undo)
             yield
@@ -81,7 +81,7 @@ class Index:
     def read_fillings(self) -> Iterator[None]:
         """Find for each template the latest change of its values, in small steps. ``find_cause`` needs them."""
         done = (each for _, each in self._ranked if each.values and each.state == "done")
-        for record in sorted(done, key=lambda each: each.number and each.last_id):
+        for record in sorted(done, key=lambda each: each.order):
             self._fillings.update(dict.fromkeys(self._read(record).filled, record))
             yield
 

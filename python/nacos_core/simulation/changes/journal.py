@@ -32,6 +32,7 @@ class Journal:
         self.publications: Counter[str] = Counter()
         """How often each content has become the formal version of a configuration."""
         self._outcomes: dict[int, RawOutcome] = {}
+        self._last_id = 0
 
     def read(self, process: Process) -> list[JournalEvent]:
         """Check the entries that a member has just applied. Return the changes that no member had made before."""
@@ -41,9 +42,10 @@ class Journal:
             if note.outcome != first:
                 raise Violation(AGREE, f"{process.node_id} has {note.outcome} for entry {note.index}, not {first}")
         configs, known_count = process.node.hub.configs, len(self.changes)
-        for id in range(known_count + 1, configs.last_event_id + 1):
-            event = configs.history_event(id)
-            assert event is not None, "the first member has recorded it in its last step"
+        first_id, self._last_id = self._last_id + 1, max(self._last_id, configs.last_event_id)
+        for id in range(first_id, self._last_id + 1):
+            if (event := configs.history_event(id)) is None:  # the number of a change
+                continue
             before = "" if event.operation == "I" else event.config.content.decode()
             after = "" if event.updated is None else event.updated.content.decode()
             self.changes.append(JournalEvent(id, event.namespace, event.data_id, event.gray is not None, before, after))

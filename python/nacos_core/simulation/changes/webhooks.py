@@ -102,10 +102,12 @@ class Receiver:
             self._states.add((type, data["id"], data["state"]))
 
     def _accept_change(self, id: str, data: Any) -> None:
-        if data["historyId"] <= self._changes_count:
+        changes = self._journal.changes
+        expected_id = changes[self._changes_count].id if self._changes_count < len(changes) else 2**63
+        if data["historyId"] < expected_id:
             raise Violation(SAME_ID, f"change {data['historyId']} arrives again with the new id {id}")
-        if data["historyId"] > self._changes_count + 1:
-            raise Violation(IN_ORDER, f"change {data['historyId']} arrives before change {self._changes_count + 1}")
+        if data["historyId"] > expected_id:
+            raise Violation(IN_ORDER, f"change {data['historyId']} arrives before change {expected_id}")
         self._changes_count += 1
 
     def _accept_review(self, type: str, data: Any) -> None:

@@ -10,6 +10,7 @@ import trio
 
 from nacos_core.features.accounts.tokens import TokenRefused, Tokens
 from nacos_core.features.clocks.rules import find_correction
+from nacos_core.features.review.commands import SaveRequest
 from nacos_core.node import open_node
 from nacos_core.system.clock import system_uptime, system_wall_clock
 from support.accounts import ADMINISTRATOR_PASSWORD
@@ -63,7 +64,10 @@ async def test_backup_from_the_future_gets_the_right_time_and_keeps_its_leases(
 
 
 @on_machine
-async def test_old_folder_from_the_future_applies_nothing_early_and_recovers(machine: Machine, tmp_path: Path) -> None:
+async def test_old_folder_from_the_future_applies_nothing_early_and_recovers(
+    machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(SaveRequest, "best_version", 0)  # as 0.2.0 has stored it
     async with machine.run(tmp_path / "old", port=0, auth=True, admin_password=ADMINISTRATOR_PASSWORD) as node:
         await schedule(node, "sale", machine.clock.wall_ms() + HOUR_MS)
         copy(node, tmp_path / "new", is_copy=False, founding_version=0, ahead_ms=2 * HOUR_MS)

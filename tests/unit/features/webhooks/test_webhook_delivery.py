@@ -98,6 +98,20 @@ def test_changes_arrive_in_order_signed_and_without_secrets(start, receiver, cap
     assert not any(each in f"{shown} {caplog.text}" for each in ("t0ken", "pa55", secret))
 
 
+def test_numbers_of_changes_are_neither_waiting_nor_dropped_events(start, receiver) -> None:
+    with start(1) as cluster:
+        add(cluster, receiver.url, events="config")
+        receiver.status = 503
+        for name in "ab":
+            cluster[0].config.publish(name, "x")
+            port = int(cluster[0].address.rpartition(":")[2])
+            assert call_http(port, "POST", "/nacos/v3/admin/cs/value", {"name": name, "value": "x"}).status == 200
+        assert listed(cluster)["waitingCount"] == 2
+        receiver.status = 200
+        pass_time(cluster, lambda: listed(cluster)["deliveredCount"] == 2)
+        assert (listed(cluster)["waitingCount"], listed(cluster)["droppedCount"]) == (0, 0)
+
+
 def test_events_wait_for_the_receiver_across_a_change_of_leader(start, receiver) -> None:
     with start(3) as cluster:
         add(cluster, receiver.url, events="config")

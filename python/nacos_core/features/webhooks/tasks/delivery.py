@@ -16,6 +16,7 @@ import trio
 from msgspec.structs import replace
 
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.webhooks import changes, formats
 from nacos_core.features.webhooks.answers import NotDelivered
 from nacos_core.features.webhooks.commands import Advance
@@ -186,6 +187,9 @@ class Delivery:
         lost_count = id - self._progress.change_id
         while id < min(last_id, first_id + _SCAN_COUNT) and (self._is_chat or not found):
             change = configs.history_event(id + 1)
+            if change is None and self._host.state[ChangeLog].is_reserved(id + 1):
+                id += 1
+                continue
             if change is None and found:
                 break
             id += 1
