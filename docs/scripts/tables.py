@@ -54,7 +54,7 @@ NEWER_COMMANDS = {
     "keeping [locks](locks.md#outages) whose lease ends during an outage": "lock.prolong",
     "deleting closed requests for review when the [memory](limits.md#stored-data) is short": "requests.forget",
     "[named values](values.md) and templates": "*.values",
-    "recording imports, changes of instances and undos for the [list of changes](changes.md#limits)": (
+    "recording imports, changes of instances and undos for the [list of changes](changes.md#ids-and-retention)": (
         "config.bulk config.undo instances.*"
     ),
     "recording the versions of a folder, to find [drift](git.md#changes-on-the-server)": (

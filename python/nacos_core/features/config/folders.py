@@ -1,4 +1,4 @@
-"""The versions that applies of folders have made or found, so that the next one sees what others changed (git.md).
+"""The versions that applies of folders have made or found, so that the next one sees drift (reference/git.md).
 
 The history cannot tell this: it expires, and has no event if a folder has adopted a change of the server.
 """

@@ -1,4 +1,4 @@
-"""``config export --folder``: write the configurations of a server in the layout of a seed folder (git.md)."""
+"""``config export --folder``: write a server's configurations in the layout of a seed folder (reference/git.md)."""
 
 import argparse
 import os
