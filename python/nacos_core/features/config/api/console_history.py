@@ -10,6 +10,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.api.hidden import VIEWED_KEY, ConfigVersion, ViewedConfig, may_read, show
 from nacos_core.features.config.api.history import require_event
 from nacos_core.features.config.api.parameters import check_same_namespace
@@ -53,6 +54,8 @@ class ConfigChange(msgspec.Struct, rename="camel"):
     """Whether the configuration exists now."""
     message: str
     """The reason that the author gave; may be empty."""
+    change_id: str
+    """An id of the change that it belongs to."""
 
 
 class FoundChanges(msgspec.Struct, rename="camel"):
@@ -198,4 +201,5 @@ def _describe(call: Call, event: "HistoryEvent") -> ConfigChange:
         new_md5="" if new is None else new.md5,
         exists=bool(call.context.hub.configs.md5(event.namespace, event.group, event.data_id)),
         message=event.message,
+        change_id=call.context.state[ChangeLog].find_id(f"event-{event.id}"),
     )

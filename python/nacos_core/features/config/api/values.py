@@ -9,6 +9,7 @@ import msgspec
 from nacos_core.common.content_types import format_of
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import DECODING_ERRORS, CommandRefused
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import hiding, rules
 from nacos_core.features.config.api.applies import apply_checked, prepare_apply
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE_INPUT, read_namespace
@@ -41,6 +42,7 @@ class ValueVersion(msgspec.Struct, rename="camel"):
 
     revision: int
     """Id of the apply that made the change."""
+    change_id: str
     value: str | None
     """Null for a secret, and after a removal."""
     time: int
@@ -60,11 +62,14 @@ class NamedValue(msgspec.Struct, rename="camel"):
     shared_with: list[str]
     revision: int
     """Id of the apply that changed it last."""
+    change_id: str
     time: int
     user: str | None
     message: str
     users_count: int
     """Configurations and gray releases that refer to it."""
+    configs_count: int
+    """The same, but a configuration counts once, whatever gray releases it has."""
     may_use: bool
     """The caller may refer to it."""
 
@@ -135,7 +140,10 @@ async def list_values(call: Call, asked: InNamespace) -> list[NamedValue]:
 
     await call.context.background.for_each(call.context.state[Values], add)
     found.sort(key=lambda each: (each.namespace != asked.namespace, each.namespace, each.name))
-    return [await _describe(call, each, counts.get(each.reference, 0)) for each in found]
+    described = [await _describe(call, each, counts.get(each.reference, 0)) for each in found]
+    if any(user[3] for user in call.context.hub.configs.find_users({each.reference for each in found})):
+        await call.context.background.for_each(described, partial(_count_configs, call))
+    return described
 
 
 @endpoint(GET(*_paths()), access="permission", response=ValueDetails, statuses=(404,))
@@ -150,6 +158,7 @@ async def get_value(call: Call, asked: OneValue) -> ValueDetails:
     history = [
         ValueVersion(
             each.revision,
+            change_id=_find_change_id(call, each.revision),
             value=await _show_text(call, value, each.text),
             time=each.changed_ms,
             user=each.user,
@@ -158,7 +167,9 @@ async def get_value(call: Call, asked: OneValue) -> ValueDetails:
         )
         for each in value.versions[1:]
     ]
-    return ValueDetails(await _describe(call, value, users_count), users, history)
+    described = await _describe(call, value, users_count)
+    _count_configs(call, described)
+    return ValueDetails(described, users, history)
 
 
 @endpoint(POST(*_paths("/reveal")), access="permission", response=str, statuses=(404,))
@@ -371,12 +382,24 @@ async def _describe(call: Call, value: Value, users_count: int) -> NamedValue:
         value=await _show_text(call, value, current.text),
         shared_with=list(current.shared_with),
         revision=current.revision,
+        change_id=_find_change_id(call, current.revision),
         time=current.changed_ms,
         user=current.user,
         message=current.message,
         users_count=users_count,
+        configs_count=users_count,
         may_use=not value.is_secret or has_right(call, "u", value.namespace, value.name),
     )
+
+
+def _find_change_id(call: Call, revision: int) -> str:
+    return call.context.state[ChangeLog].find_id(f"apply-{revision}")
+
+
+def _count_configs(call: Call, value: NamedValue) -> None:
+    """Correct ``configs_count`` for gray releases. This scans all configurations."""
+    users = call.context.hub.configs.find_users({reference_of(value.namespace_id, value.name)})
+    value.configs_count = len({each[:3] for each in users})
 
 
 async def _find_users(call: Call, reference: str) -> tuple[list[ValueUser], int]:
