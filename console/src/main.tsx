@@ -21,7 +21,7 @@ function Root() {
   return error.value ? <Failure error={error.value} retry={start} /> : <App />;
 }
 
-useReview(async (...given) => (await import("./views/review/offer")).offerReview(...given));
+useReview(async (...given) => (await import("./views/publish/offer")).offerReview(...given));
 useForce(async (refusal) => (await import("./views/values/force")).offerForce(refusal));
 render(<Root />, document.getElementById("app") as HTMLElement);
 start();

@@ -55,7 +55,7 @@ def alerting(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeProcess]:
         yield running
 
 
-def test_alert_leads_to_the_undone_change_in_four_clicks(alerting: NodeProcess, open_view: OpenView) -> None:
+def test_alert_leads_to_the_undone_change_in_three_clicks(alerting: NodeProcess, open_view: OpenView) -> None:
     """On a phone and in Chinese. The change has thirty configurations, and the namespace is protected."""
     with Receiver() as chat:
         team = Team(alerting.port)
@@ -81,15 +81,16 @@ def test_alert_leads_to_the_undone_change_in_four_clicks(alerting: NodeProcess, 
         expect(page.locator(".change-item")).to_have_count(30)
         assert (accessibility_errors(page), is_within_the_screen(page)) == ([], True)
         page.get_by_role("button", name="撤销", exact=True).click()  # second
-        expect(page.locator("dialog input")).to_be_focused()
+        expect(page.get_by_label("变更说明")).to_be_focused()
         page.keyboard.type("incident 42")
-        page.locator("dialog").get_by_role("button", name="撤销", exact=True).click()  # third
-        page.get_by_role("button", name="紧急变更").click()  # fourth
+        page.get_by_role("button", name="紧急变更").click()  # third
         expect(page.locator("dl").first).to_contain_text(re.compile("incident 42.*oncall.*删除 30 项"))
+        expect(page.locator("header").get_by_text("紧急变更")).to_be_visible()
         assert [team.ann.content(dataId=f"{each}.yaml") for each in range(30)] == [None] * 30
 
         page.get_by_role("heading").get_by_role("link").click()
-        expect(rows(page).nth(1)).to_contain_text(re.compile("已撤销.*larger pools.*prod.*申请 1.*ann"))
+        expect(rows(page).nth(1)).to_contain_text(re.compile("已撤销.*larger pools.*change-\\d+ · prod · 申请 ·.*ann"))
+        expect(rows(page).first.get_by_text("紧急变更")).to_be_visible()
         expect(rows(page).nth(1).get_by_text("ann", exact=True)).to_be_visible()
         assert (accessibility_errors(page), is_within_the_screen(page)) == ([], True)
 
@@ -136,8 +137,15 @@ def test_overtaken_change_names_the_obstacle(node: NodeProcess, open_view: OpenV
     page.go_back()
     rows(page).first.click()
     take_back(page)
-    expect(page.get_by_role("link", name="an earlier change")).to_be_visible()
+    expect(page.get_by_role("link", name=re.compile(r"^change-\d+$"))).to_be_visible()
     assert published(node, namespace, "a.yaml")["content"] == "port: 2"
+
+
+def test_released_id_opens_the_change_and_shows_its_one_id(node: NodeProcess, open_view: OpenView) -> None:
+    made = User(node.port, "").do("POST", VALUE, namespaceId=phrases.unique("ids"), name="host", value="db1")
+    page = open_view(f"change?id=apply-{made['applyId']}")
+    expect(page.locator("dd code")).to_have_text(made["changeId"])
+    expect(page.get_by_label("After")).to_have_text("db1")
 
 
 def test_hidden_value_says_so_before_and_after_its_change(node: NodeProcess, open_view: OpenView) -> None:

@@ -208,10 +208,9 @@ def test_failed_removal_keeps_the_selection_for_another_try(node: NodeProcess, o
     page.route(re.compile("batchDelete"), lambda route: route.fulfill(status=503, body="no leader"), times=1)
     page.locator("dialog").get_by_role("button", name="Delete").click()
     expect(page.get_by_role("alert")).to_contain_text("no leader")
-    page.get_by_role("button", name="Delete").click()
     page.locator("dialog").get_by_role("button", name="Delete").click()
     expect(page.get_by_text("Deleted: 2")).to_be_visible()
-    expect(page.locator("[role=cell] a")).to_have_text(["c.yaml"])
+    expect(page.locator("[role=cell] a")).to_have_text(["c.yaml"], use_inner_text=True)
 
 
 @pytest.mark.parametrize("is_dark", [False, True])

@@ -66,7 +66,7 @@ def test_replacements_are_published_all_or_nothing(node: NodeProcess, open_view:
 
     page.get_by_role("link", name="Show or take back").click()
     confirm(page, "Take back")
-    expect(page.get_by_role("link", name="an earlier change")).to_be_visible()
+    expect(page.get_by_text("Takes back")).to_be_visible()
     assert contents() == [before, "host: db-1\n", before]
 
 
@@ -86,8 +86,8 @@ def test_protected_passwords_change_in_one_request_without_traces(
     expect(page.get_by_text("Hidden secrets have 3 matches in 3 configurations")).to_be_visible()
     expect(page.get_by_text("Nothing was found")).to_have_count(0)
     page.get_by_role("button", name="Reveal secrets").click()
-    confirm(page, "Publish changes")
-    page.get_by_label("Why is this change needed?").fill("rotate")
+    page.get_by_role("button", name="Publish changes").click()
+    page.get_by_label("Reason").fill("rotate")
     page.get_by_role("button", name="Request review").click()
     expect(page.locator(".review-change")).to_have_count(3)
     expect(page.locator(".review-facts")).to_contain_text("Revision1")
@@ -99,8 +99,8 @@ def test_protected_passwords_change_in_one_request_without_traces(
     expect(other.get_by_text("Applied", exact=True)).to_be_visible()
     assert admin.content(namespaceId=namespace) == "password: hunter2\n"
     other.get_by_role("link", name="take it back").click()
-    confirm(other, "Take back")
-    other.get_by_label("Why is this change needed?").fill("outage")
+    other.get_by_role("button", name="Take back").click()
+    other.get_by_label("Reason").fill("outage")
     other.get_by_role("button", name="Override").click()
     expect(other.get_by_text("The change is taken back")).to_be_visible()
     assert admin.content(namespaceId=namespace) == "password: hunter1\n"
@@ -113,4 +113,4 @@ def test_replacement_that_breaks_the_syntax_is_named(node: NodeProcess, open_vie
     preview(page, "1", "x")
     page.get_by_role("button", name="Publish changes").click()
     expect(page.locator("dialog")).to_contain_text("1 configuration becomes invalid. a.json: This is not valid JSON")
-    expect(page.get_by_role("button", name="Publish anyway")).to_be_visible()
+    expect(page.get_by_role("button", name="Publish changes anyway")).to_be_visible()

@@ -25,7 +25,7 @@ def log_in(page: Page, user: str, password: str = "") -> None:
     page.get_by_role("button", name="Log in").click()
 
 
-def test_refused_changes_become_requests_that_another_user_approves(
+def test_protected_removal_becomes_a_request_that_another_user_approves(
     guarded: NodeProcess, accounts: Accounts, open_view: OpenView
 ) -> None:
     namespace, ann = phrases.unique("prod"), phrases.unique("ann")
@@ -45,8 +45,7 @@ def test_refused_changes_become_requests_that_another_user_approves(
     log_in(page, ann)
     page.get_by_label("Select all loaded rows").check()
     page.get_by_role("button", name="Delete").click()
-    page.locator("dialog").get_by_role("button", name="Delete").click()
-    page.get_by_label("Why is this change needed?").fill("no longer used")
+    page.get_by_label("Reason").fill("no longer used")
     assert accessibility_errors(page) == []
     page.get_by_role("button", name="Request review").click()
     expect(page.get_by_text("It waits for the approval of a second person.")).to_be_visible()
@@ -87,8 +86,7 @@ def test_granted_role_overrides_the_protection(guarded: NodeProcess, accounts: A
     log_in(page, ann)
     page.get_by_label("Select all loaded rows").check()
     page.get_by_role("button", name="Delete").click()
-    page.locator("dialog").get_by_role("button", name="Delete").click()
-    page.get_by_label("Why is this change needed?").fill("outage")
+    page.get_by_label("Reason").fill("outage")
     page.get_by_role("button", name="Override").click()
     expect(page.get_by_role("link", name="a.yaml")).to_have_count(0)
     assert admin.content(namespaceId=namespace) is None
@@ -107,8 +105,7 @@ def test_editor_saves_a_draft_that_is_renewed_and_submitted(
     page.keyboard.press("Control+End")
     page.keyboard.type("host: x")
     page.get_by_role("button", name="Review and publish").click()
-    page.get_by_role("button", name="Publish", exact=True).click()
-    page.get_by_label("Why is this change needed?").fill("new host")
+    page.get_by_label("Reason").fill("new host")
     page.get_by_role("button", name="Save as draft").click()
     expect(page.locator("pre .added")).to_have_text("+host: x")
     admin.publish("port: 2\n", namespaceId=namespace, review="override", changeMessage="outage")
@@ -142,7 +139,7 @@ def test_protected_registry_turns_a_change_of_a_prompt_into_a_request(
     page.get_by_role("button", name="Change").click()
     page.locator("dialog").get_by_label("Content").fill("b")
     page.get_by_role("button", name="Publish", exact=True).click()
-    page.get_by_label("Why is this change needed?").fill("new text")
+    page.get_by_label("Reason").fill("new text")
     page.get_by_role("button", name="Request review").click()
     expect(page.get_by_role("heading", name="Prompt / 问候")).to_be_visible()
     expect(page.locator("pre")).to_contain_text("+++ 1.0.1/template.txt")

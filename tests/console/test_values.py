@@ -40,11 +40,11 @@ def create_namespace(user: User, prefix: str) -> str:
     return namespace
 
 
-def append_and_review(page: Page, text: str, button: str = "Review and publish") -> None:
+def append_and_review(page: Page, text: str) -> None:
     page.get_by_role("textbox", name="Content").click()
     page.keyboard.press("Control+End")
     page.keyboard.insert_text(text)
-    page.get_by_role("button", name=button).click()
+    page.get_by_role("button", name="Review and publish").click()
 
 
 def test_secret_is_created_changed_restored_shared_and_deleted(node: NodeProcess, open_view: OpenView) -> None:
@@ -215,7 +215,7 @@ def test_pages_that_publish_again_keep_a_template(node: NodeProcess, open_view: 
     page.get_by_label("Select a.yaml").check()
     page.get_by_role("button", name="Copy to").click()
     page.get_by_role("button", name="Copy", exact=True).click()
-    expect(page.get_by_text("Both namespaces have the same contents")).to_be_visible()
+    expect(page.locator("[role=cell] a")).to_have_text(["db.hostValue"])
     assert served(user, prod) == finished.replace("dev", "prod")
 
     page.get_by_role("link", name="Import and export").click()
@@ -226,14 +226,11 @@ def test_pages_that_publish_again_keep_a_template(node: NodeProcess, open_view: 
         with zipfile.ZipFile(download.value.path()) as archive:
             assert archive.read("G/a.yaml").decode().startswith(start)
 
-    page.goto(f"{base}/rollouts?{key}")
-    page.get_by_role("link", name="New rollout").click()
-    page.get_by_label("Data id").fill("a.yaml")
-    page.get_by_label("Group").fill("G")
-    page.get_by_role("button", name="Edit the content").click()
-    append_and_review(page, "\nnew: 1", "Review and start")
-    page.get_by_role("button", name="Start", exact=True).click()
-    expect(page.get_by_role("region", name="Open requests and rollouts")).to_be_visible()
+    page.goto(f"{base}/config?{key}")
+    append_and_review(page, "\nnew: 1")
+    page.get_by_label("In steps").check()
+    page.get_by_role("button", name="Start rollout").click()
+    expect(page.get_by_role("table", name="Evidence")).to_be_visible()
     query = {"namespaceId": dev, "groupName": "G", "dataId": "a.yaml"}
     (release,) = call_http(node.port, "GET", "/nacos/v3/console/cs/config/gray/versions", query).json["data"]
     assert release["version"]["attributes"]["values"] == "true"
@@ -262,7 +259,6 @@ def test_rights_decide_the_buttons_and_protection_needs_a_review(
     expect(page.get_by_role("button", name="Reveal")).to_have_count(0)
     page.get_by_label("New text").fill("hunter2")
     page.get_by_label("Reason").fill("rotate")
-    page.locator("dialog").get_by_role("button", name="Change").click()
     page.get_by_role("button", name="Request review").click()
     expect(page.locator(".review-change").first).to_contain_text("+****** (changed)")
     expect(page.locator(".review-change").last).to_contain_text("G / a.yamlGets the new value")
@@ -305,3 +301,22 @@ def test_unfit_text_is_written_only_after_a_question(node: NodeProcess, open_vie
         question.get_by_role("button", name=answer).click()
         expect(page.locator("dialog")).to_have_count(int(answer == "Cancel"))
         assert served(user, namespace) == content
+
+
+def test_compare_has_values_but_never_compares_secrets(node: NodeProcess, open_view: OpenView) -> None:
+    user = User(node.port, "")
+    dev, prod = create_namespace(user, "dev"), create_namespace(user, "prod")
+    for namespace in (dev, prod):
+        for name, text in (("host", namespace), ("port", "1")):
+            user.do("POST", VALUE, namespaceId=namespace, name=name, value=text)
+        for name, text in (("equal.key", "hunter1"), ("other.key", f"hunter-{namespace}")):
+            user.do("POST", VALUE, namespaceId=namespace, name=name, value=text, secret="true")
+    user.do("POST", VALUE, namespaceId=dev, name="new.key", value="hunter2", secret="true")
+    page = open_view(f"compare?namespace={dev}&with={prod}")
+    secrets = [f"{name}.keyValueSecret, not compared" for name in ("equal", "other")]
+    expect(page.locator(".table-body .row")).to_have_text(
+        ["hostValueDifferent", f"new.keyValueOnly in {dev}", *secrets]
+    )
+    assert accessibility_errors(page) == []
+    page.get_by_role("link", name="host").click()
+    expect(page.locator("dialog").get_by_label(prod)).to_have_text(prod)

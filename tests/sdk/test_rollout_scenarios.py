@@ -128,7 +128,7 @@ class Service:
         print(f"{found['state']}, step {found['step']}: {text}")
         assert (found["state"], words in text) == (state, True), found
         assert self.send("GET", "config")["content"] == f"pool: {formal}"
-        check_translated(text)
+        check_translated(found["reason"])
         return found
 
 

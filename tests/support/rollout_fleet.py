@@ -197,11 +197,7 @@ class Fleet:
 
     async def status(self) -> dict:
         found = (await self.do("GET", "cs/rollout/list"))[0]
-        for text in (
-            found["reason"],
-            found["evidence"]["summary"],
-            *(it["reason"] for it in found["evidence"]["checks"]),
-        ):
+        for text in (found["reason"], *(it["reason"] for it in found["evidence"]["checks"])):
             check_translated(text)
         return found
 

@@ -16,7 +16,7 @@ def _read_phrases() -> list[tuple[str, str]]:
 
 
 def check_translated(text: str) -> None:
-    """Fail if an English word remains in the Chinese form of a reason or a summary."""
+    """Fail if an English word remains in the Chinese form of a reason."""
     for english, chinese in _read_phrases():
         text = re.sub(english, chinese, text)
     assert not re.search(r"\b[a-z]{2,}\b", re.sub(r"`.*?`", "", text), re.ASCII), (

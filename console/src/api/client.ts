@@ -17,12 +17,14 @@ type QueryOf<O> = O extends { parameters: { query?: infer Q } }
 type FormOf<O> = O extends { requestBody?: { content: { "application/x-www-form-urlencoded": infer F } } } ? F : object;
 /** The generated types require the fields that have a default, which a request may omit. */
 type JsonOf<O> = O extends { requestBody?: { content: { "application/json": infer B } } } ? Omittable<B> : never;
-type Omittable<T> = { [Name in keyof T]?: T[Name] extends (infer Item)[] ? Partial<Item>[] : T[Name] };
+type Omittable<T> = { [Name in keyof T]?: T[Name] extends (infer Item)[] ? Partial<Item>[] : Partial<T[Name]> };
 type Content<O> = O extends { responses: { 200: { content: { "application/json": infer C } } } } ? C : unknown;
 /** Data of a response: results carry it in `data`. Some endpoints also report errors with status 200, without a type. */
 type DataOf<O> = Content<O> extends { code: number } ? SuccessOf<Content<O>> : Content<O>;
 type SuccessOf<Result> = [TypedData<Result>] extends [never] ? unknown : Exclude<TypedData<Result>, undefined>;
 type TypedData<Result> = Result extends { data?: unknown } ? (unknown extends Result["data"] ? never : Result["data"]) : never;
+export type Query<P extends keyof paths> = QueryOf<Operation<P, "get">>;
+export type Json<P extends keyof paths> = JsonOf<Operation<P, "post">>;
 export type Data<P extends keyof paths, M extends Method = "get"> = DataOf<Operation<P, M>>;
 
 /** Everything that can go wrong with a request. */
@@ -88,7 +90,7 @@ export function useLogin(given: Login): void {
 type OfferReview = (
   refusal: ApiError,
   message: string,
-  repeat: (terms: Record<string, string>) => Promise<Response>,
+  repeat: (terms: object) => Promise<Response>,
 ) => Promise<Response>;
 let offerReview: OfferReview = (refusal) => Promise.reject(refusal);
 
@@ -138,7 +140,7 @@ export async function send(method: string, path: string, init: RequestInit = {},
   } finally {
     clearTimeout(timer);
   }
-  if (response.status === SUBMITTED && headers.has(REVIEW_HEADER)) {
+  if (response.status === SUBMITTED) {
     const { code, message, data } = await response.json();
     throw new ApiError(response.status, code, message, data.id);
   }
@@ -222,7 +224,7 @@ export const api = {
   async postJson<P extends PathsWith<"post">>(
     path: P,
     json: JsonOf<Operation<P, "post">>,
-    query: Values = {},
+    query: object = {},
   ): Promise<Data<P, "post">> {
     const init = { body: JSON.stringify(json), headers: { "Content-Type": "application/json" } };
     return (await read(await send("POST", `${path}?${encode(query)}`, init))) as Data<P, "post">;

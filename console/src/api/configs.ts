@@ -1,6 +1,6 @@
 /** Versions of configurations: read them, and publish them only if nobody else has changed the configuration. */
 
-import { ApiError, api, type Data } from "./client";
+import { ApiError, api, type Data, type Json } from "./client";
 import { t } from "./texts";
 
 export interface ConfigVersion extends Data<"/nacos/v3/console/cs/config/version"> {
@@ -14,6 +14,8 @@ export type Secrets = "hide" | "reveal" | "plain";
 export function secretsQuery(secrets: Secrets): { secrets?: string } {
   return secrets === "plain" ? {} : { secrets };
 }
+
+export const DEFAULT_GROUP = "DEFAULT_GROUP";
 
 export interface ConfigKey {
   namespaceId: string;
@@ -57,8 +59,39 @@ export function changedAttributes(before: ConfigVersion | null, after: ConfigVer
   return Object.fromEntries(Object.entries(attributesOf(after)).filter(([name, value]) => value !== (old[name] ?? "")));
 }
 
+/** The parameters of a write that give its reason, and store it for a review or for later. */
+export interface Terms {
+  changeMessage: string;
+  review?: "open" | "draft" | "scheduled" | "override";
+  reviewAt?: number;
+}
+
+/** The plan of a rollout, as the user has typed it. */
+export interface Plan {
+  steps: string;
+  pauseSeconds: string;
+  tolerancePercent: string;
+  checks: Record<string, string>;
+}
+
+/** The choices of the user in `PublishDialog`. */
+export interface Publishing {
+  terms: Terms;
+  /** Undefined: all clients get the change at once. */
+  plan: Plan | undefined;
+}
+
+export function parametersOf({ steps, pauseSeconds, tolerancePercent, checks }: Plan) {
+  return { steps, pauseSeconds: Number(pauseSeconds), tolerancePercent: Number(tolerancePercent), ...checks };
+}
+
+/** Give changes to the clients in steps. */
+export function startRollout(changes: Json<"/nacos/v3/console/cs/apply">, plan: Plan, terms: Terms) {
+  return api.postJson("/nacos/v3/console/change/rollout", { ...changes, plan: parametersOf(plan) }, terms);
+}
+
 /**
- * Publish a content. `md5` is that of the version to replace; without one the configuration must not exist. Raises an
+ * Publish a content, and return its rollout if it has one. `current` is the version to replace, or null. Raises an
  * `ApiError` with `isConflict` or code 410 if someone else was faster.
  *
  * The md5 does not cover attributes, so pass only those that the user wants to change. The others keep their values.
@@ -67,14 +100,21 @@ export function changedAttributes(before: ConfigVersion | null, after: ConfigVer
 export async function publishContent(
   key: ConfigKey,
   version: ConfigVersion,
-  md5: string,
-  attributes: Record<string, string> = {},
-): Promise<void> {
+  current: ConfigVersion | null,
+  changed: Record<string, string>,
+  { terms, plan }: Publishing,
+): Promise<{ changeId: string | null } | undefined> {
   const { content, encryptedDataKey, isHidden } = version;
   if (isHidden) throw new Error(t("isHidden")); // it has masks instead of its secrets
-  const condition = md5 ? { casMd5: md5 } : { createOnly: true };
-  const values = String(isTemplate(version));
-  await api.post("/nacos/v3/console/cs/config", { ...keyOf(key), content, encryptedDataKey, values, ...attributes, ...condition });
+  const attributes: Record<string, string> = { ...changed, values: String(isTemplate(version)) };
+  const wanted = { ...keyOf(key), content, encryptedDataKey };
+  if (plan) {
+    const { type = version.type, ...others } = attributes;
+    return startRollout({ publish: [{ ...wanted, type, attributes: others, revision: current?.revision ?? "" }] }, plan, terms);
+  }
+  const condition = current ? { casMd5: current.md5 } : { createOnly: true };
+  await api.post("/nacos/v3/console/cs/config", { ...wanted, ...attributes, ...condition, ...terms });
+  return undefined;
 }
 
 /** Return whether two versions have the same content and attributes. */

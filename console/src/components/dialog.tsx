@@ -20,7 +20,7 @@ interface DialogProps {
   title: string;
   namespace?: Namespaces;
   onClose: () => void;
-  children: ComponentChildren;
+  children?: ComponentChildren;
   /** Buttons at the end. */
   actions?: ComponentChildren;
   isWide?: boolean;
@@ -35,7 +35,7 @@ export function Dialog({ title, namespace, onClose, children, actions, isWide }:
     const dialog = element.current;
     dialog?.showModal();
     // The browser would choose the close button.
-    dialog?.querySelector<HTMLElement>(".dialog-body :is(input, textarea), footer .primary, footer button")?.focus();
+    dialog?.querySelector<HTMLElement>(".dialog-body :is(input, textarea), footer :required, footer .primary, footer button")?.focus();
     opened.value = [...opened.peek(), id];
     return () => {
       opened.value = opened.peek().filter((each) => each !== id);
@@ -64,7 +64,7 @@ export function Dialog({ title, namespace, onClose, children, actions, isWide }:
           ))}
         </div>
       )}
-      <div class="dialog-body">{children}</div>
+      {children && <div class="dialog-body">{children}</div>}
       <DialogErrors id={id} />
       {actions && <footer>{actions}</footer>}
     </dialog>

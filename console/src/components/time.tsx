@@ -22,6 +22,17 @@ export function relativeTime(ms: number): string {
   return format.format(Math.trunc(seconds / unit[1]), unit[0]);
 }
 
+/** Return a duration in its two largest units, such as "46 min 52 sec". */
+export function formatDuration(seconds: number): string {
+  const parts = [
+    ["hour", Math.floor(seconds / 3600)],
+    ["minute", Math.floor(seconds / 60) % 60],
+    ["second", seconds < 3600 ? seconds % 60 : 0],
+  ] as const;
+  const shown = seconds ? parts.filter(([, count]) => count) : parts.slice(-1);
+  return shown.map(([unit, count]) => count.toLocaleString(language.value, { style: "unit", unit })).join(" ");
+}
+
 /** Return date and time in the zone of the browser. */
 export function fullTime(ms: number): string {
   return new Date(ms).toLocaleString(language.value, { dateStyle: "medium", timeStyle: "medium" });

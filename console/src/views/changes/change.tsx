@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
-import { href, queryValue, setQuery } from "../../address";
+import { href, queryValue, redirect, setQuery } from "../../address";
 import { api } from "../../api/client";
 import { Show, useData } from "../../components/data";
 import { NamespaceTag } from "../../components/namespace";
@@ -10,11 +10,11 @@ import { fullTime, relativeTime } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { session } from "../../session";
 import { RequestDifferences } from "../review/request";
-import { Card } from "../rollouts/rollouts";
-import { CHANGE, type Change, countsOf, type Details, kindOf, namesOf } from "./changes";
+import { Card } from "../rollouts/card";
+import { CHANGE, type Change, countsOf, type Details, findUnapplied, kindOf, namesOf } from "./changes";
 import { Items } from "./items";
 import { Releases } from "./releases";
-import { Clients, State } from "./tags";
+import { Clients, Override, State } from "./tags";
 import { t } from "./texts";
 import { Obstacle, TakeBack } from "./undo";
 import "./changes.css";
@@ -28,6 +28,9 @@ export default function ChangePage() {
 
 function OneChange({ id }: { id: string }) {
   const found = useData((signal) => api.get(CHANGE, { id }, signal), [], { refreshSeconds: REFRESH_SECONDS });
+  const requestId = found.data && findUnapplied(found.data.change);
+  useEffect(() => void (requestId && redirect("review", { id: requestId })), [requestId]);
+  if (requestId) return null;
   return (
     <div class="view changes">
       <Show of={found}>{(details) => <Shown {...details} reload={found.reload} />}</Show>
@@ -41,7 +44,7 @@ function Shown({ change, obstacle, reload }: Details & { reload: () => void }) {
   useEffect(() => void (unknown && setQuery({ namespace: unknown })), []);
   const isInEffect = change.state === "done" && !change.undoneBy;
   // The history has the differences of configurations. Only a request has those of its values and resources.
-  const needsRequest = change.kind === "request" && change.items.some((each) => each.type !== "config");
+  const requestId = change.items.some((each) => each.type !== "config") ? change.requestId : null;
   return (
     <>
       <header>
@@ -49,35 +52,36 @@ function Shown({ change, obstacle, reload }: Details & { reload: () => void }) {
           <a href={href("changes")}>{t("title")}</a> / {namesOf(change)}
         </h1>
         <State change={change} />
+        <Override change={change} />
         <span class="space" />
         {isInEffect && !obstacle && <TakeBack change={change} reload={reload} />}
       </header>
       {isInEffect && obstacle && <Obstacle obstacle={obstacle} />}
-      {(isInEffect || (change.isOpen && change.kind === "rollout")) && <Releases key={change.state} change={change} />}
+      {(isInEffect || change.isOpen) && <Releases key={change.state} change={change} />}
       <Facts change={change} />
-      {change.kind === "rollout" && <Rollout change={change} />}
-      {needsRequest ? <RequestDifferences id={change.number} /> : <Items change={change} />}
+      {change.rolloutId && <Rollout change={change} />}
+      {requestId ? <RequestDifferences id={requestId} /> : <Items change={change} />}
     </>
   );
 }
 
 function Facts({ change }: { change: Change }) {
-  const { kind, items, clients, undoes, undoneBy } = change;
+  const { items, clients, requestId, rolloutId, undoesId, undoneById } = change;
   const [first] = items;
   const delivery =
     first?.type === "config" && items.length === 1
       ? href("receivers", { namespace: first.namespaceId, group: first.groupName, name: first.name })
       : href("delivery", { namespace: change.namespaces.length === 1 ? change.namespaces[0] : "*" });
   const facts: [name: string, value: ComponentChildren][] = [
-    [t("message"), kind !== "rollout" && change.message],
+    [t("message"), change.message],
     [t("author"), change.user],
     [t("reviewer"), change.reviewer],
-    [t("comment"), kind === "request" && change.reason && <WithCode text={change.reason} />],
+    [t("comment"), !rolloutId && change.reason && <WithCode text={change.reason} />],
     [t("time"), `${fullTime(change.time)} (${relativeTime(change.time)})`],
     [
       t("change"),
       <>
-        {kind === "request" ? <a href={href("review", { id: change.number })}>{kindOf(change)}</a> : kindOf(change)}
+        <code>{change.changeId}</code> · {requestId ? <a href={href("review", { id: requestId })}>{kindOf(change)}</a> : kindOf(change)}
         {countsOf(change) && ` · ${countsOf(change)}`}
       </>,
     ],
@@ -90,8 +94,8 @@ function Facts({ change }: { change: Change }) {
         </span>
       ),
     ],
-    [t("undoes"), undoes && <a href={href("change", { id: undoes })}>{t("earlierChange")}</a>],
-    [t("undoneBy"), undoneBy && <a href={href("change", { id: undoneBy })}>{t("laterChange")}</a>],
+    [t("undoes"), undoesId && <a href={href("change", { id: undoesId })}>{undoesId}</a>],
+    [t("undoneBy"), undoneById && <a href={href("change", { id: undoneById })}>{undoneById}</a>],
   ];
   return (
     <>
@@ -105,15 +109,19 @@ function Facts({ change }: { change: Change }) {
   );
 }
 
-function Rollout({ change: { namespaces, number, isOpen } }: { change: Change }) {
+function Rollout({ change }: { change: Change }) {
+  const { rolloutId, isOpen } = change;
   const found = useData(
-    (signal) => api.get("/nacos/v3/console/cs/rollout/list", { namespaceId: namespaces.join() }, signal),
+    (signal) => api.get("/nacos/v3/console/cs/rollout/list", { namespaceId: "*" }, signal),
     [isOpen],
     isOpen ? { refreshSeconds: 1 } : {},
   );
   return (
     <Show of={found}>
-      {(all) => all.filter((each) => each.id === number).map((each) => <Card key={each.id} rollout={each} reload={found.reload} />)}
+      {(all) => {
+        const rollout = all.find((each) => each.id === rolloutId);
+        return rollout && <Card rollout={rollout} name={namesOf(change)} reload={found.reload} />;
+      }}
     </Show>
   );
 }

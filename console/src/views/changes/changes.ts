@@ -1,7 +1,7 @@
 /** Changes as the node lists them, and their words and links. */
 
 import { href } from "../../address";
-import type { Data } from "../../api/client";
+import { api, type Data, type Query } from "../../api/client";
 import type { ConfigKey } from "../../api/configs";
 import { t } from "./texts";
 
@@ -24,18 +24,39 @@ const KINDS = {
   instance: "instance",
 } as const;
 
-/** A request that has changed nothing has only its own page, on which it is also decided. */
-export function hrefOf({ id, kind, number, state }: Change): string {
-  return kind === "request" && state !== "done" ? href("review", { id: number }) : href("change", { id });
+const PAGE_SIZE = 50;
+/** The node scans a part of its history for each request, so a page may need several. */
+const REQUESTS_PER_PAGE_MAX = 5;
+const UNAPPLIED: readonly Change["state"][] = ["draft", "open", "scheduled", "rejected", "withdrawn"];
+
+/** Return the first pages of the changes that pass the filters. */
+export async function loadChanges(filters: Query<`${typeof CHANGE}/list`>, pagesCount: number, signal: AbortSignal) {
+  const changes: Change[] = [];
+  let cursor: string | null = "";
+  for (let left = pagesCount * REQUESTS_PER_PAGE_MAX; left && cursor !== null && changes.length < pagesCount * PAGE_SIZE; left--) {
+    const page: Data<`${typeof CHANGE}/list`> = await api.get(`${CHANGE}/list`, { ...filters, pageSize: PAGE_SIZE, cursor }, signal);
+    changes.push(...page.changes);
+    cursor = page.next;
+  }
+  return { changes, hasMore: cursor !== null };
+}
+
+/** Return the request of a change that was not applied. Such a change has only the page on which it is decided. */
+export function findUnapplied({ state, requestId }: Change): number | null {
+  return UNAPPLIED.includes(state) ? requestId : null;
+}
+
+export function hrefOf(change: Change): string {
+  const id = findUnapplied(change);
+  return id ? href("review", { id }) : href("change", { id: change.changeId });
 }
 
 export function keyOfItem({ namespaceId, groupName, name }: Item): ConfigKey {
   return { namespaceId, groupName, dataId: name };
 }
 
-/** Return the kind of a change, with the number by which commands and messages name it. */
-export function kindOf({ kind, number, undoes }: Change): string {
-  return undoes && kind !== "request" ? t("undo") : t(KINDS[kind], { id: String(number) });
+export function kindOf({ kind, undoes }: Change): string {
+  return t(undoes ? "undo" : KINDS[kind]);
 }
 
 export function namesOf({ items: [first], itemsCount }: Change): string {
@@ -43,11 +64,12 @@ export function namesOf({ items: [first], itemsCount }: Change): string {
   return itemsCount > 1 ? t("andMore", { name, count: itemsCount - 1 }) : name;
 }
 
-export function countsOf({ createdCount, changedCount, removedCount }: Change): string {
+export function countsOf({ createdCount, changedCount, removedCount, filledCount }: Change): string {
   const counts = [
     [createdCount, "createdCount"],
     [changedCount, "changedCount"],
     [removedCount, "removedCount"],
+    [filledCount, "filledCount"],
   ] as const;
   return counts.flatMap(([count, name]) => (count ? [t(name, { count })] : [])).join(" · ");
 }

@@ -16,13 +16,24 @@ import { t } from "./texts";
 const OPEN_COUNT = 3;
 
 export function Items({ change }: { change: Change }) {
-  const { items, itemsCount, namespaces } = change;
+  const { items, itemsCount, namespaces, filled, filledCount } = change;
   return (
     <>
       {items.map((item, number) => (
         <Entry key={number} change={change} item={item} isOpenAtFirst={number < OPEN_COUNT} hasNamespace={namespaces.length > 1} />
       ))}
       {itemsCount > items.length && <p class="muted">{t("moreItems", { count: itemsCount - items.length })}</p>}
+      {filledCount > 0 && (
+        <p class="change-tags">
+          <span class="muted">{t("filled", { count: filledCount })}</span>
+          {filled.map(({ namespaceId: namespace, groupName: group, name }, number) => (
+            <a key={number} href={href("config", { namespace, group, name })}>
+              {name}
+            </a>
+          ))}
+          {filledCount > filled.length && "…"}
+        </p>
+      )}
     </>
   );
 }
@@ -46,7 +57,7 @@ function Entry({ change, item, isOpenAtFirst, hasNamespace }: EntryProps) {
       {isOpen && (
         <div>
           {type === "config" && <Config change={change} item={item} />}
-          {type === "value" && <Value item={item} revision={change.number} />}
+          {type === "value" && <Value change={change} item={item} />}
           {type === "instance" && <Instance item={item} />}
         </div>
       )}
@@ -54,9 +65,20 @@ function Entry({ change, item, isOpenAtFirst, hasNamespace }: EntryProps) {
   );
 }
 
+/** Return the event of an item. Until a rollout has finished, that is the start of its gray release. */
+async function findEvent({ changeId, rolloutId }: Change, item: Item, signal: AbortSignal): Promise<number | undefined> {
+  if (item.eventId || !rolloutId) return item.eventId;
+  const events = await api.get("/nacos/v3/console/cs/history/versions", keyOfItem(item), signal);
+  return events.find((each) => each.changeId === changeId && each.operation === "I")?.id;
+}
+
 function Config({ change, item }: { change: Change; item: Item }) {
   const { namespaceId: namespace, groupName: group, name, eventId: id, grayName } = item;
-  const sides = useData(async (signal) => (id ? loadDifference(keyOfItem(item), { id, grayName }, signal) : null), [id]);
+  const load = async (signal: AbortSignal) => {
+    const found = await findEvent(change, item, signal);
+    return found ? loadDifference(keyOfItem(item), { id: found, grayName }, signal) : null;
+  };
+  const sides = useData(load, [id]);
   return (
     <>
       <Show of={sides}>
@@ -67,24 +89,28 @@ function Config({ change, item }: { change: Change; item: Item }) {
   );
 }
 
-/** The revision of a value is the number of the apply that made it. */
-function Value({ item: { namespaceId, name, operation }, revision }: { item: Item; revision: number }) {
-  const found = useData(async (signal) => (operation === "D" ? null : api.get(VALUE, { namespaceId, name }, signal)), []);
-  if (operation === "D" || found.error?.isMissing) return <p class="muted">{t("valueRemoved")}</p>;
+/** A rollout changes the value itself only at its end, so until then the value has no version of that change. */
+function Value({ change, item: { namespaceId, name, operation } }: { change: Change; item: Item }) {
+  const isDone = change.state === "done";
+  const found = useData(async (signal) => (operation === "D" ? null : api.get(VALUE, { namespaceId, name }, signal)), [isDone]);
+  const unchanged = t(change.isOpen ? "valueWaits" : "valueStayed");
+  if (operation === "D" || found.error?.isMissing) return <p class="muted">{isDone ? t("valueRemoved") : unchanged}</p>;
   return (
     <Show of={found}>
       {(details) => {
         if (!details) return null;
-        const [after, before] = [details.value, ...details.history].filter((each) => each.revision <= revision);
-        const isKept = after?.revision === revision && (before || operation === "I");
+        const versions = [details.value, ...details.history];
+        const place = versions.findIndex((each) => each.changeId === change.changeId);
+        const [after, before] = [versions[place], versions[place + 1]];
+        const isKept = after && (before || operation === "I");
         return (
           <>
             {details.value.isSecret || !isKept ? (
-              <p class="muted">{t(isKept ? "secret" : "notKept")}</p>
+              <p class="muted">{isDone ? t(isKept ? "secret" : "notKept") : unchanged}</p>
             ) : (
               <Difference labels={[t("before"), t("after")]} before={before?.value ?? ""} after={after.value ?? ""} type="text" />
             )}
-            <a href={href("value", { namespace: namespaceId, name })}>{t("valueUsers", { count: details.value.usersCount })}</a>
+            <a href={href("value", { namespace: namespaceId, name })}>{t("valueUsers", { count: details.value.configsCount })}</a>
           </>
         );
       }}

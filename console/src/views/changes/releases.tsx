@@ -3,6 +3,7 @@
 import { ApiError, api } from "../../api/client";
 import { Show, useData } from "../../components/data";
 import { findGrayReleases, GrayNotice, type Hidden, HiddenNotice } from "../gray/notice";
+import { ROLLOUT } from "../gray/rules";
 import { VALUE } from "../values/values";
 import { type Change, type Item, keyOfItem } from "./changes";
 
@@ -21,9 +22,9 @@ async function findHiddenUsers(values: readonly Item[]): Promise<Hidden[]> {
 }
 
 export function Releases({ change, isUndo = false }: { change: Change; isUndo?: boolean }) {
-  const isRollout = change.kind === "rollout";
+  const isRollout = change.rolloutId !== null;
   const formal = change.items.filter((each) => each.type === "config" && (isRollout || !each.grayName));
-  const isOwn = (name: string) => isRollout && change.items.some((each) => each.grayName === name);
+  const isOwn = (name: string) => isRollout && change.isOpen && name === ROLLOUT;
   const isRemoved = (each: Item) => isUndo && each.operation === "I";
   const found = useData(
     () =>
@@ -41,7 +42,7 @@ export function Releases({ change, isUndo = false }: { change: Change; isUndo?: 
         <>
           <GrayNotice of={{ ...kept, running: kept.running.filter((each) => !isOwn(each.release.grayName)) }} />
           <GrayNotice of={ending} isRemoval />
-          <HiddenNotice changes={users} />
+          <HiddenNotice changes={users.map((each) => ({ ...each, releases: each.releases.filter((name) => !isOwn(name)) }))} />
         </>
       )}
     </Show>

@@ -29,6 +29,11 @@ export function State({ change: { state, percent, undoneBy } }: { change: Change
   );
 }
 
+/** Mark a change that has skipped the review of a protected namespace. */
+export function Override({ change }: { change: Change }) {
+  return change.isOverride ? <span class="tag bad">{t("override")}</span> : null;
+}
+
 /** It is green only if every client has reported that it uses the change. */
 export function Clients({ clients }: { clients: NonNullable<Change["clients"]> }) {
   const { count, behindCount, appliedCount, rejectedCount, grayCount, silentMemberCount } = clients;

@@ -3,9 +3,10 @@
 import { useState } from "preact/hooks";
 import { href, open } from "../../address";
 import { api } from "../../api/client";
+import { type Publishing, parametersOf } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
-import { Dialog, toast } from "../../components/dialog";
-import { MessageField } from "../configs/message";
+import { toast } from "../../components/dialog";
+import { PublishDialog } from "../publish/dialog";
 import { CHANGE, type Change, type Details, namesOf } from "./changes";
 import { Releases } from "./releases";
 import { t } from "./texts";
@@ -18,46 +19,52 @@ const OBSTACLES = {
   "too-large": "tooLarge",
   unsupported: "unsupported",
   denied: "denied",
+  refused: "refused",
 } as const;
 
 export function TakeBack({ change, reload }: { change: Change; reload: () => void }) {
   const [isAsking, setIsAsking] = useState(false);
-  const [changeMessage, setMessage] = useState("");
+  const configs = [...change.items.filter((each) => each.type === "config"), ...change.filled];
   const close = () => {
     setIsAsking(false);
     reload();
   };
-  const takeBack = async () => {
-    const { id } = await api.post(`${CHANGE}/undo`, { id: change.id, changeMessage });
+  const takeBack = async ({ terms, plan }: Publishing) => {
+    if (plan) return api.post(`${CHANGE}/undo/rollout`, { id: change.changeId, ...parametersOf(plan), ...terms });
+    const { changeId } = await api.post(`${CHANGE}/undo`, { id: change.changeId, ...terms });
     toast(t("isTakenBack"));
     close();
-    open("change", { id });
+    return open("change", { id: changeId ?? change.changeId });
   };
   return (
     <>
       <ActionButton text={t("takeBack")} icon="history" kind="primary" onClick={() => setIsAsking(true)} />
       {isAsking && (
-        <Dialog
+        <PublishDialog
           title={t("takeBackTitle", { name: namesOf(change) })}
-          namespace={change.namespaces}
+          namespaces={change.namespaces}
+          places={configs}
+          action={t("takeBack")}
+          isDangerous
+          hasSteps={configs.some((each) => !each.grayName && each.operation !== "I")}
+          hasTime={change.kind !== "instance"}
+          onPublish={takeBack}
           onClose={close}
-          actions={<ActionButton text={t("takeBack")} kind="danger" onClick={takeBack} />}
         >
           <p>{t("takeBackText")}</p>
           {change.kind === "apply" && !change.undoes && <p class="muted">{t("fromGit")}</p>}
           <Releases change={change} isUndo />
-          <MessageField value={changeMessage} onInput={setMessage} />
-        </Dialog>
+        </PublishDialog>
       )}
     </>
   );
 }
 
-export function Obstacle({ obstacle: { code, names } }: { obstacle: NonNullable<Details["obstacle"]> }) {
+export function Obstacle({ obstacle: { code, names, text } }: { obstacle: NonNullable<Details["obstacle"]> }) {
   return (
-    <p class={code === "changed" ? "notice" : "muted"}>
+    <p class={code === "changed" || code === "refused" ? "notice" : "muted"}>
       <span>
-        {t(OBSTACLES[code], { names: names.join(", ") })} {code === "changed" && <a href={href("changes")}>{t("laterChanges")}</a>}
+        {t(OBSTACLES[code], { names: names.join(", "), text })} {code === "changed" && <a href={href("changes")}>{t("laterChanges")}</a>}
       </span>
     </p>
   );

@@ -14,7 +14,8 @@ export default [
     load: () => import("./list"),
   }),
   defineView({ ...shared, path: "change", parent: "changes", namespaces: "none", load: () => import("./change") }),
-  ...["history", "applies", "apply"].map((path) =>
+  defineView({ ...shared, path: "cause", parent: "changes", namespaces: "one", load: () => import("./cause") }),
+  ...["history", "applies", "apply", "rollouts"].map((path) =>
     defineView({ ...shared, path, parent: "changes", namespaces: "none", load: () => import("./moved") }),
   ),
 ];

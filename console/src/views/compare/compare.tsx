@@ -1,12 +1,13 @@
-/** Compare the configurations of two namespaces, and copy some of them. */
+/** Compare the configurations and values of two namespaces, and copy configurations. */
 
 import { useState } from "preact/hooks";
 import { address, href, namespace, queryValue, setQuery } from "../../address";
 import { api } from "../../api/client";
-import { changedAttributes, currentVersion, isTemplate } from "../../api/configs";
+import { changedAttributes, currentVersion, isTemplate, type Publishing, startRollout } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { Dialog, toast } from "../../components/dialog";
+import { Difference } from "../../components/editor";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { Icon } from "../../components/icons";
@@ -15,7 +16,8 @@ import { type Column, type Selection, Table, useSelection } from "../../componen
 import { may, readsAll, session } from "../../session";
 import { Comparison } from "../configs/comparison";
 import { findGrayReleases, GrayNotice, type GrayReleases } from "../gray/notice";
-import { loadPairs, type Pair, type State } from "./pairs";
+import { PublishDialog } from "../publish/dialog";
+import { loadPairs, loadValuePairs, type Pair, type State } from "./pairs";
 import { t } from "./texts";
 import "./compare.css";
 
@@ -65,7 +67,11 @@ interface Sides {
 const keyOfPair = (pair: Pair) => `${pair.groupName}\n${pair.dataId}`;
 
 function Pairs({ here, there }: Sides) {
-  const pairs = useData((signal) => loadPairs(here, there, signal), [here, there]);
+  const hasValues = may("v", "value", here) && may("v", "value", there);
+  const pairs = useData(
+    async (signal) => (await Promise.all([loadPairs(here, there, signal), hasValues ? loadValuePairs(here, there, signal) : []])).flat(),
+    [hasValues],
+  );
   const [state, name] = [queryValue("show", "changes"), queryValue("name")];
   const selection = useSelection<Pair>();
   const shown = pairs.data?.filter(
@@ -92,6 +98,7 @@ function Pairs({ here, there }: Sides) {
           ]}
         />
       </Filters>
+      {!hasValues && <p class="notice">{t("valuesHidden")}</p>}
       <CopyBar here={here} there={there} selection={selection} onEnd={pairs.reload} />
       <Table
         label={t("title")}
@@ -108,7 +115,7 @@ function Pairs({ here, there }: Sides) {
           </Empty>
         }
       />
-      {opened && <PairDialog here={here} there={there} pair={opened} />}
+      {opened && (opened.values ? <ValueDialog here={here} there={there} pair={opened} /> : <PairDialog here={here} there={there} pair={opened} />)}
     </>
   );
 }
@@ -119,18 +126,30 @@ function StateTag({ pair, here, there }: Sides & { pair: Pair }) {
     there: [t("onlyIn", { name: there }), ""],
     different: [t("different"), "warn"],
     equal: [t("equal"), ""],
+    secret: [t("secret"), ""],
   }[pair.state];
   return <span class={`tag ${kind}`}>{text}</span>;
 }
 
 function columnsOf(here: string, there: string): Column<Pair>[] {
   return [
-    { name: "name", title: t("name"), width: "minmax(130px, 2fr)", cell: (pair) => pair.dataId, isSortable: true },
+    {
+      name: "name",
+      title: t("name"),
+      width: "minmax(130px, 2fr)",
+      cell: (pair) => (
+        <span class="config-name">
+          <span>{pair.dataId}</span>
+          {pair.values && <span class="tag">{t("value")}</span>}
+        </span>
+      ),
+      isSortable: true,
+    },
     { name: "group", title: t("group"), width: "minmax(90px, 1fr)", cell: (pair) => pair.groupName, isOptional: true },
     {
       name: "state",
       title: t("state"),
-      width: "minmax(120px, 1fr)",
+      width: "minmax(140px, 1fr)",
       cell: (pair) => <StateTag pair={pair} here={here} there={there} />,
       isSortable: true,
     },
@@ -149,6 +168,21 @@ function PairDialog({ here, there, pair }: Sides & { pair: Pair }) {
       <Show of={both}>
         {([own, other]) => <Comparison labels={[there, here]} before={other ?? null} after={own ?? null} />}
       </Show>
+    </Dialog>
+  );
+}
+
+function ValueDialog({ here, there, pair: { dataId, values, state } }: Sides & { pair: Pair }) {
+  const sides = [values?.there, values?.here];
+  const [before, after] = sides;
+  const labels = [before ? there : t("absentIn", { name: there }), after ? here : t("absentIn", { name: here })] as const;
+  return (
+    <Dialog title={dataId} isWide onClose={() => setQuery({ open: undefined })}>
+      {state === "secret" || sides.some((each) => each?.isSecret) ? (
+        <p>{t("secretText")}</p>
+      ) : (
+        <Difference labels={labels} before={before?.value ?? ""} after={after?.value ?? ""} type="text" />
+      )}
     </Dialog>
   );
 }
@@ -177,16 +211,17 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
   const copied = selected.filter((pair) => pair.here && pair.state !== "equal");
   if (!selected.length) return null;
   const flattened = copied.filter((pair) => pair.isTemplate.there && !pair.isTemplate.here);
-  const review = async () =>
-    setReleases(await findGrayReleases(copied.map(({ groupName, dataId }) => ({ namespaceId: there, groupName, dataId }))));
-  const copy = async () => {
+  const targets = copied.map(({ groupName, dataId }) => ({ namespaceId: there, groupName, dataId }));
+  const review = async () => setReleases(await findGrayReleases(targets));
+  const copy = async ({ terms, plan }: Publishing) => {
     const publish = [];
     for (const pair of copied) publish.push(await loadCopy({ here, there }, pair));
-    await api.postJson("/nacos/v3/console/cs/apply", { publish }, { changeMessage: t("copyMessage", { here }) });
+    if (plan) return startRollout({ publish }, plan, terms);
+    await api.postJson("/nacos/v3/console/cs/apply", { publish }, terms);
     toast(t("copied", { count: copied.length }));
     selection.value = new Map();
     setReleases(undefined);
-    onEnd();
+    return onEnd();
   };
   return (
     <div class="selection-bar" role="status">
@@ -199,11 +234,15 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
         {t("clear")}
       </button>
       {releases && (
-        <Dialog
+        <PublishDialog
           title={t("copyTitle", { count: copied.length, here, there })}
-          namespace={there}
+          places={targets}
+          action={t("copy")}
+          message={t("copyMessage", { here })}
+          hasSteps
+          isDangerous={flattened.length > 0}
+          onPublish={copy}
           onClose={() => setReleases(undefined)}
-          actions={<ActionButton text={t("copy")} kind={flattened.length ? "danger" : "primary"} onClick={copy} />}
         >
           <GrayNotice of={releases} />
           {flattened.length > 0 && (
@@ -211,6 +250,7 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
               {t("flattens", { count: flattened.length, names: flattened.map((pair) => pair.dataId).join(", ") })}
             </p>
           )}
+          {selected.some((pair) => pair.values) && <p class="notice">{t("valuesNotCopied")}</p>}
           <p class="muted">{t("copyText")}</p>
           {copied.some((pair) => pair.isTemplate.here) && <p class="muted">{t("templatesText", { name: there })}</p>}
           <ul class="copied">
@@ -221,7 +261,7 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
               </li>
             ))}
           </ul>
-        </Dialog>
+        </PublishDialog>
       )}
     </div>
   );

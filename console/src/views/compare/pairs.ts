@@ -1,9 +1,10 @@
-/** Configurations of two namespaces, side by side. */
+/** Configurations and values of two namespaces, side by side. */
 
 import { api, type Data } from "../../api/client";
+import { hasMask, loadValues, pathOf, type Value } from "../values/values";
 
 type Summary = Data<"/nacos/v3/console/cs/config/search">["pageItems"][number];
-export type State = "here" | "there" | "different" | "equal";
+export type State = "here" | "there" | "different" | "equal" | "secret";
 
 export interface Pair {
   groupName: string;
@@ -14,9 +15,12 @@ export interface Pair {
   /** Whether it is a template in each namespace. */
   isTemplate: { here: boolean; there: boolean };
   state: State;
+  /** Only for a value, which has neither a group nor an MD5. */
+  values?: { here: Value | undefined; there: Value | undefined };
 }
 
 const PAGE_SIZE = 1000;
+const NO_PAIR: Pair = { groupName: "", dataId: "", here: "", there: "", isTemplate: { here: false, there: false }, state: "equal" };
 
 async function loadAll(namespaceId: string, signal: AbortSignal): Promise<Summary[]> {
   const found: Summary[] = [];
@@ -33,6 +37,26 @@ function stateOf({ here, there, isTemplate }: Pair): State {
   return here === there && isTemplate.here === isTemplate.there ? "equal" : "different";
 }
 
+function stateOfValue(here: Value | undefined, there: Value | undefined): State {
+  if (!here || !there) return here ? "here" : "there";
+  if (here.value === null || there.value === null || hasMask(here.value + there.value)) return "secret";
+  return here.value === there.value ? "equal" : "different";
+}
+
+/** Return the values of both namespaces, secrets last. */
+export async function loadValuePairs(here: string, there: string, signal: AbortSignal): Promise<Pair[]> {
+  const load = async (id: string, other: string) => {
+    const known = (await loadValues(id, signal)).filter((each) => each.namespaceId !== other);
+    return new Map(known.map((each) => [pathOf(each, id), each]));
+  };
+  const [own, others] = await Promise.all([load(here, there), load(there, here)]);
+  const pairs = [...new Set([...own.keys(), ...others.keys()])].sort().map((dataId): Pair => {
+    const values = { here: own.get(dataId), there: others.get(dataId) };
+    return { ...NO_PAIR, dataId, values, state: stateOfValue(values.here, values.there) };
+  });
+  return pairs.sort((a, b) => Number(a.state === "secret") - Number(b.state === "secret"));
+}
+
 /** Return all configurations of both namespaces in the order of group and name. */
 export async function loadPairs(here: string, there: string, signal: AbortSignal): Promise<Pair[]> {
   const [own, others] = await Promise.all([loadAll(here, signal), loadAll(there, signal)]);
@@ -40,7 +64,7 @@ export async function loadPairs(here: string, there: string, signal: AbortSignal
   for (const [name, configs] of [["here", own], ["there", others]] as const) {
     for (const { groupName, dataId, md5, isTemplate } of configs) {
       const key = `${groupName}\n${dataId}`;
-      const pair = pairs.get(key) ?? { groupName, dataId, here: "", there: "", isTemplate: { here: false, there: false }, state: "equal" };
+      const pair = pairs.get(key) ?? { ...NO_PAIR, groupName, dataId };
       pairs.set(key, { ...pair, [name]: md5, isTemplate: { ...pair.isTemplate, [name]: isTemplate } });
     }
   }

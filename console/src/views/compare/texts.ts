@@ -1,6 +1,7 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
+  absentIn: ["Not in {name}", "{name} 中不存在"],
   all: ["All", "全部"],
   allEqual: ["Both namespaces have the same contents", "两个命名空间的配置内容相同"],
   changedMeanwhile: [
@@ -34,19 +35,24 @@ export const t = textsOf({
   isNew: ["New", "新建"],
   name: ["Name", "名称"],
   nameWith: ["{name} with", "{name} 与"],
-  none: ["No configuration matches these filters", "没有符合筛选条件的配置"],
-  notCompared: [
-    "Attributes, gray releases and the values in templates are not compared.",
-    "不比较属性、灰度发布和模板中变量的值。",
-  ],
+  none: ["Nothing matches these filters", "没有符合筛选条件的内容"],
+  notCompared: ["Attributes and gray releases are not compared.", "不比较属性和灰度发布。"],
   onlyIn: ["Only in {name}", "仅在 {name}"],
-  onlyReadable: ["Only configurations that you may read are compared.", "仅比较您有权读取的配置。"],
+  onlyReadable: ["Only configurations and values that you may read are compared.", "仅比较您有权读取的配置和变量。"],
   other: ["Other namespace", "另一个命名空间"],
   replaces: ["Replaces the current one", "替换现有配置"],
+  secret: ["Secret, not compared", "敏感值，未比较"],
+  secretText: [
+    "Compare shows only whether a secret exists, never its text or whether two are equal.",
+    "比较仅显示敏感值是否存在，不显示其内容，也不判断是否相同。",
+  ],
   selected: ["{count} selected", "已选择 {count} 项"],
   show: ["Show", "显示"],
   state: ["State", "状态"],
   swap: ["Swap", "交换"],
   templatesText: ["Templates stay templates, and get the values of {name}.", "模板仍是模板，将填入 {name} 中的变量。"],
   title: ["Compare", "比较"],
+  value: ["Value", "变量"],
+  valuesHidden: ["Values are not compared, because you may not see those of both namespaces.", "您无权查看两个命名空间的变量，因此未比较变量。"],
+  valuesNotCopied: ["Values are not copied: each namespace keeps its own.", "不会复制变量：各命名空间保留自己的变量。"],
 });

@@ -3,7 +3,7 @@
 import { useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
 import { api } from "../../api/client";
-import { changedAttributes, type ConfigKey, type ConfigVersion, isSameVersion, isTemplate, keyText } from "../../api/configs";
+import { changedAttributes, type ConfigKey, type ConfigVersion, DEFAULT_GROUP, isSameVersion, isTemplate, keyText, type Terms } from "../../api/configs";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
 import { Show, useData } from "../../components/data";
@@ -13,18 +13,18 @@ import { useShortcut } from "../../components/shortcuts";
 import { Time } from "../../components/time";
 import { useUnsaved } from "../../components/unsaved";
 import { may } from "../../session";
+import { Trouble } from "../changes/trouble";
+import { findGrayReleases, type GrayReleases } from "../gray/notice";
 import { TemplateEditor } from "../values/template_editor";
 import { languageOf } from "./comparison";
 import { Encryption } from "./notices";
 import { loadPublished, UNPUBLISHED } from "./published";
-import { confirmRemoval } from "./removal";
+import { Removal } from "./removal";
 import { type Editing, loadSituation, Review, type Situation } from "./review";
 import { Schema } from "./schema";
 import { Hidden, mayReveal } from "./secrets";
 import { t } from "./texts";
 import { TYPES } from "./types";
-
-const DEFAULT_GROUP = "DEFAULT_GROUP";
 
 export default function ConfigPage() {
   const key = { namespaceId: namespace(), groupName: queryValue("group", DEFAULT_GROUP), dataId: queryValue("name") };
@@ -42,6 +42,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
   const [reviewed, setReviewed] = useState<Editing & Situation & { round: number }>();
   const [round, setRound] = useState(0);
   const [message, setMessage] = useState("");
+  const [ending, setEnding] = useState<GrayReleases>();
   const isNew = !opened.dataId;
   const mayWrite = may("w", "config");
   const mayEdit = mayWrite && (!base.isHidden || mayReveal(base));
@@ -89,12 +90,9 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
     const { type = current.type, ...attributes } = changedAttributes(base, draft);
     endReview({ base: current, draft: { ...current, type, attributes: { ...current.attributes, ...attributes } } });
   };
-  const remove = async () => {
-    const reason = await confirmRemoval([name]);
-    if (!reason) return;
-    await api.delete("/nacos/v3/console/cs/config", { ...name, ...reason });
+  const remove = async (terms: Terms) => {
+    await api.delete("/nacos/v3/console/cs/config", { ...name, ...terms });
     allowLeaving();
-    toast(t("removed", { count: 1 }));
     open("configs");
   };
 
@@ -111,9 +109,10 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
         )}
         <span class="space" />
         {!isNew && <ConfigTabs group={name.groupName} name={name.dataId} current="config" />}
-        {mayWrite && !isNew && <ActionButton text={t("remove")} icon="trash" onClick={remove} />}
+        {mayWrite && !isNew && <ActionButton text={t("remove")} icon="trash" onClick={() => findGrayReleases([name]).then(setEnding)} />}
         {mayWrite && <ActionButton text={t("review")} kind="primary" isDisabled={!isChanged || !isComplete} onClick={review} />}
       </header>
+      {!isNew && <Trouble name={name} />}
       <details class="attributes" open={isNew}>
         <summary>{t("attributes")}</summary>
         <div class="form">
@@ -167,6 +166,7 @@ function Form({ opened, published }: { opened: ConfigKey; published: ConfigVersi
         onChange={(content) => change(() => ({ content }))}
         isReadOnly={!mayEdit || base.isHidden || Boolean(draft.encryptedDataKey)}
       />
+      {ending && <Removal keys={[name]} releases={ending} onRemove={remove} onClose={() => setEnding(undefined)} />}
       {reviewed && (
         <Review
           key={reviewed.round}

@@ -1,11 +1,11 @@
 /** The list of configurations, over one namespace or all. It shows how a list with filters is built. */
 
+import { useState } from "preact/hooks";
 import { ALL_NAMESPACES, href, namespace, privateValue, queryValue, setQuery, ticketFor } from "../../address";
 import { api, type Data } from "../../api/client";
-import { keyOf } from "../../api/configs";
+import { DEFAULT_GROUP, keyOf, keyText, type Terms } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { Empty } from "../../components/data";
-import { toast } from "../../components/dialog";
 import { EmptyNamespace } from "../../components/elsewhere";
 import { Choice, SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
@@ -14,8 +14,10 @@ import { currentOrder, useRemoteRows } from "../../components/rows";
 import { type Column, type Selection, Table, useSelection } from "../../components/table";
 import { Time } from "../../components/time";
 import { may } from "../../session";
+import { type Troubles, TroubleTags, Unknown, useTroubles } from "../changes/trouble";
+import { findGrayReleases, type GrayReleases } from "../gray/notice";
 import { exportConfigs } from "../transfer/archives";
-import { confirmRemoval } from "./removal";
+import { Removal } from "./removal";
 import { t } from "./texts";
 import { TYPES, typeName } from "./types";
 import "./configs.css";
@@ -52,6 +54,7 @@ export default function ConfigList() {
     },
     [where, filters, order],
   );
+  const troubles = useTroubles(where);
   const selection = useSelection<Config>();
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
 
@@ -91,12 +94,13 @@ export default function ConfigList() {
           ]}
         />
       </Filters>
+      {!rows.error && <Unknown error={troubles.error} isPartial={Boolean(troubles.data?.isPartial)} />}
       <SelectionBar selection={selection} onRemoved={() => rows.reload?.()} />
       <Table
         label={t("title")}
-        columns={columnsOf(where === ALL_NAMESPACES)}
+        columns={columnsOf(where === ALL_NAMESPACES, troubles.data)}
         rows={rows}
-        rowKey={(row) => `${row.namespaceId}\n${row.groupName}\n${row.dataId}`}
+        rowKey={keyText}
         rowName={(row) => row.dataId}
         rowHref={configHref}
         selection={selection}
@@ -120,17 +124,22 @@ function configHref(config: Config): string {
   return href("config", { namespace: config.namespaceId, group: config.groupName, name: config.dataId });
 }
 
-function columnsOf(hasNamespace: boolean): Column<Config>[] {
+function columnsOf(hasNamespace: boolean, troubles: Troubles | undefined): Column<Config>[] {
+  const hasTrouble = troubles !== undefined && troubles.counts.size + troubles.changes.size > 0;
+  // The state shows the gray release of a rollout.
+  const countRollouts = (row: Config) => troubles?.changes.get(keyText(row))?.filter((each) => each.rolloutId).length ?? 0;
+  const state = (row: Config) => troubles && <TroubleTags name={row} of={troubles} />;
   return [
     {
       name: "name",
       title: t("name"),
-      width: "minmax(150px, 3fr)",
+      width: "minmax(130px, 5fr)",
       cell: (row) => (
         <span class="config-name">
           <span>{row.dataId}</span>
-          {row.isTemplate && <span class="tag">{t("template")}</span>}
-          {row.grayCount > 0 && (
+          {row.groupName !== DEFAULT_GROUP && <span class="muted own-group">{row.groupName}</span>}
+          {row.isTemplate && <span class="tag template">{t("template")}</span>}
+          {row.grayCount > countRollouts(row) && (
             <span class="tag warn" title={t("grayTitle", { count: row.grayCount })}>
               {t("gray")}
             </span>
@@ -139,14 +148,15 @@ function columnsOf(hasNamespace: boolean): Column<Config>[] {
       ),
       isSortable: true,
     },
+    ...(hasTrouble ? [{ name: "state", title: t("state"), width: "minmax(124px, 3fr)", cell: state }] : []),
     {
       name: "description",
       title: t("description"),
-      width: "minmax(80px, 2fr)",
+      width: hasTrouble ? "minmax(80px, 1fr)" : "minmax(80px, 3fr)",
       cell: (row) => <span class="muted">{row.desc}</span>,
       isOptional: true,
     },
-    { name: "group", title: t("group"), width: "minmax(90px, 1.7fr)", cell: (row) => row.groupName, isSortable: true },
+    { name: "group", title: t("group"), width: "minmax(128px, 2fr)", cell: (row) => row.groupName, isSortable: true, isOptional: true },
     ...(hasNamespace
       ? [{ name: "namespace", title: t("namespace"), width: "minmax(84px, 1fr)", cell: (row: Config) => row.namespaceId }]
       : []),
@@ -164,7 +174,7 @@ function columnsOf(hasNamespace: boolean): Column<Config>[] {
       width: "104px",
       cell: (row) => <Time ms={row.modifyTime} />,
       isSortable: true,
-      isOptional: hasNamespace,
+      isOptional: hasNamespace || hasTrouble,
     },
     {
       name: "user",
@@ -178,20 +188,19 @@ function columnsOf(hasNamespace: boolean): Column<Config>[] {
 }
 
 function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; onRemoved: () => void }) {
+  const [ending, setEnding] = useState<GrayReleases>();
   const count = selection.value.size;
   if (!count) return null;
   const ids = [...selection.value.values()].map((each) => each.id);
   const clear = () => (selection.value = new Map());
-  const remove = async () => {
-    const keys = [...selection.value.values()].map(keyOf);
-    const reason = await confirmRemoval(keys);
-    if (!reason) return;
+  const keys = [...selection.value.values()].map(keyOf);
+  const remove = async (terms: Terms) => {
     try {
-      await api.delete("/nacos/v3/console/cs/config/batchDelete", { ids: ids.join(), ...reason });
+      await api.delete("/nacos/v3/console/cs/config/batchDelete", { ids: ids.join(), ...terms });
     } finally {
       onRemoved(); // a failure may have come after the first removals
     }
-    toast(t("removed", { count }));
+    setEnding(undefined);
     clear();
   };
   return (
@@ -201,10 +210,11 @@ function SelectionBar({ selection, onRemoved }: { selection: Selection<Config>; 
       {may("r", "config") && (
         <ActionButton text={t("export")} icon="download" onClick={() => exportConfigs({ ids: ids.join() })} />
       )}
-      {may("w", "config") && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={remove} />}
+      {may("w", "config") && <ActionButton text={t("remove")} icon="trash" kind="danger" onClick={() => findGrayReleases(keys).then(setEnding)} />}
       <button type="button" onClick={clear}>
         {t("clear")}
       </button>
+      {ending && <Removal keys={keys} releases={ending} onRemove={remove} onClose={() => setEnding(undefined)} />}
     </div>
   );
 }

@@ -1,6 +1,5 @@
 /** Warnings about a content, for all views that edit or publish one. */
 
-import { ActionButton } from "../../components/buttons";
 import { findProblems, lineAt } from "../../components/checks";
 import { hasReferences } from "../../components/references";
 import { t } from "./texts";
@@ -37,30 +36,6 @@ export function SyntaxNotice({ error }: { error: string | undefined }) {
     <p class="notice" role="alert">
       {error}
     </p>
-  );
-}
-
-interface PublishProps {
-  /** The dialog shows a warning. */
-  isRisky: boolean;
-  isDisabled?: boolean;
-  onClick: () => unknown;
-  onCancel: () => void;
-  /** Texts instead of "Publish" and "Publish anyway". */
-  texts?: readonly [usual: string, risky: string];
-}
-
-/** The button of a review. After a warning it has another text and colour, and Cancel has the focus. */
-export function PublishButton({ isRisky, onCancel, texts = [t("publish"), t("publishAnyway")], ...rest }: PublishProps) {
-  return (
-    <>
-      {isRisky && (
-        <button type="button" onClick={onCancel}>
-          {t("cancel")}
-        </button>
-      )}
-      <ActionButton key={isRisky} text={texts[isRisky ? 1 : 0]} kind={isRisky ? "danger" : "primary"} {...rest} />
-    </>
   );
 }
 

@@ -8,15 +8,15 @@ import {
   isChangedByOthers,
   isSameVersion,
   isTemplate,
+  type Publishing,
   publishContent,
 } from "../../api/configs";
-import { Dialog } from "../../components/dialog";
 import { findGrayReleases, GrayNotice, type GrayReleases, hasNewRelease } from "../gray/notice";
+import { PublishDialog } from "../publish/dialog";
 import { Changes } from "./changes";
 import { Comparison, languageOf } from "./comparison";
 import { type Change, merge, type Side } from "./merge";
-import { MessageField } from "./message";
-import { findPastedMask, findSyntaxError, findUnfilled, PublishButton, SyntaxNotice } from "./notices";
+import { findPastedMask, findSyntaxError, findUnfilled, SyntaxNotice } from "./notices";
 import { findPublished } from "./published";
 import { t } from "./texts";
 
@@ -85,14 +85,15 @@ export function Review(props: ReviewProps) {
   /** A merge becomes the draft only when it is complete, so that closing the dialog loses nothing. */
   const editing = (): Editing =>
     obstacle || !isDecided ? { base, draft } : { base: merged && current ? current : base, draft: version };
-  const publish = async () => {
+  const publish = async (how: Publishing) => {
     // The md5 protects only the content, so the attributes and the gray releases are compared here.
     const now = await loadSituation(name, current);
     if (!isSameVersion(now.current, current) || hasNewRelease(releases, now.releases)) return onOutdated(editing(), now);
     try {
       // While secrets are hidden, only attributes have changed.
       const plain = base.isHidden ? await findPublished(name, "plain") : null;
-      await publishContent(name, plain ?? version, current?.md5 ?? "", { ...changedAttributes(current, version), changeMessage: message });
+      const rollout = await publishContent(name, plain ?? version, current, changedAttributes(current, version), how);
+      if (rollout) return rollout;
     } catch (error) {
       if (!isChangedByOthers(error)) throw error;
       return onOutdated(editing(), await loadSituation(name, current));
@@ -109,22 +110,17 @@ export function Review(props: ReviewProps) {
     obstacle ??
     (isRemoved ? t("removedMeanwhile") : merged && t(conflicts.length ? "conflict" : "merged", { author }));
   return (
-    <Dialog
+    <PublishDialog
       title={name.dataId}
-      namespace={name.namespaceId}
+      places={[name]}
       isWide
+      hasSteps={current?.content !== version.content || isTemplate(current) !== isTemplate(version)}
+      isRisky={isDecided && (Boolean(warning) || isRemoved)}
+      isDisabled={Boolean(obstacle ?? pastedMask) || !isDecided || isSameVersion(current, version)}
+      message={message}
+      onMessage={onMessage}
+      onPublish={publish}
       onClose={() => onClose(editing())}
-      actions={
-        <>
-          <MessageField value={message} onInput={onMessage} />
-          <PublishButton
-            isRisky={isDecided && (Boolean(warning) || isRemoved)}
-            isDisabled={Boolean(obstacle ?? pastedMask) || !isDecided || isSameVersion(current, version)}
-            onClick={publish}
-            onCancel={() => onClose(editing())}
-          />
-        </>
-      }
     >
       {(notice || isRepeated) && (
         <p class="notice" role="alert">
@@ -149,6 +145,6 @@ export function Review(props: ReviewProps) {
           )}
         </>
       )}
-    </Dialog>
+    </PublishDialog>
   );
 }

@@ -1,11 +1,13 @@
+import type { ComponentChildren } from "preact";
 import type { Data } from "../../api/client";
 import { t } from "./texts";
+import "./receivers.css";
 
 const REASONS_SHOWN_COUNT = 5;
 const CLIENTS_SHOWN_COUNT = 3;
 
 /** Say why clients have rejected a current version. This includes those that have failed at their start. */
-export function Rejections({ delivery }: { delivery: Data<"/nacos/v3/console/cs/config/delivery"> }) {
+export function Rejections({ delivery, children }: { delivery: Data<"/nacos/v3/console/cs/config/delivery">; children?: ComponentChildren }) {
   const rejections = [
     ...delivery.clients.filter((each) => each.state === "rejected").map((each) => ({ ...each, note: "" })),
     ...delivery.otherRejections.map((each) => ({ ...each, note: `(${t("notListening")})` })),
@@ -30,6 +32,7 @@ export function Rejections({ delivery }: { delivery: Data<"/nacos/v3/console/cs/
           ))}
           {clients.size > REASONS_SHOWN_COUNT && <li>…</li>}
         </ul>
+        {children}
       </div>
     </div>
   );

@@ -2,15 +2,16 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { api } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, currentVersion, isTemplate } from "../../api/configs";
+import { type ConfigKey, type ConfigVersion, currentVersion, isTemplate, type Publishing } from "../../api/configs";
 import { useData } from "../../components/data";
-import { Dialog, toast } from "../../components/dialog";
+import { toast } from "../../components/dialog";
 import { Difference } from "../../components/editor";
 import { SelectField, TextField } from "../../components/fields";
 import { useUnsaved } from "../../components/unsaved";
-import { Encryption, findPastedMask, findSyntaxError, findUnfilled, PublishButton, SyntaxNotice } from "../configs/notices";
+import { Encryption, findPastedMask, findSyntaxError, findUnfilled, SyntaxNotice } from "../configs/notices";
 import { Hidden, HiddenDifference, mayReveal } from "../configs/secrets";
 import { SilentMembers } from "../delivery/silent";
+import { PublishDialog } from "../publish/dialog";
 import { TemplateEditor } from "../values/template_editor";
 import { describe, fixedName, type GrayVersion, type Kind, loadReleases, parameterOf, type Rule, ruleOf } from "./rules";
 import { t } from "./texts";
@@ -79,10 +80,10 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
     if (!version || version.isHidden || version.md5 !== start?.md5) throw new Error(t("contentChanged"));
     return { content: version.content, encryptedDataKey: version.encryptedDataKey };
   };
-  const publish = async () => {
+  const publish = async ({ terms }: Publishing) => {
     const custom = hasName ? { grayName, ...(release && { grayPriority: release.release.priority }) } : {};
     const condition = release ? { casMd5: release.release.md5 } : {};
-    const form = { ...name, ...(await loadContent()), type, values: String(hasValues), ...parameterOf(rule), ...custom, ...condition };
+    const form = { ...name, ...(await loadContent()), type, values: String(hasValues), ...parameterOf(rule), ...custom, ...condition, ...terms };
     const { grayRuleExp, grayVersion } = parameterOf(rule);
     if (grayRuleExp && grayVersion) {
       await api.post("/nacos/v3/console/cs/config/gray", { ...form, grayName, grayRuleExp, grayVersion });
@@ -139,19 +140,14 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
         </button>
       </div>
       {isReviewing && (
-        <Dialog
+        <PublishDialog
           title={`${name.dataId}: ${describe(rule)}`}
-          namespace={name.namespaceId}
+          places={[name]}
           isWide
+          isRisky={isReplacing || Boolean(warning)}
+          isDisabled={Boolean(pastedMask)}
+          onPublish={publish}
           onClose={() => setIsReviewing(false)}
-          actions={
-            <PublishButton
-              isRisky={isReplacing || Boolean(warning)}
-              isDisabled={Boolean(pastedMask)}
-              onClick={publish}
-              onCancel={() => setIsReviewing(false)}
-            />
-          }
         >
           {isReplacing && (
             <p class="notice" role="alert">
@@ -164,7 +160,7 @@ export function ReleaseForm({ name, names, onEnd, ...given }: FormProps) {
           ) : (
             <Difference labels={[t("formal"), grayName]} before={compared?.content ?? ""} after={content} type={shownType} />
           )}
-        </Dialog>
+        </PublishDialog>
       )}
     </>
   );

@@ -7,7 +7,7 @@ import { Empty, useData } from "../../components/data";
 import { useLocalRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";
-import { describe, type Release, ruleOf } from "./rules";
+import { describeRelease, type Release } from "./rules";
 import { t } from "./texts";
 
 export default function GrayReleases() {
@@ -66,7 +66,7 @@ function columnsOf(hasNamespace: boolean): Column<Release>[] {
         ]
       : []),
     { name: "release", title: t("release"), width: "minmax(80px, 1fr)", cell: (row) => row.grayName, isSortable: true },
-    { name: "clients", title: t("clients"), width: "minmax(110px, 2fr)", cell: (row) => describe(ruleOf(row)) },
+    { name: "clients", title: t("clients"), width: "minmax(110px, 2fr)", cell: describeRelease },
     {
       name: "time",
       title: t("published"),

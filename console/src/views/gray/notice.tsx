@@ -3,7 +3,7 @@
 import { api, type Data } from "../../api/client";
 import { type ConfigKey, keyOf, keyText, namespacesOf } from "../../api/configs";
 import { toApiError } from "../../components/data";
-import { describe, loadReleases, type Release, ruleOf } from "./rules";
+import { describeRelease, loadReleases, type Release } from "./rules";
 import { t } from "./texts";
 import "./releases.css";
 
@@ -106,7 +106,7 @@ export function GrayNotice({ of, isRemoval = false }: { of: GrayReleases; isRemo
           return (
             <li key={`${keyText(release)}\n${release.grayName}`}>
               {of.isBatch && `${release.namespaceId} / ${release.groupName} / ${release.dataId}: `}
-              <strong>{t(clients?.count ? counted : uncounted, values)}</strong> ({describe(ruleOf(release))})
+              <strong>{t(clients?.count ? counted : uncounted, values)}</strong> ({describeRelease(release)})
             </li>
           );
         })}

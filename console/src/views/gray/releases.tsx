@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { href, namespace, queryValue, setQuery } from "../../address";
 import { api, type Data } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, currentVersion, isChangedByOthers } from "../../api/configs";
+import { type ConfigKey, type ConfigVersion, currentVersion, isChangedByOthers, type Terms } from "../../api/configs";
 import { ActionButton } from "../../components/buttons";
 import { ConfigTabs } from "../../components/config_tabs";
 import { Empty, Show, useData } from "../../components/data";
@@ -12,11 +12,11 @@ import { Icon } from "../../components/icons";
 import { fullTime, Time } from "../../components/time";
 import { may } from "../../session";
 import { Comparison } from "../configs/comparison";
-import { PublishButton } from "../configs/notices";
 import { SilentMembers } from "../delivery/silent";
+import { PublishDialog } from "../publish/dialog";
 import { ReleaseForm } from "./form";
 import { findGrayReleases, GrayNotice, type GrayReleases } from "./notice";
-import { describe, type GrayVersion, loadReleases, ruleOf, withFormalAttributes } from "./rules";
+import { describeRelease, type GrayVersion, isStep, loadReleases, withFormalAttributes } from "./rules";
 import { t } from "./texts";
 import "./releases.css";
 
@@ -63,7 +63,7 @@ export default function Releases() {
             loaded.reload();
           };
           if (edited) {
-            const release = releases.find((each) => each.release.grayName === edited);
+            const release = releases.find((each) => each.release.grayName === edited && !isStep(each.release));
             const names = releases.map((each) => each.release.grayName);
             return <ReleaseForm key={edited} name={key} release={release} formal={formal} names={names} onEnd={end} />;
           }
@@ -115,7 +115,7 @@ function OneRelease({ name, of, formal, clients, reload }: OneProps) {
       <div class="release-text">
         <h2>{release.grayName}</h2>
         {of.formalChange && <span class="tag warn">{t("formalChangedTag")}</span>}
-        <p>{describe(ruleOf(release))}</p>
+        <p>{describeRelease(release)}</p>
         <p class="muted">
           {clients && (
             <a href={href("receivers", { ...query, show: `gray:${release.grayName}` })}>
@@ -131,7 +131,12 @@ function OneRelease({ name, of, formal, clients, reload }: OneProps) {
         <button type="button" onClick={() => setIsComparing(true)}>
           {t("compare")}
         </button>
-        {may("w", "config") && (
+        {isStep(release) && (
+          <a class="button" href={href("changes", { name: name.dataId, show: "open" })}>
+            {t("showRollout")}
+          </a>
+        )}
+        {may("w", "config") && !isStep(release) && (
           <>
             <a class="button" href={href("releases", { ...query, edit: release.grayName })}>
               {t("change")}
@@ -171,10 +176,10 @@ function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: stri
     setShown(of && { of, formal, others, isRepeated });
     if (!of) throw new Error(t("gone", { name: grayName }));
   };
-  const promote = async ({ of, formal }: Review) => {
+  const promote = async ({ of, formal }: Review, terms: Terms) => {
     if ((await currentVersion(name, "hide"))?.md5 !== formal?.md5) return review(true);
     try {
-      await api.post("/nacos/v3/console/cs/config/gray/promote", { ...name, grayName, casMd5: of.release.md5 });
+      await api.post("/nacos/v3/console/cs/config/gray/promote", { ...name, grayName, casMd5: of.release.md5, ...terms });
     } catch (error) {
       if (!isChangedByOthers(error)) throw error;
       return review(true);
@@ -188,19 +193,14 @@ function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: stri
     <>
       <ActionButton text={t("promote")} onClick={() => review(false)} />
       {shown && (
-        <Dialog
+        <PublishDialog
           title={`${name.dataId}: ${t("promoteTitle", { name: grayName })}`}
-          namespace={name.namespaceId}
+          places={[name]}
           isWide
+          action={t("promote")}
+          isRisky={Boolean(change)}
+          onPublish={({ terms }) => promote(shown, terms)}
           onClose={() => setShown(undefined)}
-          actions={
-            <PublishButton
-              texts={[t("promote"), t("promoteAnyway")]}
-              isRisky={Boolean(change)}
-              onClick={() => promote(shown)}
-              onCancel={() => setShown(undefined)}
-            />
-          }
         >
           {shown.isRepeated && (
             <p class="notice" role="alert">
@@ -218,7 +218,7 @@ function Promotion({ name, grayName, reload }: { name: ConfigKey; grayName: stri
             before={shown.formal}
             after={withFormalAttributes(shown.of.version, shown.formal)}
           />
-        </Dialog>
+        </PublishDialog>
       )}
     </>
   );

@@ -10,6 +10,9 @@ export type GrayVersion = Data<"/nacos/v3/console/cs/config/gray/versions">[numb
 const KINDS = ["percent", "beta", "tag", "label", "tagv2", "tagv2-multi"] as const;
 export type Kind = (typeof KINDS)[number];
 
+/** The name of the releases that rollouts make. */
+export const ROLLOUT = "rollout";
+
 export interface Rule {
   kind: Kind;
   text: string;
@@ -28,6 +31,16 @@ export function withFormalAttributes(version: ConfigVersion, formal: ConfigVersi
 
 export function ruleOf(release: Release): Rule {
   return { kind: checked(oneOf(KINDS), release.kind), text: release.rule };
+}
+
+/** Return whether a rollout has made a release, which only that rollout should change. */
+export function isStep(release: Release): boolean {
+  return release.kind === "step";
+}
+
+/** Describe the clients of a release. The rule of a step starts with its percentage. */
+export function describeRelease(release: Release): string {
+  return isStep(release) ? t("stepOf", { share: Number.parseFloat(release.rule) }) : describe(ruleOf(release));
 }
 
 /** Return the parameter of requests that carries the rule. */

@@ -9,12 +9,18 @@ export interface Sides {
   after: ConfigVersion | null;
 }
 
-export async function loadChange(key: ConfigKey, id: number, secrets: Secrets, signal?: AbortSignal): Promise<Sides> {
+async function loadChange(key: ConfigKey, id: number, secrets: Secrets, signal?: AbortSignal): Promise<Sides> {
   const found = await api.get("/nacos/v3/console/cs/history/change", { ...key, nid: id, ...secretsQuery(secrets) }, signal);
   return {
     before: found.old && { ...found.old, source: { key, name: `before:${id}` } },
     after: found.new && { ...found.new, source: { key, name: `after:${id}` } },
   };
+}
+
+/** Return the version after a change; after a removal the one before it. */
+export async function versionOf(name: ConfigKey, id: number, secrets: Secrets, signal?: AbortSignal): Promise<ConfigVersion | null> {
+  const { before, after } = await loadChange(name, id, secrets, signal);
+  return after ?? before;
 }
 
 /** Return what an event has changed for its clients, with hidden secrets. */

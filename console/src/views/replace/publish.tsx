@@ -1,12 +1,11 @@
 /** Publish all replacements as one apply: all or nothing, one request for review, and one step to take them back. */
 
-import { useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { ApiError, api, type Data } from "../../api/client";
-import { type ConfigKey, type ConfigVersion, isTemplate, namespacesOf } from "../../api/configs";
-import { Dialog } from "../../components/dialog";
-import { MessageField } from "../configs/message";
-import { findSyntaxError, PublishButton, SyntaxNotice } from "../configs/notices";
+import { type ConfigKey, type ConfigVersion, isTemplate, type Publishing, startRollout } from "../../api/configs";
+import { findSyntaxError, SyntaxNotice } from "../configs/notices";
 import { GrayNotice, type GrayReleases } from "../gray/notice";
+import { PublishDialog } from "../publish/dialog";
 import { t } from "./texts";
 
 const APPLY = "/nacos/v3/console/cs/apply";
@@ -32,10 +31,9 @@ function findNewErrors(changes: Batch["changes"]): string[] {
   });
 }
 
-export function PublishDialog({ changes, releases, onClose, onApplied }: PublishProps) {
-  const [changeMessage, setMessage] = useState("");
+export function PublishBatch({ changes, releases, onClose, onApplied }: PublishProps) {
   const errors = useMemo(() => findNewErrors(changes), [changes]);
-  const apply = async () => {
+  const apply = async ({ terms, plan }: Publishing) => {
     const publish = changes.map(({ key, before, content }) => ({
       ...key,
       content,
@@ -44,25 +42,25 @@ export function PublishDialog({ changes, releases, onClose, onApplied }: Publish
       revision: before.revision,
     }));
     try {
-      onApplied(await api.postJson(APPLY, { publish }, { changeMessage }));
+      return plan ? await startRollout({ publish }, plan, terms) : onApplied(await api.postJson(APPLY, { publish }, terms));
     } catch (error) {
       if (error instanceof ApiError && error.isConflict) throw new Error(t("conflict", { reason: error.message }));
       throw error;
     }
   };
   return (
-    <Dialog
+    <PublishDialog
       title={t("publishTitle", { count: changes.length })}
-      namespace={namespacesOf(changes.map((each) => each.key))}
+      places={changes.map((each) => each.key)}
+      action={t("publish")}
+      hasSteps
+      isRisky={errors.length > 0}
+      onPublish={apply}
       onClose={onClose}
-      actions={
-        <PublishButton texts={[t("publish"), t("publishAnyway")]} isRisky={errors.length > 0} onClick={apply} onCancel={onClose} />
-      }
     >
       <p>{t("publishText")}</p>
       <GrayNotice of={releases} />
       <SyntaxNotice error={errors[0] && t("becomeInvalid", { count: errors.length, first: errors[0] })} />
-      <MessageField value={changeMessage} onInput={setMessage} />
-    </Dialog>
+    </PublishDialog>
   );
 }

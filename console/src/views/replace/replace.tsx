@@ -11,7 +11,7 @@ import { may } from "../../session";
 import { Hidden } from "../configs/secrets";
 import { findGrayReleases } from "../gray/notice";
 import { findMatches, type Match, type Mode, patternOf, replaceMatches } from "./matches";
-import { type Applied, type Batch, PublishDialog } from "./publish";
+import { type Applied, type Batch, PublishBatch } from "./publish";
 import { t } from "./texts";
 import "./replace.css";
 
@@ -143,7 +143,7 @@ export default function Replace() {
         <div class="selection-bar" role="status">
           {t("published", { count: applied.changedCount })}
           <span class="space" />
-          <a class="button" href={href("change", { id: `apply-${applied.id}` })}>
+          <a class="button" href={href("change", { id: applied.changeId })}>
             {t("showApply")}
           </a>
         </div>
@@ -181,7 +181,7 @@ export default function Replace() {
           </div>
         </>
       )}
-      {batch && <PublishDialog {...batch} onClose={() => setBatch(undefined)} onApplied={showApplied} />}
+      {batch && <PublishBatch {...batch} onClose={() => setBatch(undefined)} onApplied={showApplied} />}
     </div>
   );
 }

@@ -30,12 +30,8 @@ export const t = textsOf({
   patternHelp: ["$1 is the first group, $& the whole match", "$1 表示第一个分组，$& 表示整个匹配"],
   preview: ["Preview", "预览"],
   publish: ["Publish changes", "发布更改"],
-  publishAnyway: ["Publish anyway", "仍然发布"],
   published: ["Configurations changed: {count}", "已更改的配置：{count}"],
-  publishText: [
-    "All configurations change together, or none does. Clients get the new versions at once.",
-    "所有配置要么同时更改，要么都不更改。客户端将立即获得新版本。",
-  ],
+  publishText: ["All configurations change together, or none does.", "所有配置要么同时更改，要么都不更改。"],
   publishTitle: ["Change {count} {configuration|configurations}?", "更改 {count} 个配置？"],
   replacement: ["Replace with", "替换为"],
   showApply: ["Show or take back", "查看或撤销"],

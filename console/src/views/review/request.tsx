@@ -13,9 +13,9 @@ import { isAdministrator, may, session } from "../../session";
 import { kindName } from "../ai/resources";
 import { withAction } from "../audit/names";
 import { HiddenNotice } from "../gray/notice";
+import { TimeField } from "../publish/time_field";
 import "./review.css";
 import { t } from "./texts";
-import { TimeField } from "./time_field";
 
 const PATH = "/nacos/v3/console/review/request";
 
@@ -99,12 +99,12 @@ function Summary({ shown: { request, changes, notes, whyNotReviewer }, reload }:
     <>
       <header>
         <h1>
-          <a href={href("changes")}>{t("title")}</a> / {t("request")} {id}
+          <a href={href("changes")}>{t("title")}</a> / {request.changeId}
         </h1>
         <State request={request} />
         <span class="space" />
         {state === "applied" && (
-          <a class="button" href={href("change", { id: `request-${id}` })}>
+          <a class="button" href={href("change", { id: request.changeId })}>
             {t("toChange")}
           </a>
         )}
@@ -155,7 +155,7 @@ function StepDialog({ step, request, onClose }: { step: Step; request: Request; 
   const effect = scheduledTime > Date.now() ? t("approveLater", { time: fullTime(scheduledTime) }) : t("approveNow");
   return (
     <Dialog
-      title={`${t(step)} #${id}`}
+      title={`${t(step)} ${request.changeId}`}
       namespace={request.namespaces}
       onClose={onClose}
       actions={<ActionButton text={t(step)} kind="primary" isDisabled={Number.isNaN(atMs)} onClick={finish} />}
@@ -163,7 +163,8 @@ function StepDialog({ step, request, onClose }: { step: Step; request: Request; 
       {step === "approve" && <p>{effect}</p>}
       {step === "approve" && <LatestReleases id={id} />}
       {step === "schedule" && request.state === "scheduled" && <p>{t("scheduleText")}</p>}
-      {step === "schedule" ? <TimeField onInput={setAtMs} /> : <TextField label={t("comment")} value={comment} onInput={setComment} />}
+      {step === "schedule" && <TimeField help={t("timeHelp")} onInput={setAtMs} />}
+      {step !== "schedule" && <TextField label={t("comment")} value={comment} onInput={setComment} />}
     </Dialog>
   );
 }

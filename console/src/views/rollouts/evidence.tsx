@@ -1,37 +1,76 @@
-/** What the state of a rollout rests on, as rows of a description list. */
+/** What the state of a rollout rests on: one row for each signal. */
 
-import { Fragment } from "preact";
+import type { ComponentChildren } from "preact";
 import type { Data } from "../../api/client";
+import { formatDuration } from "../../components/time";
 import { WithCode } from "../../components/with_code";
 import { translateReason } from "./reasons";
 import { t } from "./texts";
 
+export type Rollout = Data<"/nacos/v3/console/cs/rollout/list">[number];
+
 const TONES = { "good": "good", "bad": "bad", "unknown": "warn" };
 const LABELS = { health: "health", prometheus: "prometheus", url: "url" } as const;
+const TROUBLES = ["goneCount", "interruptedCount", "unhealthyCount", "rejectedCount", "failingCount", "behindCount"] as const;
 
-export function Evidence({ of }: { of: Data<"/nacos/v3/console/cs/rollout/list">[number]["evidence"] }) {
+type Row = [name: string, result: ComponentChildren];
+
+export function Evidence({ rollout: { selected, others, evidence } }: { rollout: Rollout }) {
+  const { clientsCount, instancesCount, appliedCount, rejectedCount, unheardCount, allowedCount, checks } = evidence;
+  const warning = (text: string) => <span class="tag warn">{text}</span>;
+  const watched = [
+    clientsCount && t("clientsCount", { count: clientsCount }),
+    instancesCount && t("instancesCount", { count: instancesCount }),
+    formatDuration(evidence.seconds),
+  ];
+  const rows: Row[] = [
+    [t("selected"), selected.count > 0 && <Addresses group={selected} />],
+    [t("others"), others.count > 0 && <Addresses group={others} />],
+    [t("watched"), selected.count ? watched.filter(Boolean).join(" · ") : warning(t("noClient"))],
+    [t("reports"), appliedCount || rejectedCount ? t("reported", { appliedCount, rejectedCount }) : t("none")],
+    [t("rejection"), evidence.rejection],
+    ...checks.map(({ kind, target, state, reason }): Row => [
+      t(LABELS[kind]),
+      <>
+        <code>{target}</code>
+        <span class={`tag ${TONES[state]}`}>{t(state)}</span>
+        <span class="muted">
+          <WithCode text={translateReason(reason)} />
+        </span>
+      </>,
+    ]),
+    [t("checks"), !checks.length && t("none")],
+    [t("unheard"), unheardCount > 0 && warning(t("addressesCount", { count: unheardCount }))],
+    [t("allowed"), allowedCount > 0 && warning(t("stepsCount", { count: allowedCount }))],
+  ];
+  return (
+    <table class="evidence">
+      <caption>{t("evidence")}</caption>
+      <tbody>
+        {rows.filter(([, result]) => result).map(([name, result]) => (
+          <tr key={name}>
+            <th scope="row">{name}</th>
+            <td>
+              <div class="rollout-line">{result}</div>
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function Addresses({ group }: { group: Rollout["selected"] }) {
+  const troubles = TROUBLES.filter((each) => group[each]);
+  const count = troubles.reduce((rest, each) => rest - group[each], group.count);
   return (
     <>
-      {of.rejection && (
-        <>
-          <dt>{t("rejection")}</dt>
-          <dd>{of.rejection}</dd>
-        </>
-      )}
-      {of.checks.map(({ kind, target, state, reason }) => (
-        <Fragment key={kind}>
-          <dt>{t(LABELS[kind])}</dt>
-          <dd class="rollout-line">
-            <code>{target}</code>
-            <span class={`tag ${TONES[state]}`}>{t(state)}</span>
-            <span class="muted">
-              <WithCode text={translateReason(reason)} />
-            </span>
-          </dd>
-        </Fragment>
+      {t("well", { count, all: group.count })}
+      {troubles.map((each) => (
+        <span key={each} class={each === "behindCount" ? "tag warn" : "tag bad"}>
+          {t(each, { count: group[each] })}
+        </span>
       ))}
-      <dt>{t("evidence")}</dt>
-      <dd>{translateReason(of.summary)}</dd>
     </>
   );
 }

@@ -1,4 +1,4 @@
-/** The phrases of which a node builds the reasons and the evidence of rollouts. It stores them in English. */
+/** The phrases of which a node builds the reasons of rollouts. It stores them in English. */
 
 import { language } from "../../texts";
 
@@ -75,24 +75,11 @@ const PHRASES: readonly (readonly [RegExp, string])[] = [
   [/the result is empty/g, "结果为空"],
   [/the result is neither 0 nor 1: compare with `bool`/g, "结果既不是 0 也不是 1，请使用 `bool` 进行比较"],
   [/the result is 0/g, "结果为 0"],
-  [/watched no client/g, "未观察任何客户端"],
-  [/watched (\d+) clients? at (\d+) address(?:es)? for (\d+) s/g, "已观察 $2 个地址上的 $1 个客户端，共 $3 秒"],
-  [/watched (\d+) address(?:es)? for (\d+) s/g, "已观察 $1 个地址，共 $2 秒"],
-  [/connections, (\d+) registered instances?/g, "连接状态、$1 个已注册实例"],
-  [/connections/g, "连接状态"],
-  [/no client reported whether it applied the version/g, "没有客户端报告是否已应用该版本"],
-  [/addresses that reported: (\d+) applied, (\d+) rejected/g, "$1 个地址报告已应用，$2 个报告已拒绝"],
-  [/no outside check/g, "没有外部检查"],
-  [/: passed on (\d+) instances?/g, ": 在 $1 个实例上通过"],
-  [/: passed/g, ": 通过"],
-  [/: failed/g, ": 失败"],
-  [/: no result/g, ": 无结果"],
-  [/a person allowed (\d+) steps? without evidence/g, "有 $1 个步骤由人工在无依据的情况下放行"],
   [/: /g, "："],
   [/; /g, "；"],
 ];
 
-/** Return a reason or a summary of evidence in the language of the user. Unknown phrases stay as they are. */
+/** Return a reason in the language of the user. Unknown phrases stay as they are. */
 export function translateReason(text: string): string {
   return language.value === "zh" ? PHRASES.reduce((rest, [phrase, chinese]) => rest.replace(phrase, chinese), text) : text;
 }

@@ -3,14 +3,14 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { api } from "../../api/client";
-import { ActionButton } from "../../components/buttons";
+import { type Publishing, startRollout } from "../../api/configs";
 import { Dialog, toast } from "../../components/dialog";
 import { Checkbox, TextField } from "../../components/fields";
 import { referenceTo } from "../../components/references";
 import { fullTime } from "../../components/time";
 import { namespaceName, session } from "../../session";
-import { MessageField } from "../configs/message";
 import { HiddenNotice } from "../gray/notice";
+import { PublishDialog } from "../publish/dialog";
 import { t } from "./texts";
 import { Users } from "./users";
 import { isTooLong, ValueField } from "./value_field";
@@ -28,40 +28,43 @@ interface SaveProps extends Ends {
   action: string;
   value: ValueKey & { revision: number };
   change: { value?: string; secret?: boolean; sharedWith?: string; restore?: number };
+  /** The templates that the change fills in again. */
+  users?: Details["users"];
   isComplete: boolean;
   children: ComponentChildren;
 }
 
-function SaveDialog({ title, action, value, change, isComplete, onClose, onDone, children }: SaveProps) {
+function SaveDialog({ title, action, value, change, users = [], isComplete, onClose, onDone, children }: SaveProps) {
   const { namespaceId, name } = value;
   const [revision] = useState(value.revision); // the page behind the dialog is updated
-  const [changeMessage, setMessage] = useState("");
-  const save = async () => {
-    const { applyId, warnings = [] } = await api.post(VALUE, { namespaceId, name, revision, changeMessage, ...change });
+  const save = async ({ terms, plan }: Publishing) => {
+    const { value: text, secret = false } = change;
+    if (plan && text !== undefined) return startRollout({ values: [{ namespaceId, name, revision, value: text, secret }] }, plan, terms);
+    const { applyId, warnings = [] } = await api.post(VALUE, { namespaceId, name, revision, ...change, ...terms });
     toast(t(applyId ? "saved" : "unchanged", { name }));
     onDone();
     if (warnings.length) toast(warnings.join("; "), { isError: true, title: t("unfitTitle") });
+    return undefined;
   };
   return (
-    <Dialog
+    <PublishDialog
       title={title}
-      namespace={namespaceId}
+      namespaces={[namespaceId]}
+      places={users}
+      action={action}
+      hasSteps={users.length > 0 && (change.value !== undefined || !isComplete)}
+      isDisabled={!isComplete}
+      onPublish={save}
       onClose={onClose}
-      actions={
-        <>
-          <MessageField value={changeMessage} onInput={setMessage} />
-          <ActionButton text={action} kind="primary" isDisabled={!isComplete} onClick={save} />
-        </>
-      }
     >
       {children}
-    </Dialog>
+    </PublishDialog>
   );
 }
 
 /** The configurations that another text would change. */
 function Touched({ details }: { details: Details }) {
-  const count = details.value.usersCount;
+  const count = details.value.configsCount;
   if (!count) return <p class="muted">{t("unused")}</p>;
   return (
     <div class="value-touched">
@@ -128,6 +131,7 @@ export function ChangeValue({ details, ...ends }: ValueDialogProps) {
       action={t("change")}
       value={value}
       change={{ ...(isChanged && { value: text }), ...(isSecret && { secret: true }) }}
+      users={details.users}
       isComplete={(isChanged || isSecret !== value.isSecret) && !isTooLong(text)}
       {...ends}
     >
@@ -144,7 +148,8 @@ export function RestoreValue({ details, version, ...ends }: ValueDialogProps & {
       title={t("restoreTitle", { name: details.value.name, time: fullTime(version.time) })}
       action={t("restore")}
       value={details.value}
-      change={{ restore: version.revision }}
+      change={version.value === null || hasMask(version.value) ? { restore: version.revision } : { value: version.value }}
+      users={details.users}
       isComplete
       {...ends}
     >
@@ -187,30 +192,22 @@ export function ShareValue({ details: { value }, ...ends }: ValueDialogProps) {
 export function RemoveValue({ details, onClose, onDone }: ValueDialogProps) {
   const { namespaceId, name, usersCount } = details.value;
   const [revision] = useState(details.value.revision);
-  const [changeMessage, setMessage] = useState("");
-  const remove = async () => {
-    await api.delete(VALUE, { namespaceId, name, revision, changeMessage });
+  const remove = async ({ terms }: Publishing) => {
+    await api.delete(VALUE, { namespaceId, name, revision, ...terms });
     toast(t("removed", { name }));
     onDone();
   };
-  const actions = (
-    <>
-      <MessageField value={changeMessage} onInput={setMessage} />
-      <ActionButton text={t("remove")} kind="danger" onClick={remove} />
-    </>
-  );
-  return (
-    <Dialog title={t("removeTitle", { name })} namespace={namespaceId} onClose={onClose} actions={usersCount ? undefined : actions}>
-      {usersCount ? (
-        <>
-          <p class="notice" role="alert">
-            {t("inUse", { count: usersCount })}
-          </p>
-          <Users details={details} hasLinks />
-        </>
-      ) : (
-        <p>{t("unused")}</p>
-      )}
+  const title = t("removeTitle", { name });
+  return usersCount ? (
+    <Dialog title={title} namespace={namespaceId} onClose={onClose}>
+      <p class="notice" role="alert">
+        {t("inUse", { count: details.value.configsCount })}
+      </p>
+      <Users details={details} hasLinks />
     </Dialog>
+  ) : (
+    <PublishDialog title={title} namespaces={[namespaceId]} places={[]} action={t("remove")} isDangerous onPublish={remove} onClose={onClose}>
+      <p>{t("unused")}</p>
+    </PublishDialog>
   );
 }

@@ -25,7 +25,7 @@ export default function Values() {
   const [part, created] = [queryValue("name"), queryValue("new")];
   const found = useData((signal) => loadValues(here, signal), [here], { refreshSeconds: 10 });
   const shown = found.data?.filter((each) => pathOf(each, here).includes(part));
-  const place = (row: Value, column: string) => (column === "time" ? row.time : column === "users" ? row.usersCount : pathOf(row, here));
+  const place = (row: Value, column: string) => (column === "time" ? row.time : column === "users" ? row.configsCount : pathOf(row, here));
   const rows = useLocalRows(shown, place, `${here}\n${part}`);
   const mayWrite = may("w", "value");
   return (
@@ -87,7 +87,7 @@ function columnsOf(here: string): Column<Value>[] {
       cell: (row) => (row.value === null ? <span class="tag">{t("secret")}</span> : <Excerpt text={row.value} />),
     },
     { name: "sharing", title: t("sharedWith"), width: "minmax(90px, 1.5fr)", cell: sharing, isOptional: true },
-    { name: "users", title: t("usedBy"), width: "82px", cell: (row) => formatNumber(row.usersCount), isSortable: true, isRight: true },
+    { name: "users", title: t("usedBy"), width: "82px", cell: (row) => formatNumber(row.configsCount), isSortable: true, isRight: true },
     { name: "time", title: t("changed"), width: "96px", cell: (row) => <Time ms={row.time} />, isSortable: true },
     { name: "author", title: t("author"), width: "minmax(70px, 130px)", cell: (row) => row.user, isOptional: true },
   ];

@@ -76,7 +76,7 @@ function Shown({ details, reload }: { details: Details; reload: () => void }) {
         </dd>
       </dl>
       <section>
-        <h2>{t("usedByCount", { count: value.usersCount })}</h2>
+        <h2>{t("usedByCount", { count: value.configsCount })}</h2>
         {value.usersCount > 0 && <Users details={details} hasLinks />}
       </section>
       {history.length > 0 && (

@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.features.review.state import Reviews
 from nacos_core.server.authorization import ANY, Action, Kind, may, may_enter
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
@@ -30,6 +31,10 @@ class NamespaceRights(msgspec.Struct, rename="camel"):
     value: Rights
     may_override: bool
     """The user may change it without a review if it is protected."""
+    needs_review: bool
+    """It is protected, and the user has no exempt role."""
+    exempt_groups: list[str]
+    """Groups that need no review all the same."""
 
 
 class Session(msgspec.Struct, rename="camel"):
@@ -56,14 +61,7 @@ def get_session(call: Call, asked: OpenNamespace) -> Session:
     is_administrator = context.authenticator is None or context.state[Accounts].is_administrator(user)
     reads_all = is_administrator or context.state[Accounts].may_read_all(user)
     namespaces = [
-        NamespaceRights(
-            id,
-            name,
-            _rights(call, id, "config"),
-            _rights(call, id, "naming"),
-            _value_rights(call, id),
-            may_override=may(context, call.request, "o", "config", (id, ANY, ANY)),
-        )
+        _describe(call, id, name)
         for id, name in _namespaces(call, asked.namespace).items()
         if may_enter(context, call.request, id)
     ]
@@ -74,6 +72,21 @@ def get_session(call: Call, asked: OpenNamespace) -> Session:
         version=context.version,
         namespaces=namespaces,
         ai=context.settings.ai,
+    )
+
+
+def _describe(call: Call, id: str, name: str) -> NamespaceRights:
+    context, user = call.context, call.request.user
+    protection = context.state[Reviews].protections.get(id)
+    return NamespaceRights(
+        id,
+        name,
+        _rights(call, id, "config"),
+        _rights(call, id, "naming"),
+        _value_rights(call, id),
+        may_override=may(context, call.request, "o", "config", (id, ANY, ANY)),
+        needs_review=bool(protection and user and not context.state[Accounts].has_any_role(user, protection.roles)),
+        exempt_groups=protection.groups if protection else [],
     )
 
 

@@ -1,0 +1,111 @@
+/** The way back to an earlier version of a configuration. */
+
+import { useState } from "preact/hooks";
+import { open } from "../../address";
+import {
+  changedAttributes,
+  type ConfigKey,
+  type ConfigVersion,
+  currentVersion,
+  isChangedByOthers,
+  isSameVersion,
+  isTemplate,
+  type Publishing,
+  publishContent,
+} from "../../api/configs";
+import { ActionButton } from "../../components/buttons";
+import { toast } from "../../components/dialog";
+import { Checkbox } from "../../components/fields";
+import { fullTime } from "../../components/time";
+import { Comparison, languageOf } from "../configs/comparison";
+import { findSyntaxError, SyntaxNotice } from "../configs/notices";
+import { findGrayReleases, GrayNotice, type GrayReleases, hasNewRelease } from "../gray/notice";
+import { PublishDialog } from "../publish/dialog";
+import { versionOf } from "./differences";
+import type { Change } from "./operation";
+import { t } from "./texts";
+
+interface Review {
+  current: ConfigVersion | null;
+  restored: ConfigVersion;
+  releases: GrayReleases;
+  hasConflict: boolean;
+}
+
+/** A version from before the first schema does not remove the current one. */
+function keepingSchema(restored: ConfigVersion, current: ConfigVersion | null): ConfigVersion {
+  const schema = restored.attributes.schema || current?.attributes.schema || "";
+  return { ...restored, attributes: { ...restored.attributes, schema } };
+}
+
+/** Publish an old version again. The difference to the current one is shown first. */
+export function Restore({ name, change, reload }: { name: ConfigKey; change: Change; reload: () => void }) {
+  const [shown, setShown] = useState<Review>();
+  const [isConfirmed, setIsConfirmed] = useState(false);
+  const load = async () => {
+    const [current, releases] = await Promise.all([currentVersion(name, "hide"), findGrayReleases([name])]);
+    return { current, releases };
+  };
+  const review = async () => {
+    const restored = await versionOf(name, change.id, "hide");
+    setIsConfirmed(false);
+    if (restored) setShown({ ...(await load()), restored, hasConflict: false });
+  };
+  const restore = async ({ current, restored, releases }: Review, how: Publishing) => {
+    const now = await load(); // the md5 protects only the content
+    if (!isSameVersion(now.current, current) || hasNewRelease(releases, now.releases)) {
+      return setShown({ ...now, restored, hasConflict: true });
+    }
+    try {
+      const version = keepingSchema((await versionOf(name, change.id, "plain")) ?? restored, current);
+      const rollout = await publishContent(name, version, current, changedAttributes(current, version), how);
+      if (rollout) return rollout;
+    } catch (error) {
+      if (!isChangedByOthers(error)) throw error;
+      return setShown({ ...(await load()), restored, hasConflict: true });
+    }
+    toast(t("restored", { name: name.dataId }));
+    setShown(undefined);
+    reload();
+    open("versions", { group: name.groupName, name: name.dataId });
+  };
+  const syntaxError = shown && findSyntaxError(languageOf(shown.restored), shown.restored.content, isTemplate(shown.restored));
+  const endsTemplate = shown !== undefined && isTemplate(shown.current) && !isTemplate(shown.restored);
+  return (
+    <>
+      <ActionButton text={t("restore")} icon="history" onClick={review} />
+      {shown && (
+        <PublishDialog
+          title={`${name.dataId}: ${t("restoreTitle", { time: fullTime(change.time) })}`}
+          places={[name]}
+          isWide
+          hasSteps
+          isRisky={Boolean(syntaxError)}
+          isDisabled={endsTemplate && !isConfirmed}
+          onPublish={(how) => restore(shown, how)}
+          onClose={() => setShown(undefined)}
+        >
+          {shown.hasConflict && (
+            <p class="notice" role="alert">
+              {t("conflict")}
+            </p>
+          )}
+          <GrayNotice of={shown.releases} />
+          <SyntaxNotice error={syntaxError} />
+          {isTemplate(shown.restored) && <p class="muted">{t("todaysValues")}</p>}
+          {endsTemplate && (
+            <div class="notice" role="alert">
+              <p>{t("endsTemplate")}</p>
+              <Checkbox label={t("confirmPlain")} isChecked={isConfirmed} onChange={setIsConfirmed} />
+            </div>
+          )}
+          <Comparison
+            labels={[t("publishedNow"), t("afterRestore")]}
+            before={shown.current}
+            after={keepingSchema(shown.restored, shown.current)}
+          />
+        </PublishDialog>
+      )}
+    </>
+  );
+}
