@@ -207,6 +207,13 @@ def test_only_current_changes_have_clients(admin, server):
     assert counts["apply-2"]["behindCount"] == 1
 
 
+def test_only_the_latest_removal_has_clients(admin):
+    for message in ("earlier", "latest"):
+        done(admin.publish("a: 1"))
+        done(admin.ask("DELETE", CONFIG, **KEY, changeMessage=message))
+    assert [each["message"] for each in list_changes(admin, clients="true") if each["clients"]] == ["latest"]
+
+
 def test_applications_leave_no_rows(admin):
     for method in ("POST", "DELETE"):
         for name, ephemeral in (("orders", "true"), ("stock", "false")):

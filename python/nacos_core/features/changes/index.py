@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
 _SKIPPED_COUNT_MIN: Final = 100
 """Events are read in portions, so skipping fewer saves nothing."""
+_AFTER_REMOVAL_COUNT_MAX: Final = 32
+"""Events in which a removal is searched. Only those of gray releases can follow it."""
 
 
 class Cursor(NamedTuple):
@@ -86,14 +88,20 @@ class Index:
             yield
 
     def find_cause(self, key: Key) -> str | None:
-        """Return the id of the change that has made the finished content of a formal version as it is."""
-        config = self._configs.get(*key)
-        if config is None or (event := self._configs.history_event_before(*key, config.id)) is None:
+        """Return the id of the change that has removed a formal version, or caused its finished content."""
+        if (config := self._configs.get(*key)) is None:
+            event, fill = self._find_removal(key), None
+        else:
+            event, fill = self._configs.history_event_before(*key, config.id), self._fillings.get(key)
+        if event is None:
             return None
-        fill = self._fillings.get(key)
         if fill is not None and (fill.last_id >= event.id if fill.number else fill.time_ms >= event.stamped_ms):
             return fill.id
         return (self._find_owner(event) or _record_event(event)).id
+
+    def _find_removal(self, key: Key) -> "HistoryEvent | None":
+        events = self._configs.history(*key, 0, _AFTER_REMOVAL_COUNT_MAX)[1]
+        return next((each for each in events if each.gray is None), None)
 
     def scan(self, cursor: Cursor, since_ms: int, key: Key | None) -> Iterator[tuple[Change | None, Cursor]]:
         """Yield the changes after a cursor, each with the cursor after it. None is an event of another change.

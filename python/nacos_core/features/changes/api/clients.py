@@ -30,12 +30,10 @@ async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow
             total.rejected_count += counts.rejected_count
 
     def count(row: ChangeRow, builder: RowBuilder) -> Iterator[None]:
-        formal = {each.key: each.operation for each in builder.items if each.type == "config" and not each.release}
-        for key, operation in (dict.fromkeys(builder.filled, "U") | formal).items():
-            if may(context, call.request, "r", "config", key):
-                is_removal = operation == "D" and not configs.md5(*key)
-                if is_removal or index.find_cause(key) == row.change_id:
-                    add(row, key)
+        formal = (each.key for each in builder.items if each.type == "config" and not each.release)
+        for key in dict.fromkeys((*builder.filled, *formal)):
+            if may(context, call.request, "r", "config", key) and index.find_cause(key) == row.change_id:
+                add(row, key)
             yield
 
     await context.background.run_steps(index.read_fillings())
