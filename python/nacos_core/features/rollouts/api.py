@@ -42,10 +42,6 @@ from nacos_core.server.plans import PlanParameters
 from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.review_terms import read_terms
 
-_PAUSED_COPY: Final = (
-    "this cluster is a restored copy, so it watches no client and takes no step until `nacos-core cluster resume`"
-)
-
 
 class WatchedAddresses(msgspec.Struct, rename="camel"):
     """The watched addresses of clients in one group, and their troubles at the last survey."""
@@ -185,7 +181,7 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
         group_name=group,
         data_id=data_id,
         state=rollout.phase,
-        reason="; ".join(filter(None, (rollout.reason, _PAUSED_COPY))) if is_halted else rollout.reason,
+        reason=rollout.explain_halt() if is_halted else rollout.reason,
         steps=rollout.steps,
         step=rollout.step,
         pause_seconds=rollout.pause_seconds,

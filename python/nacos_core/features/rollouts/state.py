@@ -18,6 +18,9 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigView, GrayView
     from nacos_core.replication.state_machine import StateMachine
 
+_PAUSED_COPY: Final = (
+    "this cluster is a restored copy, so it watches no client and takes no step until `nacos-core cluster resume`"
+)
 ROLLOUTS_COUNT_MAX: Final = 32
 """Rollouts at the same time. All nodes must use the same limit, because it affects the log."""
 ROLLOUTS_ENDED_COUNT: Final = 200
@@ -118,6 +121,10 @@ class Rollout(msgspec.Struct, frozen=True, array_like=True):
     def canaries(self) -> list[Address]:
         """The addresses of the baseline that get the new version."""
         return [each for each in self.baseline.addresses if each.position < self.threshold]
+
+    def explain_halt(self) -> str:
+        """Return the reason to show while it is active in a restored copy that is paused."""
+        return "; ".join(filter(None, (self.reason, _PAUSED_COPY)))
 
 
 class SavedRollouts(msgspec.Struct):

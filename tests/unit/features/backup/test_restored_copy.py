@@ -39,7 +39,10 @@ async def post(node: Node, path: str, **fields: str) -> None:
 
 async def read_reason_of_rollout(node: Node) -> str:
     answer = await trio.to_thread.run_sync(call_http, node.http_port, "GET", "/nacos/v3/admin/cs/rollout/list")
-    return answer.json["data"][0]["reason"]
+    change = await trio.to_thread.run_sync(call_http, node.http_port, "GET", "/nacos/v3/admin/change?id=rollout-1")
+    reason = answer.json["data"][0]["reason"]
+    assert ("cluster resume" in change.json["data"]["change"]["reason"]) == ("cluster resume" in reason)
+    return reason
 
 
 @pytest.mark.sweep(1)

@@ -115,7 +115,7 @@ async def list_all_changes(call: Call, asked: FindChanges) -> ChangePage:
                 for _ in builder.collect():
                     count += 1
                     yield
-                if (row := builder.finish()) is not None:
+                if (row := _finish(call, builder)) is not None:
                     found.append((row, builder))
             yield
 
@@ -155,7 +155,8 @@ async def get_whole_change(call: Call, asked: NamedChange) -> ChangeDetails:
     row, builder = await _find(call, index, asked.id)
     details, rollout = ChangeDetails(row, None, ""), builder.change.rollout
     if rollout is not None:
-        details.evidence = call.context.state[Rollouts].summarize(rollout, call.context.log_clock())
+        now_ms = rollout.round_ms if call.context.cluster.is_paused_copy else call.context.log_clock()
+        details.evidence = call.context.state[Rollouts].summarize(rollout, now_ms)
     try:
         await Undoing(call, builder.change, None, "").build()
     except Obstacle as error:
@@ -211,13 +212,21 @@ async def _undo(call: Call, asked: UndoneChange, plan: RolloutPlan | None) -> Ne
     return NewChange(name, name) if made is None else NewChange(made.id, made.record.released_id)
 
 
+def _finish(call: Call, builder: RowBuilder) -> ChangeRow | None:
+    """Return a row. That of an active rollout says if this cluster halts it."""
+    row, rollout = builder.finish(), builder.change.rollout
+    if row is not None and row.is_open and rollout is not None and call.context.cluster.is_paused_copy:
+        row.reason = rollout.explain_halt()
+    return row
+
+
 async def _find(call: Call, index: Index, id: str) -> tuple[ChangeRow, RowBuilder]:
     """Return a change that the user may view. Others cannot tell it from one that does not exist."""
     rights = Rights(call)
     if (change := index.find(id)) is not None:
         builder = RowBuilder(rights, change, CHANGES_COUNT_MAX)
         await call.context.background.run_steps(builder.collect())
-        if (row := builder.finish()) is not None:
+        if (row := _finish(call, builder)) is not None:
             return row, builder
     if rights.may("v", "config", (ANY, ANY, ANY)):
         raise RequestError(404, NOT_FOUND, f"there is no change {id[:40]}, or it is too old: see `nacos-core changes`")
