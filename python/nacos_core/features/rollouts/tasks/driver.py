@@ -9,6 +9,7 @@ import trio
 
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.rollouts.commands import BeginRound, DecideWithEvidence, NoteRollout, name_of
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
 from nacos_core.features.rollouts.gathering import gather
@@ -159,7 +160,8 @@ class RolloutDriver:
     def _record(self, action: str, rollout: Rollout) -> None:
         """Write a step, a wait or an end to the log of the node and to the audit log."""
         context = self._context
-        text = f"rollout {rollout.id}, step {rollout.step} of {len(rollout.steps)}"
+        record = context.state[ChangeLog].find(rollout.name)
+        text = f"rollout {rollout.id}{f' ({record.id})' if record else ''}, step {rollout.step} of {len(rollout.steps)}"
         text += f" ({rollout.reason})" if rollout.reason else ""
         if action != "step":
             text += f", {self._rollouts.summarize(rollout, context.log_clock())}"
