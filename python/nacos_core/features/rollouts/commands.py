@@ -457,21 +457,24 @@ def _has_evidence(state: "StateMachine") -> bool:
 
 
 def _announce(state: "StateMachine", type: EventType, now_ms: int, rollout: Rollout, predicate: str) -> None:
-    namespace, group, data_id = rollout.key
-    details: dict[str, str | int] = {"id": rollout.id, "groupName": group, "dataId": data_id}
-    details |= {"state": rollout.phase, "reason": rollout.reason}
-    others_count = len(state[Rollouts].find_keys(rollout)) - 1
-    subject = f"{group}/{data_id}" + (f" and {others_count} more" if others_count else "")
-    summary = f"The rollout of {subject} {predicate}: {rollout.reason}."
-    if _has_evidence(state):
-        rollouts = state[Rollouts]
+    """Queue one event for each namespace of a rollout, because a target may take only some namespaces."""
+    rollouts, log = state[Rollouts], state[ChangeLog]
+    common: dict[str, str | int] = {"state": rollout.phase, "reason": rollout.reason}
+    if has_evidence := _has_evidence(state):
         evidence, seconds = rollouts.summarize(rollout, now_ms), rollouts.count_watched_seconds(rollout, now_ms)
-        details |= {"evidence": evidence, "addressesCount": rollout.selected.count, "watchedSeconds": seconds}
-        summary = f"The rollout of {subject} in {namespace} {predicate}: {rollout.reason}. It {evidence}."
-    if state[ChangeLog].is_numbering:
-        state[ChangeLog].join(rollout.name)
-        details["changeId"] = state[ChangeLog].identify()
-    state[Webhooks].announce(Event(type, now_ms, namespace, summary, details))
+        common |= {"evidence": evidence, "addressesCount": rollout.selected.count, "watchedSeconds": seconds}
+    if log.is_numbering:
+        log.join(rollout.name)
+        common["changeId"] = log.identify()
+    keys = rollouts.find_keys(rollout)
+    for namespace in dict.fromkeys(each[0] for each in keys):
+        (_, group, data_id), *others = (each for each in keys if each[0] == namespace)
+        subject = f"{group}/{data_id}" + (f" and {len(others)} more" if others else "")
+        summary = f"The rollout of {subject} {predicate}: {rollout.reason}."
+        if has_evidence:
+            summary = f"The rollout of {subject} in {namespace} {predicate}: {rollout.reason}. It {evidence}."
+        details: dict[str, str | int] = {"id": rollout.id, "groupName": group, "dataId": data_id}
+        state[Webhooks].announce(Event(type, now_ms, namespace, summary, details | common))
 
 
 COMMANDS: Final = (

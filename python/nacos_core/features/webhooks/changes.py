@@ -4,6 +4,7 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.features.config.hiding import hidden_difference
+from nacos_core.features.config.releases import STEP
 from nacos_core.features.webhooks.events import Event
 
 if TYPE_CHECKING:
@@ -12,6 +13,13 @@ if TYPE_CHECKING:
 COMPARED_BYTES_MAX: Final = 256 * 1024
 DIFFERENCE_CHARACTERS_MAX: Final = 8192
 _OPERATIONS: Final = {"I": "created", "U": "changed", "D": "removed"}
+
+
+def is_announced(change: "HistoryEvent") -> bool:
+    """Return whether targets get an event. The releases of a rollout are one: that of its first configuration."""
+    if change.gray is None or change.gray[2] != STEP:
+        return True
+    return change.gray[3].partition(" ")[2] == f"{change.group}/{change.data_id}"
 
 
 def describe(change: "HistoryEvent") -> Event:

@@ -1,5 +1,6 @@
 """Webhooks of a cluster whose time the tests skip, with a real receiver."""
 
+import json
 import logging
 import re
 from dataclasses import replace
@@ -110,6 +111,24 @@ def test_numbers_of_changes_are_neither_waiting_nor_dropped_events(start, receiv
         receiver.status = 200
         pass_time(cluster, lambda: listed(cluster)["deliveredCount"] == 2)
         assert (listed(cluster)["waitingCount"], listed(cluster)["droppedCount"]) == (0, 0)
+
+
+def test_rollout_of_a_set_is_announced_once_and_ends_in_each_namespace(start, receiver) -> None:
+    names = [("public", "a"), ("public", "b"), ("public", "c"), ("prod", "d")]
+    new = [{"namespaceId": namespace, "dataId": name, "content": "x", "revision": ""} for namespace, name in names]
+    with start(1) as cluster, Receiver() as other:
+        port, admin = int(cluster[0].address.rpartition(":")[2]), "/nacos/v3/admin"
+        call_http(port, "POST", f"{admin}/core/namespace", {"namespaceId": "prod", "namespaceName": "prod"})
+        add(cluster, receiver.url, events="config")
+        add(cluster, other.url, "b", events="rollout")
+        started = call_http(port, "POST", f"{admin}/change/rollout", {}, json.dumps({"publish": new}).encode())
+        assert call_http(port, "POST", f"{admin}/change/undo", {"id": started.json["data"]["changeId"]}).status == 200
+        cluster[0].config.publish("last", "x")
+        pass_time(cluster, lambda: listed(cluster)["waitingCount"] == 0 and len(other.received) >= 2)
+        assert listed(cluster)["droppedCount"] == 0
+    changed = [(each["dataId"], each["operation"]) for each in receiver.accepted("config.changed")]
+    assert changed == [("a", "created"), ("a", "removed"), ("last", "created")]
+    assert [(each["namespaceId"], each["dataId"]) for each in other.accepted("rollout.ended")] == [names[0], names[3]]
 
 
 def test_events_wait_for_the_receiver_across_a_change_of_leader(start, receiver) -> None:

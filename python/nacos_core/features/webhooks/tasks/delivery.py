@@ -195,7 +195,7 @@ class Delivery:
             id += 1
             if change is None:
                 lost_count += 1
-            elif self.target.wants("config.changed", change.namespace):
+            elif self.target.wants("config.changed", change.namespace) and changes.is_announced(change):
                 found.append(change)
         self._drop(lost_count, "they have left the history of configurations, or the queue was full")
         self._progress = replace(self._progress, change_id=found[0].id - 1 if found else id)
