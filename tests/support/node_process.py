@@ -23,6 +23,14 @@ if TYPE_CHECKING:
 
 
 COMMAND = (sys.executable, "-m", "nacos_core")
+WITHOUT_TRAILING_ENTRIES = """
+import sys
+from nacos_core import cli
+from nacos_core.consensus.raft import snapshots
+snapshots.TRAILING_ENTRIES_COUNT = 0
+sys.exit(cli.main(sys.argv[1:]))
+"""
+"""The usual program, but a member that misses one entry before a snapshot needs that snapshot."""
 StartNode = Callable[..., "NodeProcess"]
 """Function that starts a node with these arguments in its own folder."""
 
@@ -130,9 +138,9 @@ class NodeProcess:
         if not self.port:
             self.port = printed_port(self.lines)
 
-    def use(self, interpreter: str) -> None:
-        """Use the version installed for this interpreter from the next start on."""
-        self._command = [interpreter, "-m", "nacos_core"]
+    def use(self, interpreter: str, program: str = "") -> None:
+        """Use the version installed for this interpreter from the next start on, perhaps through a program."""
+        self._command = [interpreter, "-c", program] if program else [interpreter, "-m", "nacos_core"]
 
     def command_line(self) -> list[str]:
         self.port = self.port or free_ports(1)[0]

@@ -31,7 +31,7 @@ from support.cluster_process import (
     wait_ready,
     wait_until,
 )
-from support.node_process import COMMAND, NodeProcess
+from support.node_process import COMMAND, WITHOUT_TRAILING_ENTRIES, NodeProcess
 from support.patience import PATIENCE_S
 from wire import phrases
 
@@ -42,18 +42,18 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reas
 
 MIB = 1024 * 1024
 FULL = b"memory for stored data is full"
-NODE = """
-import sys
-from nacos_core import cli
-from nacos_core.consensus.raft import snapshots
-snapshots.TRAILING_ENTRIES_COUNT = 0
-sys.exit(cli.main(sys.argv[1:]))
-"""
-"""The usual program, but a member that misses one entry before a snapshot needs that snapshot."""
 
 
 def with_limit(mebibytes: int) -> list[str]:
-    return ["sh", "-c", f'ulimit -d {mebibytes * 1024}; exec "$@"', "sh", sys.executable, "-c", NODE]
+    return [
+        "sh",
+        "-c",
+        f'ulimit -d {mebibytes * 1024}; exec "$@"',
+        "sh",
+        sys.executable,
+        "-c",
+        WITHOUT_TRAILING_ENTRIES,
+    ]
 
 
 def send(node: NodeProcess, path: str, body: bytes | None = None, type: str = "application/json") -> tuple[int, bytes]:

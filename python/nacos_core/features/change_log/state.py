@@ -1,7 +1,7 @@
 """The store of changes. While an entry of the log is applied, all that it causes is collected for one record."""
 
 from bisect import bisect_right, insort
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final, TypedDict, Unpack
 
 import msgspec
@@ -140,6 +140,11 @@ class ChangeLog:
     def note(self, **fields: Unpack[Fields]) -> None:
         """Set fields of the present change."""
         self._open().fields.update(fields)
+
+    def adopt(self, event_ids: Iterable[int]) -> None:
+        """Give a new record the earlier events of a change that has begun before ``is_numbering``."""
+        ids = (each for each in event_ids if each <= self._after_id and self.find_range(each) is None)
+        self.note(ranges=tuple((each, each) for each in sorted(ids)))
 
     def identify(self) -> str:
         """Return the id of the present change. Call it after ``join`` and the last event, if ``is_numbering``."""

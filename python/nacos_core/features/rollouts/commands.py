@@ -211,8 +211,26 @@ def _store(state: "StateMachine", rollout: Rollout) -> None:
         log.note(time_ms=rollout.ended_ms)
     if log.find(rollout.name) is None:
         operation = "U" if rollout.formal_digest else "I"
+        event_id = state.hub.configs.last_event_id
+        if rollout.revision:  # it has started before the upgrade was finished
+            log.adopt(ids := _find_release_events(state, rollout))
+            event_id = min(ids, default=0)
         log.describe("rollout", by.source_user, by.message)
-        log.note(configs=(ConfigItem(rollout.key, operation, state.hub.configs.last_event_id, ""),))
+        log.note(configs=(ConfigItem(rollout.key, operation, event_id, ""),))
+
+
+def _find_release_events(state: "StateMachine", rollout: Rollout) -> list[int]:
+    """Return the ids of the events in which a rollout has published its release."""
+    from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX  # commands load this module without the core
+
+    ids, by = [], rollout.release
+    for each in state.hub.configs.history(*rollout.key, 0, HISTORY_EVENTS_PER_KEY_MAX)[1]:
+        if each.gray is not None and each.gray[0] == RELEASE and each.operation != "D":
+            if (each.source_user, each.message) == (by.source_user, by.message):
+                ids.append(each.id)
+            if each.operation == "I":
+                break
+    return ids
 
 
 class _OfRollout(Command, frozen=True):
