@@ -152,7 +152,7 @@ function columnsOf(hasNamespace: boolean, troubles: Troubles | undefined): Colum
     {
       name: "description",
       title: t("description"),
-      width: hasTrouble ? "minmax(80px, 1fr)" : "minmax(80px, 3fr)",
+      width: hasTrouble ? "minmax(96px, 1fr)" : "minmax(80px, 3fr)",
       cell: (row) => <span class="muted">{row.desc}</span>,
       isOptional: true,
     },

@@ -29,7 +29,7 @@ export const t = textsOf({
     "In an emergency, Override skips the review. The audit log records the reason.",
     "紧急情况下，“紧急变更”可跳过审核，原因将记入审计日志。",
   ],
-  pauseSeconds: ["Seconds to watch each step", "每步的观察时间（秒）"],
+  pauseSeconds: ["Seconds per step", "每步的观察时间（秒）"],
   prometheusQuery: ["Prometheus query", "Prometheus 查询"],
   prometheusQueryHelp: [
     "It must stay 1, as in (sum(errors) or vector(0)) < bool 5",
