@@ -262,7 +262,7 @@ def test_commands_print_json(tool: Tool) -> None:
     newest, _ = tool.json("config", "history", "a")
     changed = tool.json("config", "diff", "a", newest["id"])["diff"].splitlines()
     assert {"-1", "+2"} <= set(changed)
-    assert tool.json("config", "rollback", "a", newest["id"]) == {"md5": first}
+    assert tool.json("config", "rollback", "a", newest["id"]) == {"md5": first, "changeId": "change-3"}
     size = tool.json("config", "export", "all.zip")["bytes"]
     assert size == (tool.folder / "all.zip").stat().st_size
     assert tool.json("config", "remove", "a") == {"removed": True}

@@ -133,7 +133,7 @@ def test_publications_between_the_parts_of_an_import_stay_their_own(team, monkey
     with monkeypatch.context() as patch:
         patch.setattr(Writes, "apply_all", interleave)
         done(import_configs(team.ann, THREE))
-    assert [each["name"] for each in find_change(team.ann, "import")["items"]] == ["x", "y", "z"]
+    assert [each["name"] for each in find_change(team.ann, "import")["items"]] == ["z", "y", "x"]
     assert [each["id"] for each in list_changes(team.ann, kind="config")] == [f"event-{id}" for id in (8, 6, 4, 1)]
 
 

@@ -13,6 +13,7 @@ const PHRASES: readonly (readonly [RegExp, string])[] = [
   [/somebody removed the configuration/g, "有人删除了该配置"],
   [/somebody published the new version to all clients/g, "有人已向所有客户端发布新版本"],
   [/somebody published another version, which all clients get instead/g, "有人发布了另一个版本，所有客户端将改用该版本"],
+  [/somebody made ([^\s;]+) refer to one of its values/g, "有人让 `$1` 引用了其中的变量"],
   [/somebody changed the value ([^\s;]+)/g, "有人修改了变量 `$1`"],
   [/somebody changed ([^\s;]+)/g, "有人修改了 `$1`"],
   [/somebody stopped or replaced the gray release rollout of ([^\s;]+)/g, "有人停止或替换了 `$1` 的灰度发布 `rollout`"],

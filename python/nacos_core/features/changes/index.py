@@ -152,9 +152,8 @@ class Index:
         def find_events() -> "Iterator[HistoryEvent]":
             if not record.number:
                 yield from self._released.find_events(request, rollout)
-            for first, last in record.ranges:
-                for start in range(first, last + 1, _SKIPPED_COUNT_MIN):
-                    yield from list(read_events(self._configs, start, min(last, start + _SKIPPED_COUNT_MIN - 1)))[::-1]
+            for ids in reversed(record.ranges):
+                yield from read_events(self._configs, *ids)
 
         filled = record.filled if record.number else self._released.find_filled(record)
         if request is not None and record.state != "done" and rollout is None:

@@ -20,7 +20,7 @@ def key_of(event: "HistoryEvent") -> Key:
 
 
 def find_items(record: Record, request: Request | None, events: "Iterable[HistoryEvent]") -> Iterator[Item]:
-    """Yield the items of a change. ``events`` are those of its own that the history still has, the oldest first."""
+    """Yield the items of a change. ``events`` are those of its own that the history still has, the newest first."""
     if (instances := record.instances) is not None:
         for each in read_edits(instances):
             yield Item("instance", instances.service, operation_of(each.before, each.after), instance=each)
@@ -30,29 +30,23 @@ def find_items(record: Record, request: Request | None, events: "Iterable[Histor
         yield from [_read_event(each) for each in events if each.gray is None] or _read_set(record, RELEASE)
     elif request is not None:
         yield from _read_request(request, events)
+    elif record.find_number("bulk"):  # they can be too many for a list
+        yield from (_read_event(each) for each in events if each.gray is None)
     else:
-        yield from _read_events(events)
+        items = [_read_event(each) for each in events][::-1]
+        # A gray release that ends with a promotion or a removal is no item.
+        yield from [each for each in items if not each.release] or items
 
 
 def _read_event(event: "HistoryEvent") -> Item:
     return Item("config", key_of(event), event.operation, event.gray[0] if event.gray else "", event.id)
 
 
-def _read_events(events: "Iterable[HistoryEvent]") -> Iterator[Item]:
-    """Yield an item for each event. A gray release that ends with a promotion or a removal is no item."""
-    formal: set[Key] = set()
-    for event in events:
-        if event.gray is None:
-            formal.add(key_of(event))
-        elif key_of(event) in formal:
-            continue
-        yield _read_event(event)
-
-
 def _read_set(record: Record, release: str) -> Iterator[Item]:
     yield from (Item("value", (each.namespace, "", each.name), each.operation) for each in record.values)
     for each in record.configs:
-        yield Item("config", each.key, each.operation, "" if each.operation == "D" else release, each.event_id)
+        is_release = each.event_id or not record.number  # those of a set get their events at its end
+        yield Item("config", each.key, each.operation, release if is_release else "", each.event_id)
 
 
 def _read_request(request: Request, events: "Iterable[HistoryEvent]") -> Iterator[Item]:

@@ -107,8 +107,8 @@ def _measure(context: Context) -> Iterator[Family]:
     yield Family("config_reports_total", "counter", text, samples)
     rejections_count = sum(map(len, context.own(ReportService).find_rejected().values()))
     yield single("config_rejections", "gauge", "Rejections of versions that clients still get.", rejections_count)
-    meaning = "Publications that took the fast path. Validation of contents and traces turn that path off."
-    yield single("batched_publications_total", "counter", meaning, context.writes.batched_count)
+    text = "Publications that took the fast path. Validation of contents and traces turn that path off."
+    yield single("batched_publications_total", "counter", text, context.writes.batched_count)
 
 
 FEATURE: Final = Feature(

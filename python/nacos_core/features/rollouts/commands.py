@@ -184,7 +184,8 @@ class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
 
 def _check_free(state: "StateMachine", key: Key) -> None:
     if (active := state[Rollouts].find_active(key)) is not None:
-        raise CommandRefused(f"rollout {active.id} of {key[2]} has not ended: wait for it, or abort it")
+        name = record.id if (record := state[ChangeLog].find(active.name)) else active.id
+        raise CommandRefused(f"rollout {name} of {key[2]} has not ended: wait for it, or abort it")
     if len(state[Rollouts].active) >= ROLLOUTS_COUNT_MAX:
         raise CommandRefused(f"{ROLLOUTS_COUNT_MAX} rollouts are active, which is the maximum: wait for one")
 

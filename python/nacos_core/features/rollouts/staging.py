@@ -57,7 +57,7 @@ class Staged(msgspec.Struct, frozen=True, array_like=True):
         known = set(self.keys)
         for each in self.apply.find_refills(state):  # a new template would get the value without any step
             if not each.release and each.key not in known:
-                return f"somebody changed {each.group}/{each.data_id}"
+                return f"somebody made {each.group}/{each.data_id} refer to one of its values"
         return None
 
 
