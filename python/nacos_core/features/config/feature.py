@@ -10,16 +10,9 @@ from nacos_core.features.config.api import (
     archives,
     changes,
     clones,
-    console_gray,
-    console_history,
-    console_quotas,
-    console_search,
-    contents,
-    delivery,
     gray,
     grpc,
     history,
-    import_preview,
     listeners,
     queries,
     quotas,
@@ -49,6 +42,8 @@ from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
 from nacos_core.server.writes import Step, passes_every_batch, passes_no_batch
+
+_CONSOLE_MODULES: Final = "console_search console_quotas console_history delivery contents console_gray import_preview"
 
 
 def _open(host: Host) -> None:
@@ -119,13 +114,6 @@ FEATURE: Final = Feature(
     ],
     commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues, UndoChange, ApplyFolder, ConfirmFolder),
     endpoints=[
-        console_search,
-        console_quotas,
-        console_history,
-        delivery,
-        contents,
-        console_gray,
-        import_preview,
         queries,
         search,
         changes,
@@ -139,7 +127,7 @@ FEATURE: Final = Feature(
         grpc,
         reports,
     ],
-    rare_endpoints=[f"{__package__}.api.applies", f"{__package__}.api.drift", f"{__package__}.api.values"],
+    rare_endpoints=[f"{__package__}.api.{each}" for each in (*_CONSOLE_MODULES.split(), "applies", "drift", "values")],
     abilities={ABILITY: True},
     open=_open,
     steps=_steps,

@@ -316,7 +316,9 @@ async def test_change_by_another_person_is_kept(
 async def test_removal_and_second_rollout(fleet: Fleet) -> None:
     await fleet.add(2)
     await fleet.start("new")
-    assert "rollout 1 of app.txt has not ended" in (await fleet.ask("POST", "cs/rollout", content="other"))["data"]
+    assert (
+        "rollout change-3 of app.txt has not ended" in (await fleet.ask("POST", "cs/rollout", content="other"))["data"]
+    )
     machine = fleet.nodes["n1"].state_machine
     await fleet.until(1)
     before = machine[Rollouts].save()

@@ -9,7 +9,6 @@ from nacos_core.features.config import gray
 from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.difference import content_name, unified
 from nacos_core.features.config.history import build_rollback
 from nacos_core.features.config.rules import check_key
 from nacos_core.server import responses
@@ -207,6 +206,8 @@ class Difference(Parameters):
 )
 async def compare_events(call: Call, asked: Difference) -> str:
     """Return the difference between the contents of two events as a unified diff."""
+    from nacos_core.features.config.difference import unified  # an idle node does without difflib
+
     old, old_name = _content(require_event(call, asked.key, asked.old_id))
     if asked.new_id is None:
         config = call.context.hub.configs.get(*asked.key)
