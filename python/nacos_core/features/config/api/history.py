@@ -206,14 +206,18 @@ class Difference(Parameters):
 )
 async def compare_events(call: Call, asked: Difference) -> str:
     """Return the difference between the contents of two events as a unified diff."""
-    from nacos_core.features.config.difference import unified  # an idle node does without difflib
+    from nacos_core.features.config.difference import content_name, unified  # an idle node does without difflib
 
-    old, old_name = _content(require_event(call, asked.key, asked.old_id))
+    def read(id: int) -> tuple[bytes, str]:
+        event = require_event(call, asked.key, id)
+        return event.config.content, content_name(event.data_id, event.id, event.operation)
+
+    old, old_name = read(asked.old_id)
     if asked.new_id is None:
         config = call.context.hub.configs.get(*asked.key)
         new, new_name = (b"" if config is None else config.content), f"{asked.key[2]} now"
     else:
-        new, new_name = _content(require_event(call, asked.key, asked.new_id))
+        new, new_name = read(asked.new_id)
     return await call.compute(len(old) + len(new), unified, old.decode(), new.decode(), old_name, new_name)
 
 
@@ -230,10 +234,6 @@ def require_event(call: Call, key: Key, id: int) -> "HistoryEvent":
         if may(call.context, call.request, "r", "config", own_key):
             raise RequestError(403, responses.ACCESS_DENIED, _OTHER_KEY)
     raise RequestError(404, responses.NOT_FOUND, f"certain config history for nid = {id} not exist")
-
-
-def _content(event: "HistoryEvent") -> tuple[bytes, str]:
-    return event.config.content, content_name(event.data_id, event.id, event.operation)
 
 
 def _describe(call: Call, event: "HistoryEvent") -> dict[str, object]:
