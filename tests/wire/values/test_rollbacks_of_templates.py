@@ -2,6 +2,7 @@
 
 import pytest
 
+from support.changes import list_changes, undo
 from support.reviews import CONFIG, KEY, REQUEST, id_of
 from support.values import done, publish_template, refusal, served, set_value
 from wire.review.test_review import OPEN
@@ -44,6 +45,16 @@ def test_earlier_template_needs_one_only_if_it_has_a_secret_of_its_own(admin, li
     done(publish_template(admin, "host: ${{ host }}\n" + line))
     extract(admin, "host: ${{ host }}\n" + TEMPLATE)
     assert roll_back(admin, events(admin)[0]).status == status
+
+
+def test_undo_of_an_extraction_by_hand_waits_for_the_undo_of_the_rotation(admin):
+    done(admin.publish(PLAIN))
+    extract(admin)
+    rotation, extraction, *_ = (each["changeId"] for each in list_changes(admin))
+    assert "prod/pw, whose retired text prod/G/a.yaml would get back" in refusal(undo(admin, extraction))
+    done(undo(admin, rotation))
+    done(undo(admin, extraction))
+    assert admin.content() == PLAIN
 
 
 def test_request_is_not_renewed_across_an_extraction(admin, team):

@@ -1,15 +1,20 @@
-"""Recognizes a rollback to a version from before values were extracted: it would bring retired passwords back."""
+"""Recognizes a way back to a version from before values were extracted: it would bring retired passwords back."""
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config import hiding
+from nacos_core.features.config.change_sets import ApplyChanges
+from nacos_core.features.config.commands import ConfigEdit, PublishConfig
 from nacos_core.features.config.value_uses import list_stored_references
 from nacos_core.features.values.state import Values
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
     from nacos_core.replication.state_machine import StateMachine
+
+_RETIRED_BYTES_MIN: Final = 4
+"""Shorter texts occur in contents by chance."""
 
 
 class Suspect(NamedTuple):
@@ -48,3 +53,18 @@ def find_suspect(state: "StateMachine", event: "HistoryEvent", *, may_read: bool
         return None
     versions = (it for each in secrets for it in each.versions if key[0] in (each.namespace, *it.shared_with))
     return Suspect(event, frozenset(each.text for each in versions if each.text and may_read))
+
+
+def find_retired(state: "StateMachine", command: ApplyChanges, edit: ConfigEdit) -> list[str]:
+    """Return the secrets of a template whose earlier texts an undo would put into it, instead of references to them."""
+    current, values = state.hub.configs.get(*edit.key), state[Values]
+    if current is None or not current.values or not isinstance(edit, PublishConfig):
+        return []
+    references = set(list_stored_references(edit.key, current)) - {each.reference for each in command.values}
+    found = []
+    for value in filter(None, map(values.get, sorted(references))):
+        texts = (each.text.encode() for each in value.versions if each.text and each.text != value.current.text)
+        retired = (each for each in texts if len(each) >= _RETIRED_BYTES_MIN and each not in current.content)
+        if value.is_secret and any(each in edit.content for each in retired):
+            found.append(f"the value {value.reference}, whose retired text {'/'.join(edit.key)} would get back")
+    return found

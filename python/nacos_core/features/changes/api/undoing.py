@@ -13,6 +13,7 @@ from nacos_core.features.changes.undo import Obstacle, Undo
 from nacos_core.features.config.change_sets import ApplyChanges, UndoChange, describe_items
 from nacos_core.features.config.commands import ConfigEdit, check_fillings
 from nacos_core.features.config.error_redaction import hide_usage
+from nacos_core.features.config.extractions import find_retired
 from nacos_core.features.naming.instance_log import RestoreInstances
 from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
@@ -53,6 +54,8 @@ class Undoing:
         if isinstance(command, ApplyChanges):
             names = command.find_outdated_values(context.state)
             await context.background.for_each(command.compare(context.hub), names.append)
+            retired = (find_retired(context.state, command, each) for each in command.edits())
+            await context.background.for_each(retired, names.extend)
             undo.check_outdated([each for each in names if each])
         elif isinstance(command, RestoreInstances) and command.edits[0].after is None:
             try:
