@@ -11,7 +11,7 @@ export const t = textsOf({
   allViewed: ["all configurations and values", "所有配置和变量"],
   authOff: [
     "Authentication is off, so everyone who can reach this node may do everything. Start it with --auth on to apply these permissions.",
-    "认证已关闭，任何能访问该节点的人都拥有全部权限。使用 --auth on 启动后，这些权限才会生效。",
+    "鉴权已关闭，任何能访问该节点的人都拥有全部权限。使用 --auth on 启动后，这些权限才会生效。",
   ],
   changePassword: ["Change password", "修改密码"],
   configs: ["configurations {name}", "配置 {name}"],
@@ -77,7 +77,7 @@ export const t = textsOf({
   ],
   useHelp: [
     "Allows references to secrets, and so reading them through a configuration. Read and write do not include it.",
-    "允许引用敏感变量，因而可以通过配置读取它们。读写权限不包含此权限。",
+    "允许引用敏感值，因而可以通过配置读取它们。读写权限不包含此权限。",
   ],
   user: ["User", "用户"],
   values: ["values {name}", "变量 {name}"],

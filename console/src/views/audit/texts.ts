@@ -59,7 +59,7 @@ export const t = textsOf({
   none: ["There are no changes yet", "还没有变更记录"],
   noneText: [
     "Changes by users and access tokens appear here. Without authentication there are none.",
-    "用户和访问令牌所做的变更会显示在这里。未启用认证时没有记录。",
+    "用户和访问令牌所做的变更会显示在这里。未启用鉴权时没有记录。",
   ],
   object: ["Object", "对象"],
   older: ["Older changes", "更早的变更"],
@@ -109,7 +109,7 @@ export const t = textsOf({
   rolloutTakenBack: ["Rollout taken back", "分批发布已回退"],
   rolloutAborted: ["Rollout ended by another change", "分批发布因其他变更而终止"],
   valueRemove: ["Delete value", "删除变量"],
-  valueReveal: ["Reveal value", "显示敏感变量"],
+  valueReveal: ["Reveal value", "显示敏感值"],
   values: ["Values", "变量"],
   valueSet: ["Set value", "设置变量"],
   webhookAdd: ["Add webhook", "添加 Webhook"],

@@ -49,7 +49,7 @@ export const t = textsOf({
   valueFill: ["Gets the new value", "将获得新的值"],
   valueRemove: ["Removal of a value", "删除变量"],
   valueSet: ["Value", "设置变量"],
-  valuesStayHidden: ["A request never shows the text of a secret value.", "审核请求不会显示敏感变量的值。"],
+  valuesStayHidden: ["A request never shows the text of a secret value.", "审核请求不会显示敏感值。"],
   waits: ["It waits for the approval of a second person.", "正在等待另一人批准。"],
   withdraw: ["Withdraw", "撤回"],
   withdrawn: ["Withdrawn", "已撤回"],
