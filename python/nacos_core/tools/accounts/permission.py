@@ -30,7 +30,7 @@ def build_parser() -> Parser:
             "resource", metavar="RESOURCE", help="namespace:group:type/name, with * for any text, as in 'dev:*:*'"
         )
         actions = (
-            "r: read; w: write; rw: both; v: view configurations in the console, with secrets hidden; "
+            "r: read; w: write; rw: both; v: view configurations in the console, with passwords masked; "
             "u: use named secrets in templates, as with 'prod:*:value/db.*'; "
             "o: override the protection of a namespace in an emergency, as with 'prod:*:*'"
         )
