@@ -174,7 +174,7 @@ impl Reactor {
         hub.pause(); // polling and accepting do not need the stores
         loop {
             let polled = self.poll(Some(Duration::ZERO))?;
-            self.handle_events(hub, now_ms);
+            self.handle_events(hub, Vec::new(), now_ms);
             let has_connections = self.accept(hub, now_ms);
             let left = self.finish(hub, now_ms) || has_connections || polled == EVENTS_PER_POLL;
             // With threads, new events make the descriptor readable again, and are rarely there so soon. Without a
@@ -205,8 +205,8 @@ impl Reactor {
         self.poller.lock().wait(timeout)
     }
 
-    /// Handle the events of the last wait.
-    fn handle_events(&mut self, hub: &mut Hub, now_ms: u64) {
+    /// Handle the events of the last wait, and add connections.
+    fn handle_events(&mut self, hub: &mut Hub, accepted: Vec<Accepted>, now_ms: u64) {
         for event in &self.poller.lock().events {
             let Token(token) = event.token();
             if token >= LISTENER_TOKENS {
@@ -220,6 +220,10 @@ impl Reactor {
             socket.is_broken |= event.is_write_closed() || event.is_error();
             let can_read = event.is_readable() || event.is_read_closed() || event.is_error();
             self.ready.push_back(Ready { id: socket.id, can_read, can_write: socket.is_full && event.is_writable() });
+        }
+        // Only now: the caller may have closed a socket since the wait, and a new one with its key would get its events.
+        for one in accepted {
+            self.add(hub, one, now_ms);
         }
         let mut reads = 0;
         while let Some(Ready { id, can_read, can_write }) = self.ready.pop_front() {

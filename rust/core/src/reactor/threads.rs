@@ -435,10 +435,7 @@ impl Hubs {
         }
         let accepted = std::mem::take(&mut *self.slots[number].accepted.lock());
         Ok(self.work(number, &mut self.acquire(reactor), |reactor, hub, now_ms| {
-            for one in accepted {
-                reactor.add(hub, one, now_ms);
-            }
-            reactor.handle_events(hub, now_ms);
+            reactor.handle_events(hub, accepted, now_ms);
             events_count == EVENTS_PER_ROUND
         }))
     }

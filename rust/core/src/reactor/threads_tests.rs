@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::threads::PAUSE_FOR_CALLER;
-use super::{Hubs, Reactor};
+use super::{Accepted, Hubs, Reactor};
 use crate::serve::{ConnectionId, Event, HubSettings};
 
 const CLIENTS_COUNT: usize = 12;
@@ -104,6 +104,29 @@ fn final_digests(threads_count: usize) -> Vec<Option<u128>> {
     hubs.stop();
     let hub = hubs.lock();
     (0..5).map(|service| hub.registry().service_digest(("public", "DEFAULT_GROUP", &format!("s{service}")))).collect()
+}
+
+#[test]
+fn new_connection_does_not_get_the_events_of_a_closed_one() {
+    let (hubs, mut reactor) = (Hubs::new(settings(), 1), Reactor::new().expect("descriptors"));
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let connect = || {
+        let client = TcpStream::connect(listener.local_addr().expect("an address")).expect("a connection");
+        let (stream, remote) = listener.accept().expect("a connection");
+        stream.set_nonblocking(true).expect("a socket");
+        (client, Accepted { stream: mio::net::TcpStream::from_std(stream), remote, grpc_only: false })
+    };
+    let hub = &mut hubs.lock();
+    let (client, first) = connect();
+    reactor.add(hub, first, NOW_MS);
+    drop(client);
+    while !reactor.poller.lock().events.iter().any(mio::event::Event::is_read_closed) {
+        reactor.poll(None).expect("events");
+    }
+    reactor.remove(hub, reactor.sockets[0].id, NOW_MS);
+    let (_client, second) = connect();
+    reactor.handle_events(hub, vec![second], NOW_MS);
+    assert!(!reactor.sockets[0].may_have_ended, "its long poll would be dropped without a response");
 }
 
 #[test]
