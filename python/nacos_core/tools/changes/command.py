@@ -164,6 +164,11 @@ async def _list(admin: "Admin", args: argparse.Namespace) -> int:
     else:
         heads = ("ID", "WHEN", "WHO", "NAMESPACES", "WHAT", "CLIENTS", "WHY")
         print_table(heads, [_build_row(each) for each in changes[: args.limit]])
+    if args.config and not changes:
+        place = f"namespace {args.namespace or 'public'} and group {filters['groupName']}"
+        remote.print_message(
+            "changes", f"{args.config} has none in {place}: give --namespace or --group, or use --name"
+        )
     if len(changes) > args.limit:
         remote.print_message("changes", f"there are more than these {args.limit}: raise --limit, or add a filter")
     return DONE

@@ -196,8 +196,9 @@ class ReviewGate:
             news = f"is scheduled; `nacos-core changes withdraw {change_id}` cancels it"
         else:
             news = f"waits for a second person: nacos-core changes show {change_id}"
+        name = change_id if stage == "scheduled" else f"request {saved}"  # scripts of earlier versions read the number
         warnings = "".join(f" ({text})" for each in changes for text in warn_of_namespaces(context.state, each))
-        return Submitted(saved, stage, change_id, f"request {saved} {news}{self._warn_of_releases(saved)}{warnings}")
+        return Submitted(saved, stage, change_id, f"{name} {news}{self._warn_of_releases(saved)}{warnings}")
 
     def _warn_of_releases(self, id: int) -> str:
         saved = self._context.state[Reviews].get(id)
