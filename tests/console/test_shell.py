@@ -60,7 +60,13 @@ def test_work_continues_after_an_expired_login(guarded: NodeProcess, accounts: A
     page.get_by_role("button", name="Review and publish").click()
     publish = page.get_by_role("button", name="Publish", exact=True)
     expect(publish).to_be_enabled()
-    accounts.do("PUT", "user", username="writer", newPassword="another password")  # ends the tokens
+
+    def end_tokens(route) -> None:
+        """Do it during the publication: earlier, any request in the background could ask for the login first."""
+        accounts.do("PUT", "user", username="writer", newPassword="another password")
+        route.continue_()
+
+    page.route("**/v3/console/cs/config", end_tokens, times=1)
     publish.click()
     log_in(page, "writer", "another password")
     expect(page.get_by_role("heading", name="long.yaml")).to_be_visible()

@@ -110,7 +110,10 @@ def open_shell(folder: Path) -> Iterator[Shell]:
         "COLUMNS": "120",
     }
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
-    with subprocess.Popen([*UNSHARE, "bash"], cwd=home, env=environment, bufsize=0, **pipes) as bash:
+    # Tests that run in the background inherit an ignored Ctrl-C, which a shell cannot turn on again.
+    with subprocess.Popen(
+        [*UNSHARE, "env", "--default-signal", "bash"], cwd=home, env=environment, bufsize=0, **pipes
+    ) as bash:
         try:
             shell = Shell(bash, home, records)
             code, output = shell.run(_PREPARE)

@@ -31,6 +31,7 @@ def id_in(text):
 
 
 def from_now(minutes):
+    """The clock of the server has stopped earlier, so a test advances it by minutes more than this."""
     return (datetime.now(UTC) + timedelta(minutes=minutes)).isoformat()
 
 
@@ -239,7 +240,7 @@ def test_draft_is_amended_submitted_shown_and_approved(team, meanwhile):
 def test_wait_follows_review_time_and_steps(server, team, meanwhile):
     meanwhile += [lambda: None, lambda: done(team.bob.approve(1)), lambda: server.advance(seconds=601)]
     meanwhile += [lambda: server.advance(seconds=5)] * 10
-    options = (*PROD, *STEPS, "--review", "bigger pool", "--at", from_now(10), "--wait")
+    options = (*PROD, *STEPS, "--review", "bigger pool", "--at", from_now(5), "--wait")
     lines = log_in(team, "ann").refused("config", "set", "a.yaml", "threads: 2", *options, code=6).splitlines()
     assert len(set(map(id_in, lines))) == 1
     assert [re.search(r": (\w+)", each)[1] for each in (*lines[1:3], lines[-1])] == ["open", "scheduled", "waiting"]
@@ -256,8 +257,8 @@ def test_wait_ends_with_the_decision(team, meanwhile, decision, code, state):
 def test_time_needs_no_login_without_authentication():
     with stopped.server(seeds={"configs": {"a": "1"}}) as server:
         commands = Commands(server.url)
-        commands.ok("config", "set", "a", "2", "--at", from_now(10))
-        id = id_in(commands.ok("config", "set", "b", "2", "--at", from_now(10)))
+        commands.ok("config", "set", "a", "2", "--at", from_now(5))
+        id = id_in(commands.ok("config", "set", "b", "2", "--at", from_now(5)))
         assert commands.ok("changes", "withdraw", id) == f"{id}: withdrawn\n"
         assert commands.ok("config", "get", "a") == "1"
         server.advance(seconds=601)
@@ -266,7 +267,7 @@ def test_time_needs_no_login_without_authentication():
 
 def test_time_needs_no_review_outside_protection(server, admin, meanwhile):
     meanwhile += [lambda: None, lambda: server.advance(seconds=601), lambda: None]
-    lines = admin.ok("value", "set", "pw", "--secret", "--at", from_now(10), "--wait", stdin=b"third").splitlines()
+    lines = admin.ok("value", "set", "pw", "--secret", "--at", from_now(5), "--wait", stdin=b"third").splitlines()
     assert (": scheduled for" in lines[1], lines[-1].endswith(": done")) == (True, True)
     assert admin.ok("config", "get", "app") == "b=third"
     assert "is protected" in admin.refused("config", "remove", "a.yaml", *PROD, "--at", from_now(60))

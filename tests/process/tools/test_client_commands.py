@@ -265,7 +265,7 @@ def test_commands_print_json(tool: Tool) -> None:
     assert tool.json("config", "rollback", "a", newest["id"]) == {"md5": first, "changeId": "change-3"}
     size = tool.json("config", "export", "all.zip")["bytes"]
     assert size == (tool.folder / "all.zip").stat().st_size
-    assert tool.json("config", "remove", "a") == {"removed": True}
+    assert tool.json("config", "remove", "a") == {"removed": True, "changeId": "change-4"}
     server = tool.environment["NACOS_CORE_SERVER"]
     kept = tool.json("naming", "register", "db", "10.0.0.1:80", "--persistent")
     assert kept == {"registered": "10.0.0.1:80", "service": "db", "server": server}

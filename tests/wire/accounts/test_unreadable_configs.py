@@ -58,7 +58,8 @@ GUESSES: list[dict[str, str]] = [
 ]
 REQUIRED = {"content": "new", "grayName": "percent", "namespaceName": "n", "ip": "127.0.0.1", "key": "k"}
 REQUIRED |= {"ids": "999", "nid": "999", "kind": "config"}
-_times = re.compile(r"\b\d{13}\b|\d{4}-\d\d-\d\dT[\d:.+]+")
+_times = re.compile(r"\b\d{13}\b|\d{4}-\d\d-\d\dT[\d:.+]+|change-\d+")
+"""Times, and the numbers of changes, which count the events of all configurations as the ids of the history do."""
 
 
 class Request(NamedTuple):
