@@ -279,7 +279,7 @@ def remove_no_release(patch: pytest.MonkeyPatch) -> None:
 
 
 def release_to_all(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, PublishGray._edit, "self.rule,", '"100" if self.kind == "percent" else self.rule,')
+    rewrite(patch, PublishGray.store, "self.rule,", '"100" if self.kind == "percent" else self.rule,')
 
 
 # --- quotas -----------------------------------------------------------------------------------------------------------
