@@ -106,13 +106,18 @@ def test_no_route_changes_a_protected_namespace(server: Server, team: Team) -> N
     team.protect()
     protected = in_node(server, lambda node: node.state_machine.freeze().encode())
 
+    def read_digest(node: Any) -> object:
+        while node.hub.configs.last_event_id < 1000:  # the digest covers this counter, which also numbers requests
+            node.hub.configs.reserve_id()
+        return node.hub.freeze().digests()["configurations"]
+
     def stores() -> object:
-        """Return the events. The digest of the store also has the counter that numbers requests."""
-        return in_node(server, lambda node: [each.id for each in node.hub.configs.events_before(2**62, 1000)])
+        return in_node(server, read_digest)
 
     def changes(snapshot: bytes, work: Callable[[], object]) -> bool:
         in_node(server, lambda node: node.state_machine.restore(snapshot))
         before = stores()
+        in_node(server, lambda node: node.state_machine.restore(snapshot))
         work()
         return stores() != before
 

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.nodes.machine import Process
 
@@ -44,8 +45,10 @@ class Journal:
         configs, known_count = process.node.hub.configs, len(self.changes)
         first_id, self._last_id = self._last_id + 1, max(self._last_id, configs.last_event_id)
         for id in range(first_id, self._last_id + 1):
-            if (event := configs.history_event(id)) is None:  # the number of a change
+            if process.node.state_machine[ChangeLog].is_reserved(id):
                 continue
+            event = configs.history_event(id)
+            assert event is not None, "the first member has recorded it in its last step"
             before = "" if event.operation == "I" else event.config.content.decode()
             after = "" if event.updated is None else event.updated.content.decode()
             self.changes.append(JournalEvent(id, event.namespace, event.data_id, event.gray is not None, before, after))
