@@ -14,7 +14,7 @@ TOOLS: Final = {
     "key": "nacos_core.tools.encryption.key",
     "migrate": "nacos_core.tools.migrate",
     "namespace": "nacos_core.tools.namespace",
-    "naming": "nacos_core.tools.naming",
+    "naming": "nacos_core.tools.naming.command",
     "permission": "nacos_core.tools.accounts.permission",
     "restore": "nacos_core.tools.backup.restore",
     "review": "nacos_core.tools.changes.review",

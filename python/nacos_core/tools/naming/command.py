@@ -11,6 +11,7 @@ from nacos_core.client.errors import ClientError, NoSuchRoute
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.naming.model import Instance
+from nacos_core.tools.naming.addresses import format_address, parse_address
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.parser import Parser
 from nacos_core.tools.shared.remote import DONE, REFUSED, connect, print_json, print_line, print_table
@@ -83,7 +84,7 @@ def main(arguments: list[str]) -> int:
 
 
 async def _register(args: argparse.Namespace) -> int:
-    ip, port = _parse_address(args.address)
+    ip, port = parse_address(args.address)
     metadata = dict(_parse_pair(text) for text in args.metadata)
     async with connect(args) as client:
         await client.naming.register(
@@ -111,7 +112,7 @@ async def _register(args: argparse.Namespace) -> int:
 
 
 async def _deregister(args: argparse.Namespace) -> int:
-    ip, port = _parse_address(args.address)
+    ip, port = parse_address(args.address)
     async with connect(args) as client:
         current = await client.naming.list(args.service, group=args.group, clusters=args.cluster)
         if any((each.ip, each.port, each.ephemeral) == (ip, port, True) for each in current.hosts):
@@ -258,23 +259,14 @@ def _print_service(service: "Service", args: argparse.Namespace, *, is_line: boo
 
 
 def _row(instance: "Instance") -> tuple[str, ...]:
-    host = f"[{instance.ip}]" if ":" in instance.ip else instance.ip
     metadata = ",".join(f"{name}={value}" for name, value in sorted(instance.metadata.items()))
     is_healthy = "yes" if instance.healthy else "no"
-    return f"{host}:{instance.port}", instance.cluster, f"{instance.weight:g}", is_healthy, metadata
+    return format_address(instance.ip, instance.port), instance.cluster, f"{instance.weight:g}", is_healthy, metadata
 
 
 def _warn_if_stale(service: "Service") -> None:
     if service.is_stale:
         remote.print_message("naming", "no server answers; showing the cached instances")
-
-
-def _parse_address(text: str) -> tuple[str, int]:
-    ip, _, port = text.rpartition(":")
-    ip = ip.removeprefix("[").removesuffix("]")
-    if not ip or not port.isdecimal() or not 0 <= int(port) <= 65535:
-        raise SettingsError(f"{text!r} is not IP:PORT")
-    return ip, int(port)
 
 
 def _parse_pair(text: str) -> tuple[str, str]:
