@@ -165,6 +165,20 @@ def test_second_person_approves_the_difference(server: Server, team: Team) -> No
     assert reviews == [("review.requested", "open"), ("review.decided", "applied")]
 
 
+def test_request_waits_for_reviewers_then_for_its_author(team: Team) -> None:
+    users = team.ann, team.bob, team.add("reader", prod="r"), team.add("stranger", dev="rw")
+
+    def count_waiting() -> list[int]:
+        return [each.do("GET", f"{REQUEST}/list", waiting="true")["totalCount"] for each in users]
+
+    team.ann.request(NEW, review="draft")
+    assert count_waiting() == [0, 0, 0, 0]
+    team.ann.request(NEW)
+    assert count_waiting() == [0, 1, 0, 0]
+    team.force("threads: 9\n")
+    assert count_waiting() == [1, 0, 0, 0]
+
+
 def test_only_another_person_with_the_rights_approves(team: Team) -> None:
     id = team.ann.request(NEW)
     secret = team.accounts.do("POST", "token", name="ci", role="role-bob", expires=str(in_seconds(9999)))["accessToken"]

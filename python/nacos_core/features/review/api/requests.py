@@ -96,6 +96,7 @@ class FoundRequests(msgspec.Struct, rename="camel"):
 class FindRequests(Parameters):
     namespace: str = text("namespaceId", "Only requests that change this namespace (default: all).", strip=True)
     state: str = text("state", f"pending (default), all, or one of {', '.join(_STAGES)}.", default="pending")
+    is_waiting: bool = flag("waiting", "Only requests that this user can approve now, or must renew as their author.")
     page_no: int = PAGE_NO
     page_size: int = PAGE_SIZE
 
@@ -109,7 +110,8 @@ async def list_requests(call: Call, asked: FindRequests) -> FoundRequests:
     found, first = FoundRequests(0, []), (asked.page_no - 1) * asked.page_size
 
     def add(each: Request) -> None:
-        if each.stage in stages and asked.namespace in ("", *each.namespaces) and _viewer(call).may_see(each):
+        is_wanted = each.stage in stages and asked.namespace in ("", *each.namespaces)
+        if is_wanted and _viewer(call).may_see(each) and (not asked.is_waiting or _waits_for_user(call, each)):
             if 0 <= found.total_count - first < asked.page_size:
                 found.page_items.append(_summarize(call, each))
             found.total_count += 1
@@ -329,6 +331,12 @@ def _find_why_not_reviewer(call: Call, request: Request) -> str:
             "owner; ask another user, or create the token again"
         )
     return "" if _may_all(call, request, "r", "w") else "that needs the right to read and write all its configurations"
+
+
+def _waits_for_user(call: Call, request: Request) -> bool:
+    if request.stage in ("open", "scheduled") and call.context.state[Reviews].is_stale(request):
+        return request.author == call.request.user
+    return request.stage == "open" and not _find_why_not_reviewer(call, request)
 
 
 def _plain_name(user: str) -> str:
