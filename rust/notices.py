@@ -1,4 +1,4 @@
-"""Print the licence notices of the Rust crates that are linked into the extension, on Linux and on macOS.
+"""Print the licence notices of the Rust crates that are linked into the extension, on any system.
 
 `make notices` writes them to THIRD-PARTY-LICENSES.txt, which is in every wheel.
 """
@@ -9,8 +9,8 @@ from collections import defaultdict
 from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
-TARGETS = ("x86_64-unknown-linux-gnu", "aarch64-apple-darwin")
-LICENSES = ("LICENSE-MIT", "LICENSE", "LICENSE.md", "LICENSE.txt")
+TARGETS = ("x86_64-unknown-linux-gnu", "aarch64-apple-darwin", "x86_64-pc-windows-gnu")
+LICENSES = ("LICENSE-MIT", "license-mit", "LICENSE", "LICENSE.md", "LICENSE.txt")
 FURTHER = ("LICENSE-BoringSSL", "LICENSE-other-bits")
 """Licences of parts of a crate."""
 WITHOUT_TEXT = "Used under the Apache License 2.0 (see LICENSE)."

@@ -31,15 +31,21 @@ LINES_MAX = 700
 
 RUST_EFFECTS = {
     "time": (re.compile(r"\b(SystemTime|Instant)::now\b"), ("reactor/", "log/shared/", "serve/metrics.rs")),
-    "sockets": (re.compile(r"\b(TcpListener|TcpStream|UdpSocket|UnixStream|mio)::"), ("reactor/",)),
-    "threads": (re.compile(r"\bthread::(spawn|Builder)\b"), ("log/", "reactor/threads", "parallel.rs")),
-    "files": (re.compile(r"\b(std::fs|fs::File|File::(open|create)|OpenOptions)\b"), ("log/disk/",)),
+    "sockets": (re.compile(r"\b(TcpListener|TcpStream|UdpSocket|UnixStream|mio)::"), ("reactor/", "platform/")),
+    "threads": (
+        re.compile(r"\bthread::(spawn|Builder)\b"),
+        ("log/", "reactor/threads", "reactor/watcher", "parallel.rs"),
+    ),
+    "files": (re.compile(r"\b(std::fs|fs::File|File::(open|create)|OpenOptions)\b"), ("log/disk/", "platform/")),
     "random numbers": (re.compile(r"\b(thread_rng|rand::|getrandom)\b"), ()),
 }
 """Effects and the folders of the core that may use them. The reactor owns sockets and threads, and measures its budget.
 The log owns files and a thread, and limits how long callers wait for it. Metrics measure requests. The threads of
 `parallel.rs` end before its function returns."""
 
+RUST_SYSTEMS = re.compile(
+    r"\bcfg(_attr|!)?\(.*\b(unix|windows|target_\w+)\b|\b(std::os|libc|windows_sys|env::consts)::"
+)
 REGISTRY_HOSTS = re.compile(
     r"https?://[^\s\"'<>]*(pypi|pythonhosted|npmjs|npmmirror|maven|goproxy|proxy\.golang|sonatype|artifactory|nexus)"
     r"|https?://[^\s\"'<>/]*registry"
@@ -85,6 +91,13 @@ def test_core_uses_effect_only_in_allowed_folders(effect: str) -> None:
     paths = [path for path in CORE.rglob("*.rs") if not path.relative_to(CORE).as_posix().startswith(allowed)]
     product = [path for path in paths if "test" not in str(path.relative_to(CORE))]
     assert [path for path in product if pattern.search(without_tests(path.read_text()))] == []
+
+
+def test_only_one_rust_module_depends_on_the_system() -> None:
+    """The load generator is not part of the product, and needs Unix."""
+    exempt = (CORE / "platform", ROOT / "rust" / "load")
+    paths = [path for path in written_in(".rs") if not any(map(path.is_relative_to, exempt))]
+    assert list(lines_with(RUST_SYSTEMS, paths)) == []
 
 
 def test_files_are_not_too_long() -> None:
@@ -138,7 +151,8 @@ def python_packages(requirements: Iterable[str]) -> set[str]:
 
 def crates(table: str, *folders: str) -> set[str]:
     manifests = [read_toml(f"rust/{folder}/Cargo.toml") for folder in folders]
-    return {name for manifest in manifests for name in manifest.get(table, {})} - {"nacos-core"}
+    sections = [section for manifest in manifests for section in (manifest, *manifest.get("target", {}).values())]
+    return {name for section in sections for name in section.get(table, {})} - {"nacos-core"}
 
 
 def explained(heading: str) -> list[str]:

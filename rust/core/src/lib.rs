@@ -8,12 +8,13 @@ pub mod grpc;
 mod gzip;
 pub mod http1;
 pub mod limits;
-#[cfg_attr(test, allow(unsafe_code, reason = "a test polls the descriptor of the log"))]
 pub mod log;
 mod parallel;
+pub mod platform;
 pub mod reactor;
 pub mod registry;
 pub mod replication;
 pub mod serve;
+mod signal;
 pub mod templates;
 pub mod tls;

@@ -13,6 +13,7 @@ use nacos_core::limits::{LOG_CACHE_BYTES, LOG_SEGMENT_BYTES};
 use nacos_core::log::{
     self, AppendResult, KEY_BYTES, KeyId, Keys, Options, PackedEntries, RealDisk, SharedLog, Slice, SnapshotId,
 };
+use nacos_core::platform::Descriptor;
 use nacos_core::replication;
 use pyo3::create_exception;
 use pyo3::exceptions::{PyException, PyValueError};
@@ -519,7 +520,7 @@ impl Log {
     }
 
     /// Return a file descriptor that becomes readable when a sync completes or fails, until `poll()` is called.
-    fn fileno(&self) -> PyResult<i32> {
+    fn fileno(&self) -> PyResult<Descriptor> {
         self.log.fileno().map_err(to_py_err)
     }
 

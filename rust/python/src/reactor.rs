@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use nacos_core::platform::Descriptor;
 use nacos_core::reactor;
 use pyo3::prelude::*;
 use pyo3::types::PyList;
@@ -44,14 +45,14 @@ impl Reactor {
 
     /// Accept connections from a listening socket. The descriptor is duplicated, so the caller still owns its socket.
     #[pyo3(signature = (fd, *, grpc))]
-    fn listen(&self, fd: i32, grpc: bool) -> PyResult<()> {
+    fn listen(&self, fd: Descriptor, grpc: bool) -> PyResult<()> {
         reactor::duplicate_listener(fd)
             .and_then(|socket| self.lock().listen(socket, grpc))
             .map_err(|error| errors::io(&error))
     }
 
-    fn fileno(&self) -> i32 {
-        self.lock().fd()
+    fn fileno(&self) -> PyResult<Descriptor> {
+        self.lock().fd().map_err(|error| errors::io(&error))
     }
 
     fn turn<'py>(&self, py: Python<'py>, now_ms: u64, budget_us: u64) -> PyResult<Bound<'py, PyList>> {

@@ -2,15 +2,7 @@
 
 use std::io;
 
-use rustix::io::Errno;
-
-/// How systems report a bad sector, a wrong checksum of the file system, or a damaged structure in it.
-const UNREADABLE: &[Errno] = &[
-    Errno::IO,
-    Errno::BADMSG,
-    #[cfg(target_os = "linux")]
-    Errno::UCLEAN,
-];
+use crate::platform::{EXHAUSTED_CODES, UNREADABLE_CODES};
 
 /// An error of the log. All errors except `Failed` and `Io` leave the log unchanged.
 #[derive(Debug, thiserror::Error)]
@@ -84,7 +76,7 @@ impl LogError {
     pub(crate) fn io(action: &'static str, path: String, source: io::Error) -> Self {
         use io::ErrorKind::{InvalidData, IsADirectory, NotFound, UnexpectedEof};
         let is_unreadable = matches!(source.kind(), InvalidData | IsADirectory | NotFound | UnexpectedEof)
-            || source.raw_os_error().map(Errno::from_raw_os_error).is_some_and(|code| UNREADABLE.contains(&code));
+            || source.raw_os_error().is_some_and(|code| UNREADABLE_CODES.contains(&code));
         if is_unreadable && (action == "open" || action.starts_with("read")) {
             return LogError::damaged(&path, 0, &format!("it cannot be read: {source}"));
         }
@@ -113,8 +105,8 @@ impl LogError {
     /// A failed sync can never be repeated, because the state of the pages is unknown after it.
     pub(crate) fn is_disk_full(&self) -> bool {
         let LogError::Io { action, source, .. } = self else { return false };
-        let is_exhausted = match source.raw_os_error().map(Errno::from_raw_os_error) {
-            Some(error) => matches!(error, Errno::NOSPC | Errno::DQUOT | Errno::MFILE | Errno::NFILE),
+        let is_exhausted = match source.raw_os_error() {
+            Some(code) => EXHAUSTED_CODES.contains(&code),
             None => source.kind() == io::ErrorKind::StorageFull,
         };
         is_exhausted && *action != "sync"

@@ -3,26 +3,25 @@
 //! An epoll or kqueue descriptor can itself be polled. So one task of the caller's event loop waits for [`Reactor::fd`]
 //! and then calls [`Reactor::turn`]. The reactor never sleeps and has no timers. Sockets are edge-triggered: if a
 //! socket was not read until it would block, the system does not report it again, so the reactor keeps it in a separate
-//! list.
+//! list. Windows has no such descriptor, so there a [`Watcher`] provides one.
 
 mod lock_waits;
 mod poller;
 #[cfg(test)]
 mod schedule_tests;
-#[cfg(target_os = "linux")]
-mod scheduling;
 mod socket;
 mod threads;
 #[cfg(test)]
-mod threads_tests;
+pub(crate) mod threads_tests;
+mod watcher;
 
 pub use lock_waits::LockWaits;
 pub use threads::{HubGuard, Hubs};
 
 use std::collections::VecDeque;
+use std::io::ErrorKind::{ConnectionAborted, ConnectionReset};
 use std::io::{self, Write as _};
 use std::net::{SocketAddr, TcpListener as StdListener};
-use std::os::fd::{AsRawFd, BorrowedFd, RawFd};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -32,9 +31,11 @@ use parking_lot::Mutex;
 use slab::Slab;
 
 use crate::limits;
+use crate::platform::{self, Descriptor};
 use crate::serve::{ConnectionId, Hub, Owner};
 use poller::Poller;
 use socket::{Read, Socket};
+use watcher::Watcher;
 
 /// Tokens of listeners start here. Lower tokens are socket keys.
 const LISTENER_TOKENS: usize = 1 << 40;
@@ -61,6 +62,8 @@ pub struct Reactor {
     poller: Arc<Mutex<Poller>>,
     registry: Registry,
     waker: Arc<Waker>,
+    /// Only where the caller cannot wait for the poller itself.
+    watcher: Option<Watcher>,
     /// Events that are not handled yet. The system reports each only once, so they must survive a panic in a request.
     ready: VecDeque<Ready>,
     listeners: Vec<Listener>,
@@ -119,6 +122,7 @@ impl Reactor {
             registry: poll.registry().try_clone()?,
             poller: Arc::new(Mutex::new(Poller { poll, events: Events::with_capacity(EVENTS_PER_POLL) })),
             waker,
+            watcher: None,
             ready: VecDeque::new(),
             listeners: Vec::new(),
             sockets: Slab::new(),
@@ -135,12 +139,20 @@ impl Reactor {
     }
 
     /// Return a descriptor that is readable when `turn` has work to do.
-    pub fn fd(&self) -> RawFd {
-        self.registry.as_raw_fd()
+    pub fn fd(&mut self) -> io::Result<Descriptor> {
+        if let Some(descriptor) = platform::poller_descriptor(&self.registry) {
+            return Ok(descriptor);
+        }
+        let watcher = match &mut self.watcher {
+            Some(watcher) => watcher,
+            none => none.insert(Watcher::start(Arc::clone(&self.poller), Arc::clone(&self.waker))?),
+        };
+        Ok(watcher.descriptor())
     }
 
     /// Make the descriptor readable, so that the caller takes another turn.
     pub fn wake(&self) -> io::Result<()> {
+        self.watch(); // a panic may have ended the last turn
         self.waker.wake()
     }
 
@@ -158,7 +170,14 @@ impl Reactor {
     /// request. Return true if there is more work.
     pub fn turn(&mut self, hub: &mut Hub, now_ms: u64, budget: Duration) -> io::Result<bool> {
         let is_ready = self.serve(hub, now_ms, budget)?;
+        self.watch();
         Ok(self.resume(hub, now_ms, is_ready) || is_ready)
+    }
+
+    fn watch(&self) {
+        if let Some(watcher) = &self.watcher {
+            watcher.watch();
+        }
     }
 
     /// Continue one long-running request, and send some pushes. Return true if there is more work.
@@ -202,7 +221,7 @@ impl Reactor {
     }
 
     fn poll(&self, timeout: Option<Duration>) -> io::Result<usize> {
-        self.poller.lock().wait(timeout)
+        self.watcher.as_ref().and_then(Watcher::finish).unwrap_or_else(|| self.poller.lock().wait(timeout))
     }
 
     /// Handle the events of the last wait, and add connections.
@@ -261,7 +280,11 @@ impl Reactor {
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                         self.listeners[position].is_ready = false;
                     }
-                    // No descriptors are left, or the client has disconnected. The next turn tries again.
+                    // This client has disconnected, but others may be waiting.
+                    Err(error) if matches!(error.kind(), ConnectionAborted | ConnectionReset) => {
+                        has_more |= count == ACCEPTS_PER_TURN;
+                    }
+                    // No descriptors are left. The next turn tries again.
                     Err(_) => break,
                 }
             }
@@ -286,7 +309,7 @@ impl Reactor {
             hub.closed(id, now_ms);
             return;
         }
-        entry.insert(Socket::new(id, stream));
+        entry.insert(Socket::new(id, key, stream));
     }
 
     /// Read once and let the hub answer. The next flush writes the responses. Large output is written at once, before
@@ -306,7 +329,7 @@ impl Reactor {
             }
             return;
         }
-        match socket.read(&mut self.scratch) {
+        match socket.read(&mut self.scratch, &self.registry) {
             Read::Some { bytes, is_drained } => {
                 if let Some(output) = hub.output(id).filter(|output| output.capacity() <= limits::IDLE_BUFFER_BYTES)
                     && output.is_empty()
@@ -345,7 +368,7 @@ impl Reactor {
             if output.is_empty() {
                 break;
             }
-            match socket.write(output) {
+            match socket.write(output, &self.registry) {
                 Ok(0) => break,
                 Ok(written) if written == output.len() => {
                     output.clear();
@@ -423,7 +446,7 @@ impl Reactor {
         let mut has_lingering_input = false;
         for position in (0..self.lingering.len()).rev() {
             let key = self.lingering[position];
-            match self.sockets.get_mut(key).and_then(|socket| socket.drain(&mut self.scratch)) {
+            match self.sockets.get_mut(key).and_then(|socket| socket.drain(&mut self.scratch, &self.registry)) {
                 Some(has_more) => has_lingering_input |= has_more,
                 None => {
                     self.lingering.swap_remove(position);
@@ -465,6 +488,7 @@ impl Reactor {
             return; // a forked process shares the sockets, but does not own them
         }
         self.stop_listening();
+        self.watcher.iter_mut().for_each(Watcher::stop);
         self.is_closing = true;
         let ids: Vec<ConnectionId> = self.sockets.iter().map(|(_, socket)| socket.id).collect();
         for id in ids {
@@ -494,10 +518,6 @@ fn socket_of<'a>(sockets: &'a mut Slab<Socket>, hub: &Hub, id: ConnectionId) -> 
 }
 
 /// Duplicate a listening descriptor. The caller keeps the original.
-#[expect(unsafe_code, reason = "Python passes the descriptor as a number")]
-pub fn duplicate_listener(fd: RawFd) -> io::Result<StdListener> {
-    // SAFETY: the descriptor is borrowed only during the call that duplicates it. If it is not open, the call returns
-    // an error.
-    let borrowed = unsafe { BorrowedFd::borrow_raw(fd) };
-    Ok(StdListener::from(borrowed.try_clone_to_owned()?))
+pub fn duplicate_listener(descriptor: Descriptor) -> io::Result<StdListener> {
+    platform::with_borrowed(descriptor, |borrowed| borrowed.try_clone_to_owned()).map(StdListener::from)
 }

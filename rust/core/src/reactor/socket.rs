@@ -3,26 +3,24 @@
 //! Reads and writes use system calls directly. The functions of libc add thread cancellation points, which are not
 //! needed here and cost noticeable time at several hundred thousand calls per second.
 
+use std::io;
 use std::net::Shutdown;
 use std::time::{Duration, Instant};
 
 use mio::net::TcpStream;
+use mio::{Interest, Registry, Token};
 use rustix::io::Errno;
-use rustix::net::{self, RecvFlags, SendFlags};
+use rustix::net::{self, RecvFlags};
 
 use crate::limits;
+use crate::platform::{self, REPORTS_EVENTS_ONCE, SEND_FLAGS};
 use crate::serve::ConnectionId;
-
-/// Report a disconnected client as an error instead of a signal. Apple systems do not have this flag; there Python
-/// ignores the signal for the whole process.
-#[cfg(not(target_vendor = "apple"))]
-const SEND_FLAGS: SendFlags = SendFlags::NOSIGNAL;
-#[cfg(target_vendor = "apple")]
-const SEND_FLAGS: SendFlags = SendFlags::empty();
 
 #[derive(Debug)]
 pub(super) struct Socket {
     pub id: ConnectionId,
+    /// The position among the sockets of the reactor, and the token of its events.
+    key: u32,
     pub stream: TcpStream,
     /// Reading is paused until output was written.
     pub is_paused: bool,
@@ -46,11 +44,42 @@ pub(super) enum Read {
 }
 
 impl Socket {
-    pub fn new(id: ConnectionId, stream: TcpStream) -> Self {
-        Self { id, stream, is_paused: false, is_full: false, may_have_ended: false, is_broken: false, lingers: None }
+    pub fn new(id: ConnectionId, key: usize, stream: TcpStream) -> Self {
+        Self {
+            id,
+            key: key as u32,
+            stream,
+            is_paused: false,
+            is_full: false,
+            may_have_ended: false,
+            is_broken: false,
+            lingers: None,
+        }
     }
 
-    pub fn read(&mut self, buffer: &mut [u8]) -> Read {
+    pub fn read(&mut self, buffer: &mut [u8], registry: &Registry) -> Read {
+        let read = self.receive(buffer);
+        if REPORTS_EVENTS_ONCE
+            && matches!(read, Read::Some { is_drained: true, .. } | Read::Nothing)
+            && self.register_again(registry).is_err()
+        {
+            return Read::Broken;
+        }
+        read
+    }
+
+    /// Ask for the next event. A condition that holds already is reported at once, so ask only for those that do not.
+    fn register_again(&mut self, registry: &Registry) -> io::Result<()> {
+        let interest = match (self.may_have_ended, self.is_full) {
+            (false, false) => Interest::READABLE,
+            (false, true) => Interest::READABLE | Interest::WRITABLE,
+            (true, true) => Interest::WRITABLE,
+            (true, false) => return Ok(()),
+        };
+        registry.reregister(&mut self.stream, Token(self.key as usize), interest)
+    }
+
+    fn receive(&mut self, buffer: &mut [u8]) -> Read {
         loop {
             return match net::recv(&self.stream, &mut *buffer, RecvFlags::empty()) {
                 Ok((0, _)) => Read::End,
@@ -72,9 +101,9 @@ impl Socket {
 
     /// Read once and drop the data. Return `None` when the socket can be closed, otherwise whether there may be more
     /// data.
-    pub fn drain(&mut self, buffer: &mut [u8]) -> Option<bool> {
+    pub fn drain(&mut self, buffer: &mut [u8], registry: &Registry) -> Option<bool> {
         let (until, left_bytes) = self.lingers?;
-        let read_bytes = match self.read(buffer) {
+        let read_bytes = match self.read(buffer, registry) {
             Read::Some { bytes, .. } => bytes,
             Read::Nothing => 0,
             Read::End | Read::Broken => return None,
@@ -86,11 +115,9 @@ impl Socket {
 
     /// Send the TCP acknowledgement at once if no response is due that could carry it. Some clients, such as
     /// nacos-sdk for Rust and many HTTP libraries, write a request in two parts under Nagle's algorithm (RFC 896). They
-    /// send the second part only after the acknowledgement, so this saves 40 ms per request. Linux resets the option by
-    /// itself (tcp(7), TCP_QUICKACK); other systems do not have it.
+    /// send the second part only after the acknowledgement, so this saves 40 ms per request.
     pub fn acknowledge(&self) {
-        #[cfg(target_os = "linux")]
-        let _ = net::sockopt::set_tcp_quickack(&self.stream, true);
+        platform::acknowledge(&self.stream);
     }
 
     /// Close the connection, even if a forked process has inherited the socket.
@@ -100,14 +127,15 @@ impl Socket {
     }
 
     /// Write as many bytes as the system accepts. Return 0 if it accepts none now.
-    pub fn write(&mut self, bytes: &[u8]) -> Result<usize, Errno> {
+    pub fn write(&mut self, bytes: &[u8], registry: &Registry) -> io::Result<usize> {
         loop {
             let written = net::send(&self.stream, bytes, SEND_FLAGS);
             self.is_full = written == Err(Errno::WOULDBLOCK);
             return match written {
+                Err(Errno::WOULDBLOCK) if REPORTS_EVENTS_ONCE => self.register_again(registry).map(|()| 0),
                 Err(Errno::WOULDBLOCK) => Ok(0),
                 Err(Errno::INTR) => continue,
-                other => other,
+                other => Ok(other?),
             };
         }
     }

@@ -19,6 +19,7 @@ use parking_lot::{Mutex, MutexGuard};
 
 use super::{Accepted, LockWaits, Poller, Reactor};
 use crate::configs::KeyParts;
+use crate::platform::Scheduling;
 use crate::registry::{Registry, ResourceKey};
 use crate::serve::{ConnectionId, Event, Hub, HubSettings, Kind, Messages, Offered, describe_panic, hub_number};
 
@@ -398,8 +399,7 @@ impl Hubs {
 
     /// Serve the connections of one thread until `stop`, or until the stores are damaged.
     fn serve(&self, number: usize, reactor: &Mutex<Reactor>) {
-        #[cfg(target_os = "linux")]
-        let mut scheduling = super::scheduling::Scheduling::default();
+        let mut scheduling = Scheduling::default();
         let poller = Arc::clone(&reactor.lock().poller);
         let mut is_unfinished = false;
         while !self.is_stopping.load(Ordering::Acquire) {
@@ -413,7 +413,6 @@ impl Hubs {
                 Ok(Err(error)) => self.fail(format!("a thread that serves clients failed: {error}")),
                 Err(panic) => self.fail(thread_panic(describe_panic(&panic))),
             };
-            #[cfg(target_os = "linux")]
             scheduling.record_round(poller.lock().events.iter().count(), self.elapsed_ms());
         }
         reactor.lock().close(&mut self.lock_slot(&self.slots[number]), self.now_ms());

@@ -13,7 +13,7 @@ use crate::serve::{ConnectionId, Event, HubSettings};
 
 const CLIENTS_COUNT: usize = 12;
 const REQUESTS_COUNT: usize = 300;
-pub(super) const NOW_MS: u64 = 1_000_000;
+pub(crate) const NOW_MS: u64 = 1_000_000;
 /// The reactor panics when it reads this.
 pub(super) const PANIC: &[u8] = b"panic";
 
@@ -32,7 +32,7 @@ pub(super) fn settings() -> HubSettings {
 }
 
 /// Hubs with their reactor, and the address of their port.
-fn started(threads_count: usize) -> (Arc<Hubs>, Reactor, SocketAddr) {
+pub(crate) fn started(threads_count: usize) -> (Arc<Hubs>, Reactor, SocketAddr) {
     let hubs = Arc::new(Hubs::new(settings(), threads_count));
     hubs.set_time(NOW_MS);
     hubs.lock().set_ready(true);
@@ -45,7 +45,7 @@ fn started(threads_count: usize) -> (Arc<Hubs>, Reactor, SocketAddr) {
 }
 
 /// Run `clients` while this thread does what Python does otherwise.
-fn serve(hubs: &Hubs, reactor: &mut Reactor, clients: Vec<thread::JoinHandle<()>>) {
+pub(crate) fn serve(hubs: &Hubs, reactor: &mut Reactor, clients: Vec<thread::JoinHandle<()>>) {
     while clients.iter().any(|client| !client.is_finished()) {
         reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn");
         assert_eq!(hubs.take_events().len(), 0);
@@ -56,7 +56,7 @@ fn serve(hubs: &Hubs, reactor: &mut Reactor, clients: Vec<thread::JoinHandle<()>
 }
 
 /// Send a request and return the body of its response.
-fn exchange(stream: &mut TcpStream, method: &str, path: &str) -> String {
+pub(crate) fn exchange(stream: &mut TcpStream, method: &str, path: &str) -> String {
     let headers = "Host: h\r\nUser-Agent: Nacos-Java-Client:v1.4.0\r\nContent-Length: 0";
     stream.write_all(format!("{method} {path} HTTP/1.1\r\n{headers}\r\n\r\n").as_bytes()).expect("sent");
     let (mut received, mut buffer) = (Vec::new(), [0; 4096]);
@@ -155,25 +155,6 @@ fn connections_are_spread_over_all_threads() {
     hubs.stop();
     assert_eq!(counts(), [0, 0, 0, 0]);
     drop(streams);
-}
-
-#[test]
-#[cfg(target_os = "linux")] // other systems queue only 128 connections
-fn burst_of_connections_is_accepted_without_further_events() {
-    use rustix::event::{PollFd, PollFlags, Timespec, poll};
-
-    let (hubs, mut reactor, _) = started(2);
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-    rustix::net::listen(&listener, 1024).expect("a longer queue");
-    let address = listener.local_addr().expect("an address");
-    reactor.listen(listener, false).expect("a listener");
-    let streams: Vec<_> = (0..200).map(|_| TcpStream::connect(address).expect("a connection")).collect();
-    while hubs.connection_count() < streams.len() {
-        let mut readable = [PollFd::new(&reactor.registry, PollFlags::IN)];
-        assert_eq!(poll(&mut readable, Some(&Timespec { tv_sec: 20, tv_nsec: 0 })), Ok(1), "connections are left");
-        while reactor.turn(&mut hubs.lock(), NOW_MS, Duration::from_millis(1)).expect("a turn") {}
-    }
-    hubs.stop();
 }
 
 /// Start the hubs, and connect four clients.
@@ -369,27 +350,4 @@ fn last_write_of_a_turn_reports_input_that_it_unblocks() {
     assert!(!reactor.resume(hub, NOW_MS, false));
     hub.reply_http(reactor.sockets[0].id, 1, 200, &[], b"");
     assert!(reactor.resume(hub, NOW_MS, false));
-}
-
-#[cfg(target_os = "linux")]
-#[test]
-fn busy_thread_waits_for_a_free_processor() {
-    let is_batch_thread = |task: std::fs::DirEntry| {
-        let read = |name| std::fs::read_to_string(task.path().join(name)).unwrap_or_default();
-        // The policy is field 41 of proc_pid_stat(5); the name is field 2.
-        let policy = read("stat").rsplit(") ").next().and_then(|rest| rest.split(' ').nth(41 - 3)?.parse().ok());
-        read("comm").starts_with("clients") && policy == Some(libc::SCHED_BATCH)
-    };
-    let (hubs, mut reactor, address) = started(2);
-    let client = thread::spawn(move || {
-        let (mut stream, began) = (TcpStream::connect(address).expect("a connection"), Instant::now());
-        while !std::fs::read_dir("/proc/self/task").expect("threads").flatten().any(is_batch_thread) {
-            assert!(began.elapsed() < Duration::from_secs(30), "no thread has changed its policy");
-            for _ in 0..100 {
-                exchange(&mut stream, "GET", "/nacos/v1/ns/instance/list?serviceName=s");
-            }
-        }
-    });
-    serve(&hubs, &mut reactor, vec![client]);
-    hubs.stop();
 }

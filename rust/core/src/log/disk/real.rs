@@ -1,15 +1,13 @@
-//! A folder of the file system: `pwritev`, `fdatasync`, and an advisory lock on a separate file.
+//! A folder of the file system, with a lock on a separate file.
 
 use std::any::Any;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustix::fs::{FlockOperation, flock};
-
 use super::{Disk, DiskFile};
+use crate::platform::{self, Folder};
 
 const LOCK_NAME: &str = "lock";
 
@@ -17,8 +15,7 @@ const LOCK_NAME: &str = "lock";
 #[derive(Debug)]
 pub struct RealDisk {
     directory: PathBuf,
-    /// An open handle of the folder, so that `sync_directory` needs no new descriptor.
-    handle: File,
+    handle: Folder,
     syncs: bool,
 }
 
@@ -30,9 +27,9 @@ impl RealDisk {
         fs::create_dir_all(directory)?;
         for created in missing.iter().filter(|_| syncs) {
             let parent = created.parent().filter(|path| !path.as_os_str().is_empty()).unwrap_or(Path::new("."));
-            File::open(parent)?.sync_all()?;
+            Folder::open(parent)?.sync()?;
         }
-        Ok(Self { directory: directory.to_path_buf(), handle: File::open(directory)?, syncs })
+        Ok(Self { directory: directory.to_path_buf(), handle: Folder::open(directory)?, syncs })
     }
 }
 
@@ -47,34 +44,21 @@ struct FolderLock {
 impl Drop for FolderLock {
     fn drop(&mut self) {
         if self.process_id == std::process::id() {
-            let _ = flock(&self.file, FlockOperation::Unlock);
+            platform::unlock(&self.file);
         }
     }
-}
-
-/// Return options that let only the owner of a file read it, because the files contain configurations and password
-/// hashes.
-fn options(create: bool) -> OpenOptions {
-    let mut options = OpenOptions::new();
-    options.read(true).write(true).create(create).truncate(false).mode(0o600);
-    options
 }
 
 impl Disk for RealDisk {
     fn lock(&self) -> io::Result<Box<dyn Any + Send + Sync>> {
         let path = self.directory.join(LOCK_NAME);
-        let mut file = options(true).open(path)?;
-        match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => {}
-            Err(rustix::io::Errno::WOULDBLOCK) => {
-                let mut owner = String::new();
-                let _ = file.take(32).read_to_string(&mut owner);
-                let owner = owner.trim();
-                let text = if owner.is_empty() { "another process".into() } else { format!("process {owner}") };
-                return Err(io::Error::new(io::ErrorKind::WouldBlock, text));
-            }
-            Err(error) => return Err(error.into()),
-        }
+        let Some(mut file) = platform::open_locked(&path)? else {
+            let mut owner = String::new();
+            let _ = File::open(&path).and_then(|file| file.take(32).read_to_string(&mut owner));
+            let owner = owner.trim();
+            let text = if owner.is_empty() { "another process".into() } else { format!("process {owner}") };
+            return Err(io::Error::new(io::ErrorKind::WouldBlock, text));
+        };
         let process_id = std::process::id();
         // The process id is only for error messages, so a full disk must not prevent the start.
         let _ = file.set_len(0).and_then(|()| writeln!(file, "{process_id}"));
@@ -86,26 +70,25 @@ impl Disk for RealDisk {
     }
 
     fn open(&self, name: &str, create: bool) -> io::Result<Arc<dyn DiskFile>> {
-        let path = self.directory.join(name);
-        let file = options(create).open(path)?;
+        // The files contain configurations and password hashes.
+        let file = platform::open_private(&self.directory.join(name), create)?;
         Ok(Arc::new(RealFile { file, syncs: self.syncs }))
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        fs::rename(self.directory.join(from), self.directory.join(to))
+        platform::rename(&self.directory.join(from), &self.directory.join(to))
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
-        fs::remove_file(self.directory.join(name))
+        platform::remove_file(&self.directory.join(name))
     }
 
     fn sync_directory(&self) -> io::Result<()> {
-        if self.syncs { self.handle.sync_all() } else { Ok(()) }
+        if self.syncs { self.handle.sync() } else { Ok(()) }
     }
 
     fn free_bytes(&self) -> Option<u64> {
-        let found = rustix::fs::fstatvfs(&self.handle).ok()?;
-        Some(found.f_bavail.saturating_mul(found.f_frsize))
+        self.handle.free_bytes()
     }
 
     fn path(&self, name: &str) -> String {
@@ -126,48 +109,23 @@ impl DiskFile for RealFile {
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        self.file.read_exact_at(buffer, offset)
+        platform::read_at(&self.file, buffer, offset)
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.file.write_all_at(bytes, offset)
+        platform::write_at(&self.file, bytes, offset)
     }
 
-    #[cfg(target_os = "linux")]
-    fn write_parts_at(&self, parts: &[&[u8]], mut offset: u64) -> io::Result<()> {
-        use io::IoSlice;
-        /// Maximum number of parts that Linux accepts in one call (IOV_MAX).
-        const IO_SLICES_COUNT_MAX: usize = 1024;
-
-        let mut slices: Vec<IoSlice<'_>> = parts.iter().map(|part| IoSlice::new(part)).collect();
-        let mut left = &mut slices[..];
-        // Skip empty parts at the start, so that a result of 0 bytes always means that the disk accepts no more data.
-        IoSlice::advance_slices(&mut left, 0);
-        while !left.is_empty() {
-            let written = match rustix::io::pwritev(&self.file, &left[..left.len().min(IO_SLICES_COUNT_MAX)], offset) {
-                Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
-                Ok(written) => written,
-                Err(rustix::io::Errno::INTR) => continue,
-                Err(error) => return Err(error.into()),
-            };
-            offset += written as u64;
-            IoSlice::advance_slices(&mut left, written);
-        }
-        Ok(())
+    fn write_parts_at(&self, parts: &[&[u8]], offset: u64) -> io::Result<()> {
+        platform::write_parts_at(&self.file, parts, offset)
     }
 
-    #[cfg(target_os = "linux")]
     fn reserve(&self, offset: u64, length: u64) {
-        // Ignore errors: if the disk is full or does not support this, the write itself reports it.
-        let _ = rustix::fs::fallocate(&self.file, rustix::fs::FallocateFlags::KEEP_SIZE, offset, length);
+        platform::reserve(&self.file, offset, length);
     }
 
-    #[cfg(target_os = "linux")]
     fn forget_cache(&self, length: u64) {
-        // Ignore errors: the reads then check the cached bytes.
-        if let Some(length) = std::num::NonZeroU64::new(length) {
-            let _ = rustix::fs::fadvise(&self.file, 0, Some(length), rustix::fs::Advice::DontNeed);
-        }
+        platform::forget_cache(&self.file, length);
     }
 
     fn set_length(&self, length: u64) -> io::Result<()> {

@@ -3,11 +3,9 @@
 
 mod by_hand;
 mod scrubbing;
-mod signal;
 
 use std::hint::spin_loop;
 use std::io::{self, Read};
-use std::os::fd::RawFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,7 +14,6 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, TryLockError};
 use std::thread::{self, JoinHandle, Thread};
 use std::time::{Duration, Instant};
 
-use self::signal::Signal;
 use crate::limits::{LOG_FULL_RETRY_MS, LOG_LOCK_PAUSES_COUNT, LOG_LOCK_TRIES_COUNT, LOG_WITNESS_SYNC_MS};
 use crate::log::disk::Disk;
 use crate::log::disk::real::RealDisk;
@@ -30,6 +27,8 @@ use crate::log::format::snapshot::SnapshotId;
 use crate::log::recovery::Options;
 use crate::log::state::log::{Log, Synced};
 use crate::log::state::read::{EntryBuffer, ReadResult};
+use crate::platform::Descriptor;
+use crate::signal::Signal;
 
 /// A log that several threads can use. Only `sync`, `close`, snapshots and reads of entries outside the cache wait for
 /// the disk.
@@ -148,7 +147,7 @@ impl SharedLog {
     }
 
     /// Return a descriptor that becomes readable when records were synced or the log has failed. `poll` resets it.
-    pub fn fileno(&self) -> Result<RawFd, LogError> {
+    pub fn fileno(&self) -> Result<Descriptor, LogError> {
         if matches!(self.writing, Writing::ByHand(_)) {
             return Err(LogError::NoDescriptor);
         }

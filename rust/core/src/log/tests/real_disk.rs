@@ -1,5 +1,6 @@
-//! Features of the real disk that the simulated one lacks: writes of many parts in one call, and reserved space.
+//! The real disk: writes of many parts in one call, reserved space, removal of open files, and the lock.
 
+use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use crate::log::{Disk, RealDisk};
@@ -49,4 +50,35 @@ fn reserve_keeps_length_and_contents() {
     let mut found = [0; 6];
     file.read_at(&mut found, 0).expect("read");
     assert_eq!(&found, b"before");
+}
+
+#[test]
+fn removed_file_stays_readable_and_frees_its_name() {
+    let folder = Folder::new("removed 配置");
+    let disk = RealDisk::new(&folder.0, true).expect("a folder");
+    let file = disk.open("file", true).expect("a file");
+    file.write_at(b"old", 0).expect("written");
+    disk.remove("file").expect("removed");
+    disk.sync_directory().expect("synced");
+    assert_eq!(disk.remove("file").map_err(|error| error.kind()), Err(ErrorKind::NotFound));
+    assert_eq!(disk.open("file", true).and_then(|new| new.length()).expect("a new file"), 0);
+    let mut found = [0; 3];
+    file.read_at(&mut found, 0).expect("read");
+    assert_eq!(&found, b"old");
+    assert_eq!(file.read_at(&mut found, 1).map_err(|error| error.kind()), Err(ErrorKind::UnexpectedEof));
+    drop(file);
+    assert_eq!(disk.list().expect("names"), ["file"]);
+}
+
+#[test]
+fn lock_names_its_owner_until_it_is_dropped() {
+    let folder = Folder::new("lock");
+    let disk = RealDisk::new(&folder.0, false).expect("a folder");
+    let lock = disk.lock().expect("the first lock");
+    let refusal = disk.lock().expect_err("a second lock");
+    assert_eq!(refusal.kind(), ErrorKind::WouldBlock);
+    assert_eq!(refusal.to_string(), format!("process {}", std::process::id()));
+    drop(lock);
+    disk.lock().expect("a free folder");
+    assert!(disk.free_bytes().is_some_and(|bytes| bytes > 0));
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use crate::limits::LOG_FULL_BYTES_MAX;
 use crate::log::{Disk, DiskFile, Faults, LogError, Options, SharedLog, SimulatedDisk, Slice, Synced};
+use crate::signal::is_readable_within;
 
 const SOON: Duration = Duration::from_secs(20);
 
@@ -98,11 +99,7 @@ fn append(log: &SharedLog, payload: &[u8]) -> u64 {
 }
 
 fn is_readable(log: &SharedLog) -> bool {
-    use std::os::fd::BorrowedFd;
-    // SAFETY: the log, which owns the descriptor, outlives the borrow.
-    let descriptor = unsafe { BorrowedFd::borrow_raw(log.fileno().expect("made")) };
-    let mut polled = [rustix::event::PollFd::new(&descriptor, rustix::event::PollFlags::IN)];
-    rustix::event::poll(&mut polled, Some(&rustix::event::Timespec { tv_sec: 0, tv_nsec: 0 })).expect("polled") > 0
+    is_readable_within(log.fileno().expect("made"), 0)
 }
 
 #[test]

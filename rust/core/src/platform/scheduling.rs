@@ -10,7 +10,7 @@ const BUSY_EVENTS_COUNT: usize = if cfg!(test) { 2 } else { 500 };
 
 /// Chooses the policy of the current thread. A policy that the operator has set is kept.
 #[derive(Debug, Default)]
-pub(super) struct Scheduling {
+pub(crate) struct Scheduling {
     period: i64,
     events_count: usize,
     has_set_batch: bool,
