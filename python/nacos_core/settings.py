@@ -19,7 +19,7 @@ from nacos_core.options import PORT_MAX as PORT_MAX
 from nacos_core.options import Auth as Auth
 from nacos_core.options import Group, Strictness, address, number, one_of, parse_path, parse_switch
 from nacos_core.options import Option as Option
-from nacos_core.system.processors import usable_processors
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.secret import load_secret
 
 THREADS_COUNT_DEFAULT_MAX: Final = 8
@@ -486,7 +486,7 @@ def load(flags: Mapping[str, object], environment: Mapping[str, str]) -> Setting
 
 def _command_defaults() -> dict[str, Any]:
     """Return the defaults that differ from those of an embedded node."""
-    return {"host": LOOPBACK, "threads": min(usable_processors(), THREADS_COUNT_DEFAULT_MAX)}
+    return {"host": LOOPBACK, "threads": min(PLATFORM.processors_count(), THREADS_COUNT_DEFAULT_MAX)}
 
 
 def _check_unknown(environment: Mapping[str, str], chosen: Mapping[str, object]) -> None:

@@ -28,6 +28,7 @@ LAYERS = (
     "cli moved container pytest_plugin __init__ __main__",
 )
 """A folder imports only itself, those in its line, and those of earlier lines."""
+OUTSIDE_PLATFORMS = [path for path in sorted(SOURCE.rglob("*.py")) if path.parent != SOURCE / "system/platforms"]
 IMPURE_IN_FEATURES = {"api", "tasks", "feature"}
 FORBIDDEN = {"trio", "socket", "time", "random", "secrets", "os", "threading", "asyncio", "pathlib", "datetime"}
 FORBIDDEN |= {"uuid", "select", "subprocess"}
@@ -151,7 +152,8 @@ def test_simulation_has_no_forbidden_imports() -> None:
 
 
 def test_only_one_module_reads_wall_time() -> None:
-    readers = {path.name for path in SOURCE.rglob("*.py") if "time" in imports(path)}
+    """It reads some clocks through ``system/platforms``."""
+    readers = {path.name for path in OUTSIDE_PLATFORMS if "time" in imports(path)}
     assert readers == {"clock.py"}
 
 

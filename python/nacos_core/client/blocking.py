@@ -8,7 +8,6 @@ import atexit
 import logging
 import os
 import random
-import sys
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, closing, suppress
 from contextvars import Context
@@ -28,6 +27,7 @@ from nacos_core.client.threads import Outcome
 from nacos_core.common.blocking_methods import Changes as Changes
 from nacos_core.common.blocking_methods import Part, blocking, blocking_block, blocking_iterator
 from nacos_core.errors import NacosCoreError
+from nacos_core.system.platforms import PLATFORM
 
 _logger = logging.getLogger(__name__)
 
@@ -331,8 +331,9 @@ def _abandon_all_after_fork() -> None:
 
 
 atexit.register(_close_all)
-if sys.platform != "win32":
-    os.register_at_fork(before=_pause_all, after_in_parent=threads.resume_loops, after_in_child=_abandon_all_after_fork)
+PLATFORM.register_at_fork(
+    before=_pause_all, after_in_parent=threads.resume_loops, after_in_child=_abandon_all_after_fork
+)
 
 
 def connect(

@@ -7,7 +7,6 @@ the old or the new content. Unreadable files are ignored.
 import hashlib
 import logging
 import re
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Generic, TypeVar, TypeVarTuple
@@ -19,6 +18,7 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.common.windows_names import is_device
 from nacos_core.system.atomic_file import replace_atomically, retry_while_in_use
+from nacos_core.system.platforms import PLATFORM
 
 _logger = logging.getLogger(__name__)
 
@@ -84,7 +84,7 @@ class Cache:
         assert self._folder is not None
         digest = hashlib.sha256(msgspec.json.encode(key)).hexdigest()[:_DIGEST_CHARACTERS]
         readable = re.sub(r"[^a-zA-Z0-9._-]", "_", key[2])[:_NAME_CHARACTERS]
-        if sys.platform == "win32" and is_device(readable):
+        if PLATFORM.has_windows_names and is_device(readable):
             readable = f"_{readable}"
         return self._folder / kind / f"{readable}-{digest}.json"
 

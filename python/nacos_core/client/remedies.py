@@ -1,12 +1,11 @@
 """Explains failed connections in terms of the address and the files that the user has given."""
 
-import os
 import socket
 import ssl
-import sys
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.client.errors import reason_of
+from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
     from nacos_core.client.tls import Tls
@@ -45,13 +44,7 @@ def _describe(error: OSError, number: int) -> str:
     """Return the text for the number of an error. asyncio replaces it with "Connect call failed"."""
     if isinstance(error, socket.gaierror) or number < 0:
         return str(error.strerror)
-    if sys.platform == "win32":  # ``strerror`` does not know the numbers of sockets
-        import ctypes
-
-        if isinstance(error, ConnectionRefusedError):
-            return "Connection refused"
-        return ctypes.FormatError(error.winerror or number).rstrip(".")
-    return os.strerror(number)
+    return PLATFORM.describe_socket_error(error, number)
 
 
 def is_unknown_name(reason: str) -> bool:

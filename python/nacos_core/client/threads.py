@@ -24,13 +24,12 @@ from weakref import WeakSet
 import anyio.to_thread
 
 from nacos_core.system.clock import monotonic_seconds
+from nacos_core.system.platforms import PLATFORM
 
 Result = TypeVar("Result")
 
 _PAUSE_SECONDS: Final = 20.0
 """Maximum time that a fork waits for an event loop to finish its step. On a busy machine, an import takes seconds."""
-_WAIT_SECONDS_MAX: Final = 0.1 if sys.platform == "win32" else 3600.0
-"""Longest single wait for a lock. On Windows, Ctrl-C takes effect only after it."""
 
 _program_hub: Any = None
 """gevent's scheduler of the thread that runs the program."""
@@ -114,7 +113,7 @@ class Outcome(Generic[Result]):
             self._on_set(gate.release)
             until = math.inf if timeout_seconds is None else monotonic_seconds() + timeout_seconds
             while (rest_seconds := until - monotonic_seconds()) > 0:
-                if gate.acquire(timeout=min(rest_seconds, _WAIT_SECONDS_MAX)):
+                if gate.acquire(timeout=min(rest_seconds, PLATFORM.wait_seconds_max)):
                     return
 
     def _on_set(self, wake: Callable[[], object]) -> None:
@@ -147,7 +146,7 @@ class Thread:
         # greenlet cleans up after the thread's last Python code, and crashes if the interpreter ends meanwhile.
         for _ in range(100):
             import_module("gevent").sleep(0.01)
-            if not os.path.exists(f"/proc/self/task/{native_id}"):
+            if not PLATFORM.is_thread_listed(native_id):
                 return
 
     def _run(self, run: Callable[[], None]) -> None:
@@ -210,7 +209,7 @@ class Loop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         selector = _original(selectors, "DefaultSelector")()
         self._select, selector.select = selector.select, self._wait_for_events
-        self._selector_file: int = -1 if sys.platform == "win32" else selector.fileno()
+        self._selector_file: int = selector.fileno() if hasattr(selector, "fileno") else -1
         self._sockets: WeakSet[socket.socket] = WeakSet()
         self._step = _original(_thread, "allocate_lock")()
         """Held while the loop works."""

@@ -1,14 +1,11 @@
 """Registration of ASGI applications (docs/reference/python.md)."""
 
-import gc
 import logging
 import os
 import signal
 import socket
-import stat
-import sys
 import threading
-from collections.abc import Awaitable, Callable, Iterator, Mapping, MutableMapping
+from collections.abc import Awaitable, Callable, Mapping, MutableMapping
 from contextlib import suppress
 from functools import partial
 from itertools import count
@@ -21,21 +18,19 @@ from nacos_core.client.blocking import BlockingClient
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.features.naming.model import DEFAULT_CLUSTER
 from nacos_core.integrations.presence import DRAIN_SECONDS, RETRY_SECONDS, Presence
+from nacos_core.system.platforms import PLATFORM
 
 Message = MutableMapping[str, Any]
 Receive = Callable[[], Awaitable[Message]]
 Send = Callable[[Message], Awaitable[None]]
 
 _POLL_SECONDS: Final = 0.05
-_SEARCH_SECONDS: Final = 1.0 if sys.platform == "win32" else _POLL_SECONDS
+_SEARCH_SECONDS: Final = _POLL_SECONDS if PLATFORM.lists_sockets else 1.0
 """Pause between two searches for the sockets of an unknown server. On Windows, a search reads all objects."""
 _SEARCHES_COUNT_MAX: Final = 30
 """On Windows, where the sockets of a server that is not written in Python are never found."""
 
-if sys.platform == "win32":
-    _STOP_SIGNAL: Final = signal.SIGBREAK  # no program can send SIGTERM there
-else:
-    _STOP_SIGNAL: Final = signal.SIGTERM
+_STOP_SIGNAL: Final = PLATFORM.termination_signal
 
 _logger = logging.getLogger(__name__)
 
@@ -164,7 +159,7 @@ async def _join(presence: Presence, uvicorn: Any) -> None:
         await anyio.sleep(_SEARCH_SECONDS if uvicorn is None else _POLL_SECONDS)
         if uvicorn is None:
             names = _list_listeners()
-            if sys.platform == "win32" and not names and attempt >= _SEARCHES_COUNT_MAX:
+            if not PLATFORM.lists_sockets and not names and attempt >= _SEARCHES_COUNT_MAX:
                 _logger.error("not registering with service %s: found no socket, so use uvicorn", presence.service)
                 return
         else:
@@ -180,23 +175,8 @@ async def _join(presence: Presence, uvicorn: Any) -> None:
 def _list_listeners() -> list[Any]:
     """Return the addresses of the listening sockets of this process."""
     names = []
-    for found in _find_sockets():
+    for found in PLATFORM.find_sockets():
         with suppress(OSError):
             if found.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
                 names.append(found.getsockname())
     return names
-
-
-def _find_sockets() -> Iterator[socket.socket]:
-    """Yield the sockets of this process. Windows has no list of them, so there only those of Python are found."""
-    if sys.platform == "win32":  # isinstance would make lazy objects load their target
-        yield from (each for each in gc.get_objects() if issubclass(type(each), socket.socket))
-    else:
-        for file in map(int, os.listdir("/dev/fd")):
-            with suppress(OSError):
-                if stat.S_ISSOCK(os.fstat(file).st_mode):
-                    found = socket.socket(fileno=file)
-                    try:
-                        yield found
-                    finally:
-                        found.detach()

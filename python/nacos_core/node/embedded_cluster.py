@@ -16,6 +16,7 @@ from nacos_core.errors import StartError
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.settings import Settings
+from nacos_core.system.listeners import open_listener
 from nacos_core.system.supervision import only_error
 
 RESERVATION_OFFSET: Final = 3
@@ -253,10 +254,8 @@ def _free_ports(count: int) -> list[int]:
 
 
 def _is_free(port: int) -> bool:
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind(("127.0.0.1", port))
-        except OSError:
-            return False
+    try:
+        open_listener((socket.AF_INET, "127.0.0.1"), port, 1).close()
+    except OSError:
+        return False
     return True

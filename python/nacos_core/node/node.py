@@ -62,6 +62,7 @@ from nacos_core.system.hosts import resolve
 from nacos_core.system.identity import check_log_is_there, remember
 from nacos_core.system.keys import load_digest_key
 from nacos_core.system.memory import LoadWatch
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.stalls import Stalls
 from nacos_core.system.storage import Folder, open_folder
 from nacos_core.system.supervision import Starter, Supervisor
@@ -97,7 +98,8 @@ class Node:
         self.generated_password: str | None = None
         """Password of the administrator, if this start generated it. It is not stored anywhere else."""
 
-        self._cluster_settings = cluster_settings(settings)
+        may_span_machines = PLATFORM.runs_clusters_of_machines or runtime.network is not None  # or simulates them
+        self._cluster_settings = cluster_settings(settings, may_span_machines=may_span_machines)
         self._listeners: Listeners | None = None
         self._udp_port: UdpPort | None = None
         if settings.port is not None:

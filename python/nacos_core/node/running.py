@@ -13,6 +13,8 @@ from nacos_core.node.node import Node
 from nacos_core.node.runtime import Runtime, check_runs_on_trio
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
+from nacos_core.system.platforms import PLATFORM
+from nacos_core.system.resources import raise_descriptor_limit
 from nacos_core.system.storage import lock_log, open_folder
 from nacos_core.system.supervision import only_error
 
@@ -60,6 +62,7 @@ async def run_node(
 ) -> AsyncIterator["Node"]:
     """Run a node like ``open_node``. Call ``announce`` when the ports are bound, before the node is ready."""
     check_runs_on_trio("open_node")
+    raise_descriptor_limit(PLATFORM.open_files_count_min)
     runtime = runtime or Runtime()
     damage: LogCorrupt | FolderDamaged | None = None
     async with AsyncExitStack() as stack:

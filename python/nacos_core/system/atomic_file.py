@@ -2,17 +2,15 @@
 
 import errno
 import os
-import sys
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, Final, TypeVar
+from typing import IO, TypeVar
+
+from nacos_core.system.platforms import PLATFORM
 
 Result = TypeVar("Result")
-
-_RETRY_PAUSES_SECONDS: Final = tuple(0.002 * 2**each for each in range(10)) if sys.platform == "win32" else ()
-"""About 2 s in all."""
 
 
 @contextmanager
@@ -25,11 +23,11 @@ def replace_atomically(path: Path, *, may_wait: bool = True) -> Iterator[IO[byte
     path = path.resolve()
     # Not with ``tempfile``: on Windows it takes "access denied" for a used name, and tries two billion others.
     temporary = path.parent / (temporary_prefix(path.name) + os.urandom(4).hex())
-    with open(temporary, "x+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+    with open(temporary, "x+b", opener=PLATFORM.open_private) as file:
         try:
             yield file
             file.flush()
-            os.fsync(file.fileno())
+            PLATFORM.sync_file(file.fileno())
             file.close()  # Windows neither renames nor deletes an open file
             retry_while_in_use(lambda: os.replace(temporary, path), may_wait)
         except BaseException:
@@ -45,7 +43,7 @@ def retry_while_in_use(action: Callable[[], Result], may_wait: bool = True) -> R
 
     A missing permission gives the same error. A caller that expects one passes ``may_wait=False``, and gets one try.
     """
-    pauses_seconds = _RETRY_PAUSES_SECONDS if may_wait else ()
+    pauses_seconds = PLATFORM.in_use_pauses_seconds if may_wait else ()
     for pause_seconds in pauses_seconds:
         with suppress(PermissionError):
             return action()
@@ -61,11 +59,7 @@ def temporary_prefix(name: str) -> str:
 def _sync_folder(folder: Path) -> None:
     """Make the new name durable, if the file system and the permissions allow this."""
     try:
-        descriptor = os.open(folder, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+        PLATFORM.sync_path(folder)
     except OSError as error:
         if error.errno not in (errno.EACCES, errno.EINVAL, errno.ENOTSUP):
             raise

@@ -8,14 +8,11 @@ wall clock is set, a ``SteppingClock`` informs the core, which shifts its deadli
 overdue by the change.
 """
 
-import os
-import sys
 import time
 from collections.abc import Callable
-from functools import partial
-from pathlib import Path
 from typing import Final, TypeAlias
 
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.uptime import Uptime
 
 CLOCK_STEP_MS_MIN: Final = 100
@@ -28,9 +25,7 @@ WallClock: TypeAlias = Callable[[], int]
 
 _IMPORTED: Final = time.perf_counter()
 
-monotonic_seconds: Final[Callable[[], float]] = (
-    partial(time.monotonic) if sys.platform == "win32" else partial(time.clock_gettime, time.CLOCK_MONOTONIC)
-)
+monotonic_seconds: Final = PLATFORM.monotonic_seconds
 """Returns the time of a monotonic clock. Libraries such as freezegun replace ``time.monotonic``, but not this."""
 
 
@@ -41,12 +36,7 @@ def system_wall_clock() -> int:
 
 def system_uptime() -> Uptime:
     """Return the time since the boot of the machine, including the time in which it slept."""
-    counter = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
-    try:
-        boot_id = Path("/proc/sys/kernel/random/boot_id").read_text().strip()
-    except OSError:
-        boot_id = ""
-    return Uptime(lambda: time.clock_gettime_ns(counter) // 1_000_000, boot_id)
+    return Uptime(lambda: PLATFORM.uptime_ns() // 1_000_000, PLATFORM.boot_id())
 
 
 class SteppingClock:
@@ -80,20 +70,14 @@ class SteppingClock:
 
 def unfrozen_wall_clock() -> WallClock:
     """Return a clock that starts at the time of the system, and that freezegun and time-machine cannot stop or set."""
-    counter = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)  # it also counts while the machine sleeps
-    offset_ns = time.clock_gettime_ns(time.CLOCK_REALTIME) - time.clock_gettime_ns(counter)
-    return lambda: (time.clock_gettime_ns(counter) + offset_ns) // 1_000_000
+    offset_ns = PLATFORM.wall_ns() - PLATFORM.uptime_ns()
+    return lambda: (PLATFORM.uptime_ns() + offset_ns) // 1_000_000
 
 
 def process_age_ms() -> int:
     """Return the age of this process, including the start of the interpreter if the system provides its start time."""
-    try:
-        # proc(5): field 22 of stat is the start in clock ticks since boot; fields are counted after the name's ")".
-        ticks = int(Path("/proc/self/stat").read_text().rpartition(")")[2].split()[19])
-        age_seconds = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
-    except (OSError, AttributeError):
-        age_seconds = time.perf_counter() - _IMPORTED
-    return round(age_seconds * 1000)
+    age_seconds = PLATFORM.process_age_seconds()
+    return round((time.perf_counter() - _IMPORTED if age_seconds is None else age_seconds) * 1000)
 
 
 def elapsed_seconds() -> float:

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, Protocol, TypeAlias
 from nacos_core.common.optional_core import require_core
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError, StartError
+from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
     from nacos_core._core import DataKeys
@@ -24,8 +25,6 @@ DATA_KEY_FILE_BYTES_MAX: Final = 64 * 1024
 
 
 KEY_BYTES: Final = 32
-_NONBLOCKING: Final[int] = getattr(os, "O_NONBLOCK", 0)
-"""Opening a named pipe would wait for a writer. Windows has no such flag."""
 
 StoredKeys: TypeAlias = list[tuple[str, str | None]]
 """Names of files, each with the id of a key that it needs, or with None for plain text."""
@@ -72,7 +71,7 @@ def build_keys(secrets: list[bytes]) -> "DataKeys":
 def read_secrets(file: Path) -> list[bytes]:
     """Return the bytes of the keys in a file. Raise SettingsError if it cannot be used."""
     try:
-        with open(file, "rb", opener=lambda path, flags: os.open(path, flags | _NONBLOCKING)) as opened:
+        with open(file, "rb", opener=PLATFORM.open_without_waiting) as opened:
             if not stat.S_ISREG(os.fstat(opened.fileno()).st_mode):
                 raise SettingsError(f"the key file {file} is not a regular file")
             data = opened.read(DATA_KEY_FILE_BYTES_MAX + 1)
@@ -119,11 +118,7 @@ def make_durable(file: Path) -> None:
     """Sync a key file and its name. Otherwise a power failure could keep the data and lose its new key."""
     for path in (file, file.resolve().parent):
         with suppress(OSError):  # mounted secrets cannot be synced, and need not be
-            descriptor = os.open(path, os.O_RDONLY | _NONBLOCKING)
-            try:
-                os.fsync(descriptor)
-            finally:
-                os.close(descriptor)
+            PLATFORM.sync_path(path)
 
 
 def check_keys(folder: Path, stored: StoredKeys, keyring: Keyring | None) -> None:

@@ -6,15 +6,14 @@ way as soon as another task can run. But it cannot see trio's other sockets and 
 Therefore only a node that has the event loop to itself lingers.
 """
 
-import select
-import sys
 from collections.abc import Callable
 from typing import Final
 
 import trio
 
 from nacos_core.system.clock import monotonic_seconds
-from nacos_core.system.processors import usable_processors
+from nacos_core.system.platforms import PLATFORM
+from nacos_core.system.platforms.interface import Poller
 from nacos_core.system.spinning import Spinner
 
 _IDLE_MS: Final = 1
@@ -35,10 +34,10 @@ class _Reader:
 class _Lingering(trio.abc.Instrument):
     """Knows all readers, and the tasks that can run."""
 
-    def __init__(self) -> None:
+    def __init__(self, poll: Poller, readable_event: int) -> None:
         self._readers: dict[int, _Reader] = {}
-        self._poll = select.poll()
-        self._wait = Spinner(self._poll.poll).wait if usable_processors() > 1 else self._poll.poll
+        self._poll, self._readable_event = poll, readable_event
+        self._wait = Spinner(self._poll.poll).wait if PLATFORM.processors_count() > 1 else self._poll.poll
         self._runnable: set[trio.lowlevel.Task] = set()
 
     def task_scheduled(self, task: trio.lowlevel.Task) -> None:
@@ -49,7 +48,7 @@ class _Lingering(trio.abc.Instrument):
 
     async def serve(self, descriptor: int, handle: Callable[[], None], *, then_lingers: bool) -> None:
         self._readers[descriptor] = reader = _Reader(handle)
-        self._poll.register(descriptor, select.POLLIN)
+        self._poll.register(descriptor, self._readable_event)
         try:
             with reader.scope:
                 while True:
@@ -92,8 +91,8 @@ _lingering: Final = trio.lowlevel.RunVar[_Lingering | None]("lingering", default
 
 def allow_lingering() -> None:
     """Declare that this event loop runs nothing but a node. Call it before the node starts."""
-    if sys.platform == "linux":  # elsewhere ``poll`` may not work for the reactor's descriptor
-        lingering = _Lingering()
+    if (poller := PLATFORM.open_poller()) is not None:
+        lingering = _Lingering(*poller)
         trio.lowlevel.add_instrument(lingering)
         _lingering.set(lingering)
 

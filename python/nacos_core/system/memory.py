@@ -1,12 +1,12 @@
 """The memory of the process: the share of stored data, loads that would exhaust it, and settings of its management."""
 
-import ctypes
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
 from nacos_core.errors import DataTooLarge
+from nacos_core.system.platforms import PLATFORM
 
 MIB: Final = 1024 * 1024
 STORED_SHARE: Final = 5
@@ -15,7 +15,6 @@ _MARGIN_BYTES: Final = 32 * MIB
 """Memory that must stay free during a load, for the next large entry and for the first requests."""
 _UNWATCHED_BYTES: Final = MIB
 
-_M_MMAP_THRESHOLD: Final = -3
 LARGE_BUFFER_BYTES: Final = 1024 * 1024
 
 
@@ -80,8 +79,7 @@ def return_large_buffers() -> bool:
     Only for processes dedicated to a node. By default the threshold in glibc grows with every large buffer that is
     freed (mallopt(3), M_MMAP_THRESHOLD). Each snapshot would then leave holes of tens of MB in the heap.
     """
-    mallopt = getattr(ctypes.CDLL(None), "mallopt", None)
-    return mallopt is not None and mallopt(_M_MMAP_THRESHOLD, LARGE_BUFFER_BYTES) == 1
+    return PLATFORM.return_buffers_above(LARGE_BUFFER_BYTES)
 
 
 @contextmanager

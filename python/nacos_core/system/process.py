@@ -1,14 +1,14 @@
 """Resources that this process and its machine use, for metrics."""
 
 import os
-import resource
+import shutil
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
 from nacos_core.system.clock import elapsed_seconds, process_age_ms, process_cpu_seconds, system_wall_clock
-from nacos_core.system.resources import resident_bytes
+from nacos_core.system.platforms import PLATFORM
 
 _INTERVAL_SECONDS: Final = 1.0
 """Shorter intervals would make the share of the processors jump."""
@@ -29,20 +29,13 @@ class ProcessUse(msgspec.Struct, frozen=True):
 
 def process_use() -> ProcessUse:
     """Return the resources that this process uses now."""
-    soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-    page_bytes = os.sysconf("SC_PAGE_SIZE")
-    virtual: int | None = None
-    try:
-        # proc(5): the first two fields are the pages of the address space and in memory.
-        virtual, resident = (int(each) * page_bytes for each in Path("/proc/self/statm").read_text().split()[:2])
-    except OSError:
-        resident = resident_bytes()
+    memory = PLATFORM.memory_use()
     return ProcessUse(
         cpu_seconds=process_cpu_seconds(),
-        resident_bytes=resident,
-        virtual_bytes=virtual,
-        open_files=_open_files(),
-        open_files_max=None if soft == resource.RLIM_INFINITY else soft,
+        resident_bytes=memory.resident_bytes,
+        virtual_bytes=memory.virtual_bytes,
+        open_files=PLATFORM.open_files_count(),
+        open_files_max=PLATFORM.open_files_max(),
         started_seconds=_started_seconds(),
     )
 
@@ -50,17 +43,17 @@ def process_use() -> ProcessUse:
 def disk_use(folder: Path) -> tuple[int, int] | None:
     """Return the free and all bytes of the disk that holds a folder, or None if it cannot be read."""
     try:
-        found = os.statvfs(folder)
+        found = shutil.disk_usage(folder)
     except OSError:
         return None
-    return found.f_bavail * found.f_frsize, found.f_blocks * found.f_frsize
+    return found.free, found.total
 
 
 class Processors:
     """Use of all processors of the machine."""
 
     def __init__(self) -> None:
-        self._before = _processor_ticks()
+        self._before = PLATFORM.processor_ticks()
         self._read_at = elapsed_seconds()
         self._share: float | None = None
 
@@ -68,31 +61,14 @@ class Processors:
         """Return the share of processor time in use since the last call, from 0 to 1."""
         now = elapsed_seconds()
         if self._share is None or now - self._read_at >= _INTERVAL_SECONDS:
-            busy, total = _processor_ticks()
+            busy, total = PLATFORM.processor_ticks()
             before_busy, before_total = self._before
             if total > before_total:
                 self._share = min(1.0, max(0.0, (busy - before_busy) / (total - before_total)))
                 self._before, self._read_at = (busy, total), now
         if self._share is not None:
             return self._share
-        return min(1.0, os.getloadavg()[0] / (os.cpu_count() or 1))  # an estimate for systems without /proc
-
-
-def _processor_ticks() -> tuple[int, int]:
-    """Return busy and all ticks of all processors since boot."""
-    try:
-        # proc(5): user, nice, system, idle, iowait, irq, softirq, steal. The rest is part of user and nice.
-        ticks = [int(each) for each in Path("/proc/stat").read_text().partition("\n")[0].split()[1:9]]
-    except (OSError, ValueError):
-        return 0, 0
-    return sum(ticks) - sum(ticks[3:5]), sum(ticks)
-
-
-def _open_files() -> int | None:
-    try:
-        return len(os.listdir("/dev/fd")) - 1  # without the descriptor that lists them
-    except OSError:
-        return None
+        return min(1.0, PLATFORM.load_average() / (os.cpu_count() or 1))  # an estimate for systems without ticks
 
 
 def _started_seconds() -> float | None:

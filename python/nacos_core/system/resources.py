@@ -3,14 +3,10 @@
 import errno
 import logging
 import os
-import resource
-import sys
-from collections.abc import Iterator
-from pathlib import Path
 from typing import Final
 
 from nacos_core import _core
-from nacos_core.system.control_groups import find_memory_limits
+from nacos_core.system.platforms import PLATFORM
 
 DESCRIPTORS_RESERVED_COUNT: Final = 512
 """File descriptors reserved for the log, members, health checks and DNS. Clients cannot use them."""
@@ -36,25 +32,22 @@ def is_shortage(error: BaseException | None) -> bool:
     return False
 
 
-def raise_descriptor_limit() -> None:
-    """Raise the limit of open files to the maximum allowed for this process.
+def raise_descriptor_limit(wanted_count: int = _DESCRIPTORS_MAX) -> None:
+    """Raise the limit of open files to ``wanted_count``, or to the maximum allowed for this process.
 
     The usual soft limit of 1024 protects programs that call ``select``, which a node does not. Only the command line
-    program calls this, because the limit applies to the whole process and its subprocesses.
+    program goes beyond it, because the limit applies to the whole process and its subprocesses.
     """
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = _DESCRIPTORS_MAX if hard == resource.RLIM_INFINITY else hard
-    if soft != resource.RLIM_INFINITY and soft < wanted:
-        try:
-            resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
-        except (OSError, ValueError) as error:  # some systems allow less than they report
-            _logger.warning("cannot raise the limit of open files: limit=%d reason=%s", soft, error)
+    try:
+        PLATFORM.raise_open_files_max(wanted_count)
+    except (OSError, ValueError) as error:  # some systems allow less than they report
+        _logger.warning("cannot raise the limit of open files: limit=%s reason=%s", PLATFORM.open_files_max(), error)
 
 
 def client_connections_max() -> int:
     """Return the maximum number of clients that leaves enough descriptors for log, members and health checks."""
-    soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
-    free = _DESCRIPTORS_MAX if soft == resource.RLIM_INFINITY else soft - _open_count()
+    soft = PLATFORM.open_files_max()
+    free = _DESCRIPTORS_MAX if soft is None else soft - (PLATFORM.open_files_count() or 0)
     count = max(free - DESCRIPTORS_RESERVED_COUNT, free // 2, 1)
     if count < CLIENTS_FEW_COUNT:
         _logger.warning(
@@ -73,21 +66,12 @@ def unfinished_requests_bytes_max() -> int:
 
 def memory_bytes_max() -> int:
     """Return the memory that this process may use: the lowest of all its limits."""
-    return min(_memory_limits())
+    return min(PLATFORM.memory_limits())
 
 
 def memory_use() -> tuple[int, int]:
     """Return use and limit in bytes, of the limit that leaves the least room. Each counts the use in its own way."""
-    try:
-        # proc(5): pages of the address space, in memory, of those in files, two others, of data and stacks.
-        pages = [int(each) * os.sysconf("SC_PAGE_SIZE") for each in Path("/proc/self/statm").read_text().split()]
-    except OSError:
-        return resident_bytes(), memory_bytes_max()
-    found = [(pages[1] - pages[2], memory_bytes_max())]
-    for kind, used in ((resource.RLIMIT_AS, pages[0]), (resource.RLIMIT_DATA, pages[5])):
-        if (soft := resource.getrlimit(kind)[0]) != resource.RLIM_INFINITY:
-            found.append((used, soft))
-    return min(found, key=lambda each: each[1] - each[0])
+    return min(PLATFORM.memory_budgets(), key=lambda each: each[1] - each[0])
 
 
 def system_load() -> dict[str, float]:
@@ -95,31 +79,11 @@ def system_load() -> dict[str, float]:
 
     Unknown values are 0.
     """
-    load = os.getloadavg()[0] if hasattr(os, "getloadavg") else 0.0
+    load = PLATFORM.load_average()
     memory = resident_bytes() / memory_bytes_max()
     return {"cpu": min(1.0, load / (os.cpu_count() or 1)), "load": load, "mem": memory}
 
 
 def resident_bytes() -> int:
     """Return the memory that this process uses now; its maximum so far if the system does not tell."""
-    try:
-        # proc(5): the second field is the number of resident pages.
-        return int(Path("/proc/self/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
-    except OSError:
-        return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)
-
-
-def _open_count() -> int:
-    try:
-        return len(os.listdir("/dev/fd"))
-    except OSError:
-        return 0
-
-
-def _memory_limits() -> Iterator[int]:
-    yield os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    for kind in (resource.RLIMIT_AS, resource.RLIMIT_DATA):
-        soft, _ = resource.getrlimit(kind)
-        if soft != resource.RLIM_INFINITY:
-            yield soft
-    yield from find_memory_limits()
+    return PLATFORM.memory_use().resident_bytes

@@ -1,7 +1,6 @@
 """The cluster secret, which all nodes of a cluster share."""
 
 import hmac
-import os
 import re
 import stat
 import unicodedata
@@ -11,6 +10,7 @@ from typing import Final
 
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
+from nacos_core.system.platforms import PLATFORM
 
 CLUSTER_SECRET_CHARACTERS_MIN: Final = 16
 CLUSTER_SECRET_BYTES_MAX: Final = 4096
@@ -65,8 +65,10 @@ def read_secret_file(file: Path, warn: Callable[[str], None]) -> bytes:
 
 def describe_exposure(file: Path, forbidden_bits: int) -> str:
     """Return the mode of a secret file and the remedy if it has one of these bits; otherwise an empty text."""
+    if not PLATFORM.has_file_modes:
+        return ""
     try:
-        mode, is_mounted = stat.S_IMODE(file.stat().st_mode), os.statvfs(file).f_flag & os.ST_RDONLY
+        mode, is_mounted = stat.S_IMODE(file.stat().st_mode), PLATFORM.is_mounted_read_only(file)
     except OSError:
         return ""
     if not is_mounted:

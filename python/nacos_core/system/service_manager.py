@@ -2,8 +2,9 @@
 
 import logging
 import os
-import socket
 from typing import Final
+
+from nacos_core.system.platforms import PLATFORM
 
 _logger = logging.getLogger(__name__)
 
@@ -18,8 +19,6 @@ def notify(state: str) -> None:
         return
     address = name if name.startswith("/") else f"\0{name[1:]}"
     try:
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
-            sender.settimeout(_TIMEOUT_SECONDS)
-            sender.sendto(state.encode(), address)
+        PLATFORM.send_local_datagram(address, state.encode(), _TIMEOUT_SECONDS)
     except OSError as error:
         _logger.warning("cannot notify the service manager at %s: %s", name, error)

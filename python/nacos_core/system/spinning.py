@@ -4,12 +4,12 @@ A processor that has slept wakes late and with cold caches, above all in a virtu
 of a lone write to a fast disk.
 """
 
-import os
 from collections.abc import Callable
 from math import inf
 from typing import Final, TypeAlias
 
 from nacos_core.system.clock import monotonic_seconds
+from nacos_core.system.platforms import PLATFORM
 
 SPIN_SECONDS: Final = 0.0004
 WASTED_SHARE_MAX: Final = 0.05
@@ -44,6 +44,6 @@ class Spinner:
                 break
             if events:
                 return events
-            os.sched_yield()  # the awaited thread or process may need this processor
+            PLATFORM.yield_processor()  # the awaited thread or process may need this processor
         self._rests_until = max(self._rests_until, began - _SAVED_SECONDS_MAX) + spent_seconds / WASTED_SHARE_MAX
         return events or poll(sleep_ms)

@@ -1,11 +1,11 @@
 """Durable storage of a node: its log and some small files."""
 
 import errno
-import fcntl
 import logging
-import os
+import shutil
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
+from io import FileIO
 from pathlib import Path
 from typing import Final, Protocol
 
@@ -13,8 +13,10 @@ import trio
 
 from nacos_core._core import Log, LogError
 from nacos_core.errors import NacosCoreError, StartError
+from nacos_core.system.atomic_file import retry_while_in_use
 from nacos_core.system.data_keys import Keyring, check_keys, make_durable
 from nacos_core.system.descriptors import serve_readable
+from nacos_core.system.platforms import PLATFORM
 
 RESERVE_BYTES: Final = 1024 * 1024
 """Disk space that a data folder reserves, so that the node can start when the disk is full."""
@@ -139,12 +141,11 @@ class Folder:
         beside = path.with_suffix(".new")
         beside.unlink(missing_ok=True)
         try:
-            with open(beside, "xb", opener=_open_private, buffering=0) as file:
-                rest = memoryview(content)
-                while rest:
-                    rest = rest[file.write(rest) :]  # an almost full disk may accept only a part
-                self._sync(file.fileno())
-            beside.rename(path)
+            with open(beside, "xb", opener=PLATFORM.open_private, buffering=0) as file:
+                _write_all(file, content)
+                if self.is_lasting:
+                    PLATFORM.sync_file(file.fileno())
+            retry_while_in_use(lambda: beside.replace(path))
         except BaseException:
             beside.unlink(missing_ok=True)
             raise
@@ -168,52 +169,37 @@ class Folder:
 
     def _grow_reserve(self) -> bool:
         """Reserve up to half of the room that is left. Return whether a later attempt may get more."""
-        if not hasattr(os, "posix_fallocate"):
-            return False
         try:
-            with open(self.place / RESERVE_FILE, "ab", opener=_open_private) as file:
+            with open(self.place / RESERVE_FILE, "ab", opener=PLATFORM.open_private) as file:
                 held_bytes = file.tell()
                 wanted_bytes = min(RESERVE_BYTES, (held_bytes + self._free_bytes()) // 2)
                 if wanted_bytes > held_bytes:
-                    os.posix_fallocate(file.fileno(), 0, wanted_bytes)
+                    PLATFORM.allocate(file.fileno(), wanted_bytes)
         except OSError as error:  # not supported by all file systems
             _logger.debug("cannot reserve disk space for the next start: %s", error)
             return error.errno in (errno.ENOSPC, errno.EDQUOT)
         return max(held_bytes, wanted_bytes) < RESERVE_BYTES
 
     def _free_bytes(self) -> int:
-        found = os.statvfs(self.place)
-        return found.f_bavail * found.f_frsize
+        return shutil.disk_usage(self.place).free
 
     def _sync_path(self, path: Path) -> None:
-        descriptor = os.open(path, os.O_RDONLY)
-        try:
-            self._sync(descriptor)
-        finally:
-            os.close(descriptor)
+        if self.is_lasting:
+            PLATFORM.sync_path(path)
 
     def append(self, name: str, content: bytes) -> None:
         """See ``Storage.append``."""
-        descriptor = os.open(self.place / name, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
-        try:
-            rest = memoryview(content)
-            while rest:
-                rest = rest[os.write(descriptor, rest) :]
-        finally:
-            os.close(descriptor)
+        with open(self.place / name, "ab", opener=PLATFORM.open_private, buffering=0) as file:
+            _write_all(file, content)
 
     def rename(self, name: str, new_name: str) -> None:
         """See ``Storage.rename``."""
         self._sync_path(self.place / name)
-        (self.place / name).replace(self.place / new_name)
+        retry_while_in_use(lambda: (self.place / name).replace(self.place / new_name))
 
     def remove(self, name: str) -> None:
         """See ``Storage.remove``."""
-        (self.place / name).unlink(missing_ok=True)
-
-    def _sync(self, descriptor: int) -> None:
-        if self.is_lasting:
-            os.fsync(descriptor)
+        retry_while_in_use(lambda: (self.place / name).unlink(missing_ok=True))
 
 
 class MemoryFiles:
@@ -248,8 +234,10 @@ class MemoryFiles:
         self._files.pop(name, None)
 
 
-def _open_private(path: str, flags: int) -> int:
-    return os.open(path, flags, 0o600)
+def _write_all(file: FileIO, content: bytes) -> None:
+    rest = memoryview(content)
+    while rest:
+        rest = rest[file.write(rest) :]  # an almost full disk may accept only a part
 
 
 @contextmanager
@@ -257,9 +245,8 @@ def lock_log(folder: Path) -> Iterator[None]:
     """Hold the lock of the log, as a node does. Raise NacosCoreError if a node has it."""
     with ExitStack() as resources:
         if (folder / LOG_FOLDER / LOCK_FILE).exists():
-            file = resources.enter_context(open(folder / LOG_FOLDER / LOCK_FILE, "r+b"))
             try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                resources.enter_context(PLATFORM.lock_like_core(folder / LOG_FOLDER / LOCK_FILE))
             except BlockingIOError:
                 raise NacosCoreError(
                     f"a node is running with {folder}: stop it first. In Kubernetes, set maintenance=true "

@@ -3,17 +3,16 @@
 import atexit
 import logging
 import os
-import socket
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import CancelledError, Future
 from contextlib import AbstractAsyncContextManager, suppress
-from pathlib import Path
 from typing import Any, Final, Generic, TypeVar
 
 import trio
 
 from nacos_core.errors import NacosCoreError
+from nacos_core.system.platforms import PLATFORM
 
 _logger = logging.getLogger(__name__)
 
@@ -22,7 +21,6 @@ Result = TypeVar("Result")
 
 _EXIT_SECONDS: Final = 5.0
 """Maximum wait for the end of a server at the end of the program or after an error."""
-_DESCRIPTORS: Final = Path("/dev/fd")
 
 
 class Background(Generic[Resource]):
@@ -104,10 +102,11 @@ class Background(Generic[Resource]):
     def release_after_fork(self) -> None:
         """Close the sockets in a forked process. Otherwise they would stay open after the end of the original one."""
         null = os.open(os.devnull, os.O_RDWR)
-        for name in os.listdir(_DESCRIPTORS):
-            with suppress(OSError):  # not a socket
-                if _local_port(int(name)) in self._ports:
-                    os.dup2(null, int(name), inheritable=False)  # the objects of the event loop keep their descriptors
+        for found in PLATFORM.find_sockets():
+            with suppress(OSError):
+                address = found.getsockname()
+                if isinstance(address, tuple) and len(address) > 1 and address[1] in self._ports:
+                    os.dup2(null, found.fileno(), inheritable=False)  # the objects of the event loop keep their numbers
         os.close(null)
 
     def _run_soon(self, function: Callable[[], object]) -> None:
@@ -146,16 +145,6 @@ class Background(Generic[Resource]):
             self._calls.cancel_scope.cancel()
 
 
-def _local_port(descriptor: int) -> int | None:
-    """Return the local port of a socket. Raise OSError if the descriptor belongs to something else."""
-    found = socket.socket(fileno=descriptor)
-    try:
-        address = found.getsockname()
-    finally:
-        found.detach()
-    return address[1] if isinstance(address, tuple) and len(address) > 1 else None
-
-
 def _result(future: Future[Result]) -> Result:
     """Wait for a result. Raise errors of this package without the frames of the other thread."""
     try:
@@ -179,4 +168,4 @@ def _release_all_after_fork() -> None:
 
 
 atexit.register(_stop_all)
-os.register_at_fork(after_in_child=_release_all_after_fork)
+PLATFORM.register_at_fork(after_in_child=_release_all_after_fork)

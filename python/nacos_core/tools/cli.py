@@ -14,6 +14,7 @@ from nacos_core.common.optional_core import HAS_CORE, require_core
 from nacos_core.errors import CoreMissing, NacosCoreError, SettingsError
 from nacos_core.system.logs import OneLine as OneLine
 from nacos_core.system.logs import log_to_stderr as log_to_stderr
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools import SUMMARIES, TOOLS
 from nacos_core.tools.shared.exit_codes import INTERRUPTED
 
@@ -120,6 +121,7 @@ def main(arguments: list[str] | None = None, companion: Companion | None = None)
 
 
 def _start(arguments: list[str], companion: Companion | None) -> int:
+    PLATFORM.prepare_streams()
     parser = build_parser(shows_all="--help-all" in arguments)
     _check_command(parser, arguments)
     _check_flags(parser, arguments)
@@ -238,7 +240,7 @@ async def _serve(chosen: "Settings", companion: Companion | None) -> None:
             nursery.start_soon(companion.guide, node)
 
     failure: Exception | None = None
-    with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
+    with trio.open_signal_receiver(*PLATFORM.stop_signals) as signals:
         # Receive signals before the node starts, because the replay of a long log takes time and must be interruptible.
         async with trio.open_nursery() as nursery:
             nursery.start_soon(stop_at_a_signal)

@@ -10,7 +10,7 @@ import pytest
 from nacos_core.consensus.membership.settings import cluster_settings
 from nacos_core.errors import SettingsError
 from nacos_core.settings import LOOPBACK, Settings, check, is_loopback, load
-from nacos_core.system.processors import usable_processors
+from nacos_core.system.platforms import PLATFORM
 
 
 def write(folder: Path, text: str) -> str:
@@ -20,7 +20,7 @@ def write(folder: Path, text: str) -> str:
 
 
 def test_settings_without_sources_are_defaults() -> None:
-    assert load({}, {}) == Settings(host=LOOPBACK, threads=min(usable_processors(), 8))
+    assert load({}, {}) == Settings(host=LOOPBACK, threads=min(PLATFORM.processors_count(), 8))
     assert (Settings().host, Settings().port, Settings().data) == ("127.0.0.1", 8848, Path("nacos-data"))
     assert not Settings().auth
     assert not Settings().insecure

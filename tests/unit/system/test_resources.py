@@ -6,13 +6,13 @@ import errno
 import resource
 import subprocess
 import sys
-from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
 
 from nacos_core.system import resources
-from nacos_core.system.control_groups import find_memory_limits, find_processor_limits
+from nacos_core.system.platforms import PLATFORM
+from nacos_core.system.platforms.control_groups import find_memory_limits, find_processor_limits
 from nacos_core.system.resources import CLIENTS_FEW_COUNT, DESCRIPTORS_RESERVED_COUNT, UNFINISHED_REQUESTS_BYTES_MAX
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def test_client_limit_reserves_descriptors(
     soft: int, most: int, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(resource, "getrlimit", lambda which: (soft, soft))
-    monkeypatch.setattr(resources, "_open_count", lambda: 0)
+    monkeypatch.setattr(PLATFORM, "open_files_count", lambda: 0)
     assert resources.client_connections_max() == most
     assert ("raise the limit" in caplog.text) == (soft < CLIENTS_FEW_COUNT)
 
@@ -74,24 +74,14 @@ def test_limits_include_all_control_groups(tmp_path: Path) -> None:
 
 
 def test_incomplete_requests_get_a_quarter_of_the_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(resources, "_memory_limits", lambda: iter([64 << 30, 1 << 30]))
+    monkeypatch.setattr(PLATFORM, "memory_limits", lambda: iter([64 << 30, 1 << 30]))
     assert resources.unfinished_requests_bytes_max() == 1 << 28
-    monkeypatch.setattr(resources, "_memory_limits", lambda: iter([64 << 30]))
+    monkeypatch.setattr(PLATFORM, "memory_limits", lambda: iter([64 << 30]))
     assert resources.unfinished_requests_bytes_max() == UNFINISHED_REQUESTS_BYTES_MAX
 
 
 def test_memory_share_is_current_use_of_the_lowest_limit(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(resources, "_memory_limits", lambda: iter([16 << 30, 1 << 30]))
+    monkeypatch.setattr(PLATFORM, "memory_limits", lambda: iter([16 << 30, 1 << 30]))
     for used, share in ((896 << 20, 0.875), (256 << 20, 0.25)):
         monkeypatch.setattr(resources, "resident_bytes", lambda used=used: used)
         assert resources.system_load()["mem"] == share
-
-
-@pytest.mark.parametrize(("platform", "expected"), [("darwin", 5000), ("freebsd14", 5000 * 1024)])
-def test_memory_without_proc_has_the_unit_of_the_system(
-    platform: str, expected: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(resources, "Path", lambda _: tmp_path / "absent")
-    monkeypatch.setattr(resources, "sys", SimpleNamespace(platform=platform))
-    monkeypatch.setattr(resource, "getrusage", lambda who: SimpleNamespace(ru_maxrss=5000))
-    assert resources.resident_bytes() == expected

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import os
+import shutil
 from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
 import trio
 
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.storage import RESERVE_BYTES, RESERVE_FILE, RESERVE_RENEWAL_SECONDS, Folder
 
 if TYPE_CHECKING:
@@ -18,10 +20,10 @@ if TYPE_CHECKING:
 
 
 def test_parents_of_new_folders_are_synced(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    synced: list[str] = []
-    monkeypatch.setattr(os, "fsync", lambda descriptor: synced.append(os.readlink(f"/proc/self/fd/{descriptor}")))
+    synced: list[int] = []
+    monkeypatch.setattr(PLATFORM, "sync_file", lambda descriptor: synced.append(os.fstat(descriptor).st_ino))
     Folder(tmp_path / "new" / "data")
-    assert sorted(synced) == [str(tmp_path), str(tmp_path / "new")]
+    assert sorted(synced) == sorted(each.stat().st_ino for each in (tmp_path, tmp_path / "new"))
     synced.clear()
     Folder(tmp_path / "new" / "data")
     assert synced == []
@@ -38,7 +40,7 @@ def test_small_file_is_replaced_completely_or_not_at_all(tmp_path: Path, monkeyp
     def fail(descriptor: int) -> None:
         raise OSError(28, "No space left on device")
 
-    monkeypatch.setattr(os, "fsync", fail)
+    monkeypatch.setattr(PLATFORM, "sync_file", fail)
     with pytest.raises(OSError, match="No space left"):
         folder.replace("name", b"after")
     assert folder.read("name") == content
@@ -59,9 +61,9 @@ async def test_used_reserve_is_renewed_as_space_becomes_free(
     reserve, room_bytes = tmp_path / RESERVE_FILE, RESERVE_BYTES
 
     def describe_disk(_: Path) -> SimpleNamespace:
-        return SimpleNamespace(f_frsize=1, f_bavail=room_bytes - (reserve.stat().st_size if reserve.exists() else 0))
+        return SimpleNamespace(free=room_bytes - (reserve.stat().st_size if reserve.exists() else 0))
 
-    monkeypatch.setattr(os, "statvfs", describe_disk)
+    monkeypatch.setattr(shutil, "disk_usage", describe_disk)
     folder = Folder(tmp_path)
     assert not reserve.exists()
     async with trio.open_nursery() as nursery:

@@ -23,7 +23,7 @@ class ClusterSettings(msgspec.Struct, frozen=True):
     join: Member | None
 
 
-def cluster_settings(settings: "Settings") -> ClusterSettings | None:
+def cluster_settings(settings: "Settings", *, may_span_machines: bool = True) -> ClusterSettings | None:
     """Return the cluster settings, or None for a single node without a port for peers.
 
     Raises:
@@ -55,7 +55,13 @@ def cluster_settings(settings: "Settings") -> ClusterSettings | None:
         )
     if settings.cluster_tls == "required" and settings.cluster_secret is None:
         raise SettingsError("--cluster-tls required needs a cluster secret: members derive their keys from it")
-    check_secret([*listed, own, *([] if contact is None else [contact])], settings.cluster_secret)
+    members = [*listed, own, *([] if contact is None else [contact])]
+    if not may_span_machines and not all(is_loopback_host(member.host) for member in members):
+        raise SettingsError(
+            "a cluster of several Windows machines is not supported, because its durability is untested: run a single "
+            "node, or run the members on Linux"
+        )
+    check_secret(members, settings.cluster_secret)
     return ClusterSettings(own, listed, contact)
 
 

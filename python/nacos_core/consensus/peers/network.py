@@ -14,6 +14,8 @@ from nacos_core.consensus.peers.tcp_stream import TcpStream
 from nacos_core.errors import StartError
 from nacos_core.limits import LISTEN_BACKLOG_COUNT, PEER_UNACKNOWLEDGED_MS
 from nacos_core.system.hosts import resolve
+from nacos_core.system.listeners import open_listener
+from nacos_core.system.platforms import PLATFORM
 
 
 class Connection(NamedTuple):
@@ -85,7 +87,7 @@ class TcpNetwork:
         port = address.port
         try:
             for family, host in places:
-                sockets.append(_listen(family, host, port))
+                sockets.append(open_listener((family, host), port, LISTEN_BACKLOG_COUNT))
                 port = sockets[0].getsockname()[1]
         except OSError as error:
             for one in sockets:
@@ -122,34 +124,12 @@ class TcpListener:
             one.close()
 
 
-def _listen(family: int, host: str, port: int) -> socket.socket:
-    listener = socket.socket(family, socket.SOCK_STREAM)
-    try:
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        if family == socket.AF_INET6:
-            listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0 if host == "::" else 1)
-        listener.bind((host, port))
-        listener.listen(LISTEN_BACKLOG_COUNT)
-        listener.setblocking(False)
-    except BaseException:
-        listener.close()
-        raise
-    return listener
-
-
 def _connection(stream: trio.SocketStream) -> Connection:
     """Configure a socket to detect a dead machine quickly. A ``SocketStream`` already has TCP_NODELAY."""
     stream.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    # Send probes while idle, and limit the time for unacknowledged data. Linux has all of these options.
-    options = {
-        "TCP_KEEPIDLE": 1,
-        "TCP_KEEPINTVL": 1,
-        "TCP_KEEPCNT": 2,
-        "TCP_USER_TIMEOUT": PEER_UNACKNOWLEDGED_MS,
-    }
-    for name, value in options.items():
-        if hasattr(socket, name):
-            stream.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+    options = PLATFORM.keepalive_options(probe_seconds=1, probes_count=2, unacknowledged_ms=PEER_UNACKNOWLEDGED_MS)
+    for option, value in options.items():
+        stream.setsockopt(socket.IPPROTO_TCP, option, value)
     here, there = stream.socket.getsockname(), stream.socket.getpeername()
     is_local = is_loopback_host(here[0]) and is_loopback_host(there[0])
     return Connection(TcpStream(stream), join(there[0], there[1]), is_local)

@@ -4,7 +4,6 @@
 replicated write.
 """
 
-import os
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TypeAlias
@@ -13,6 +12,7 @@ import trio
 
 from nacos_core.limits import PEER_RECEIVE_BYTES
 from nacos_core.system.descriptors import serve_readable
+from nacos_core.system.platforms import PLATFORM
 
 SendNowait: TypeAlias = Callable[[bytes], bool]
 
@@ -50,7 +50,7 @@ class TcpStream(trio.abc.Stream):
         written = 0
         if not self._unsent and not self._is_closed:
             try:
-                written = os.write(self._descriptor, data)
+                written = PLATFORM.send(self._descriptor, data)
             except OSError:
                 written = 0
             if written == len(data):
@@ -80,7 +80,7 @@ class TcpStream(trio.abc.Stream):
             await trio.lowlevel.wait_readable(self._descriptor)
             self._check_open()
             try:
-                return os.read(self._descriptor, max_bytes or PEER_RECEIVE_BYTES)
+                return PLATFORM.receive(self._descriptor, max_bytes or PEER_RECEIVE_BYTES)
             except BlockingIOError:
                 continue
             except OSError as error:
@@ -92,7 +92,7 @@ class TcpStream(trio.abc.Stream):
         def read() -> None:
             self._check_open()
             try:
-                data = os.read(self._descriptor, PEER_RECEIVE_BYTES)
+                data = PLATFORM.receive(self._descriptor, PEER_RECEIVE_BYTES)
             except BlockingIOError:
                 return
             except OSError as error:
@@ -114,7 +114,7 @@ class TcpStream(trio.abc.Stream):
         self._check_open()
         try:
             with suppress(BlockingIOError):
-                del self._unsent[: os.write(self._descriptor, self._unsent)]
+                del self._unsent[: PLATFORM.send(self._descriptor, self._unsent)]
         except OSError as error:
             raise _broken(error) from error
 

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 from collections.abc import Iterable
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -99,9 +100,9 @@ def encrypt_again(folder: Path, cluster_id: str, keys: DataKeys) -> None:
             path.unlink(missing_ok=True)
             continue
         try:
-            with suppress(FileNotFoundError), path.open("rb") as old:  # another member may share the folder
-                _check_space(folder, os.fstat(old.fileno()).st_size)
-                with replace_atomically(path) as new:
+            with suppress(FileNotFoundError):  # another member may share the folder
+                _check_space(folder, path.stat().st_size)
+                with replace_atomically(path) as new, path.open("rb") as old:  # Windows replaces only a closed file
                     new.writelines(file_format.encrypt(old, keys))
         except BackupRefused as error:
             refusal = BackupRefused(f"remove {path} or move it away, because {error}")
@@ -127,8 +128,7 @@ def _find_all(folder: Path) -> list[re.Match[str]]:
 
 def _check_space(folder: Path, needed_bytes: int, written_bytes: int = 0) -> None:
     """Leave free space, because the log of the node may be on the same disk."""
-    found = os.statvfs(folder)
-    free_bytes = found.f_bavail * found.f_frsize + written_bytes
+    free_bytes = shutil.disk_usage(folder).free + written_bytes
     if free_bytes < needed_bytes + BACKUP_FREE_BYTES_MIN:
         needed, free, left = (size / 1e6 for size in (needed_bytes, free_bytes, BACKUP_FREE_BYTES_MIN))
         raise OSError(

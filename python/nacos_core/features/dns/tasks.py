@@ -4,6 +4,7 @@ import ipaddress
 import logging
 import socket
 from collections.abc import Callable
+from contextlib import ExitStack
 from typing import TYPE_CHECKING, Final
 
 import trio
@@ -12,10 +13,9 @@ from nacos_core import limits
 from nacos_core.errors import StartError
 from nacos_core.features.dns.limits import DNS_TCP_BYTES_MAX
 from nacos_core.system.hosts import resolve
+from nacos_core.system.listeners import bind, open_listener
 
 if TYPE_CHECKING:
-    from contextlib import ExitStack
-
     from nacos_core._core import Hub
     from nacos_core.settings import Settings
     from nacos_core.system.supervision import Supervisor
@@ -158,19 +158,14 @@ def _bind(address: str, port: int) -> tuple[socket.socket, socket.socket]:
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     tries_count = limits.FREE_PAIR_TRIES_COUNT if port == 0 else 1
     for _ in range(tries_count):
-        datagrams = socket.socket(family, socket.SOCK_DGRAM)
-        listener = socket.socket(family, socket.SOCK_STREAM)
-        try:
-            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            listener.bind((address, port))
-            datagrams.bind((address, listener.getsockname()[1]))
-            listener.listen(DNS_CONNECTIONS_COUNT_MAX)
-        except OSError as error:
-            datagrams.close()
-            listener.close()
-            failure = error
-            continue
-        for each in (datagrams, listener):
-            each.setblocking(False)
+        with ExitStack() as opened:
+            try:
+                listener = opened.enter_context(open_listener((family, address), port, DNS_CONNECTIONS_COUNT_MAX))
+                datagrams = opened.enter_context(socket.socket(family, socket.SOCK_DGRAM))
+                bind(datagrams, address, listener.getsockname()[1])
+            except OSError as error:
+                failure = error
+                continue
+            opened.pop_all()
         return datagrams, listener
     raise StartError(f"cannot listen on {address} port {port} for DNS: {failure.strerror}")

@@ -1,6 +1,7 @@
 """Listening sockets: HTTP on a port p and gRPC on p + 1000, on every address of the host."""
 
 import errno
+import logging
 import os
 import random
 import socket
@@ -12,6 +13,10 @@ from nacos_core._core import Hub, Reactor
 from nacos_core.errors import StartError
 from nacos_core.limits import FREE_PAIR_TRIES_COUNT, FREE_PORTS, GRPC_PORT_OFFSET, LISTEN_BACKLOG_COUNT
 from nacos_core.system.hosts import Place, resolve
+from nacos_core.system.listeners import open_listener
+from nacos_core.system.platforms import PLATFORM
+
+_logger = logging.getLogger(__name__)
 
 
 class Listeners(msgspec.Struct):
@@ -43,6 +48,8 @@ def bind_pair(host: str, port: int, choose: random.Random) -> Listeners:
         StartError: an address cannot be bound.
     """
     families = resolve(host)
+    if (queue := PLATFORM.listen_queue_max()) is not None and queue[0] < LISTEN_BACKLOG_COUNT:
+        _logger.info("at most %d clients can connect at the same moment, and others must try again: raise %s", *queue)
     if port:
         return _bind(families, port)
     for _ in range(FREE_PAIR_TRIES_COUNT):
@@ -76,16 +83,8 @@ def _bind(families: list[Place], port: int) -> Listeners:
 
 
 def _listen(family: Place, port: int) -> socket.socket:
-    listener = socket.socket(family[0], socket.SOCK_STREAM)
     try:
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        if family[0] is socket.AF_INET6:
-            listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0 if family[1] == "::" else 1)
-        listener.bind((family[1], port))
-        listener.listen(LISTEN_BACKLOG_COUNT)
-        listener.setblocking(False)
+        return open_listener(family, port, LISTEN_BACKLOG_COUNT)
     except OSError as error:
-        listener.close()
         remedy = ". Stop the program that uses it, or choose another --port" if error.errno == errno.EADDRINUSE else ""
         raise StartError(f"cannot listen on {family[1]} port {port}: {error.strerror}{remedy}") from None
-    return listener

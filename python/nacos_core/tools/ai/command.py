@@ -19,6 +19,7 @@ from nacos_core.common.windows_names import is_reserved
 from nacos_core.errors import DECODING_ERRORS, InvalidParameter, SettingsError
 from nacos_core.features.ai import archives
 from nacos_core.features.config.difference import unified
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.ai.files import Selection
 from nacos_core.tools.shared import remote, review_options
 from nacos_core.tools.shared.parser import Parser
@@ -182,7 +183,7 @@ async def _get(args: "argparse.Namespace", resource: RemoteResource) -> int:
         return DONE
     files = {wanted: files[wanted]} if args.file else files
     archives.check_paths(files)  # the server is not trusted with the disk
-    if sys.platform == "win32" and (reserved := [path for path in files if any(map(is_reserved, path.split("/")))]):
+    if PLATFORM.has_windows_names and (reserved := [path for path in files if any(map(is_reserved, path.split("/")))]):
         raise SettingsError(f"Windows cannot have the file {reserved[0]}: get single files with --file")
     for path, content in files.items():
         file = args.output / to_system(path)

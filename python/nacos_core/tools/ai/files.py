@@ -2,13 +2,13 @@
 
 import os
 import stat
-import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.text_files import from_system
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.ai import archives, private_files
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import git_ignore, remote
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ class Selection:
             if private_files.is_secret(target.name, content):
                 self.skipped[path] = _SECRET
             else:
-                self._add(path, content, None if sys.platform == "win32" else bool(status.st_mode & stat.S_IXUSR))
+                self._add(path, content, bool(status.st_mode & stat.S_IXUSR) if PLATFORM.has_file_modes else None)
 
     def _hides_main(self, rule: git_ignore.Rule, root: Path) -> bool:
         return rule.ignores and rule.matches(root / self._main, is_folder=False)

@@ -2,7 +2,6 @@
 
 import os
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
@@ -12,6 +11,7 @@ from nacos_core.common.windows_names import is_reserved
 from nacos_core.errors import SettingsError
 from nacos_core.features.config.archive import METADATA_V2
 from nacos_core.seeds.folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared.git_ignore import Ignored, shorten
 
 _GIT_SECONDS: Final = 60
@@ -64,7 +64,7 @@ def find_kept(folder: SeedFolder, absent: list[Key]) -> dict[Key, str]:
 def _list_places(folder: SeedFolder, key: Key) -> list[Path]:
     """Return the files in which a folder could have a configuration."""
     namespace, group, data_id = key
-    if sys.platform == "win32" and any(map(is_reserved, key)):
+    if PLATFORM.has_windows_names and any(map(is_reserved, key)):
         return []
     bases = [locate_configs(folder.path, namespace), *(it for it in folder.common if namespace in folder.common[it])]
     names = [Path(group, data_id), *([Path(data_id)] if group == DEFAULT_GROUP else [])]

@@ -11,8 +11,8 @@ from nacos_core.client.values import require_values
 from nacos_core.common.content_types import ALL_TYPES, TYPE_ALIASES
 from nacos_core.errors import ConfigRefused, NacosCoreError, SettingsError
 from nacos_core.features.config.references import find_reference
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import remote
-from nacos_core.tools.shared.streams import END_KEYS
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
@@ -35,7 +35,8 @@ def read_stdin(args: argparse.Namespace, name: str) -> None:
     """Read the content into ``args`` unless it is given. Call this before the event loop, so that Ctrl-C works."""
     if args.file is None and args.content in (None, "-"):
         if sys.stdin.isatty():
-            remote.print_message(name, f"type the content, then press {END_KEYS} at the beginning of a line")
+            keys = PLATFORM.end_of_input_keys
+            remote.print_message(name, f"type the content, then press {keys} at the beginning of a line")
         args.content = sys.stdin.buffer.read()
 
 

@@ -2,7 +2,6 @@
 
 import argparse
 import os
-import sys
 from collections import Counter
 from collections.abc import Collection
 from contextlib import suppress
@@ -20,6 +19,7 @@ from nacos_core.migration.server import Server, open_server
 from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
 from nacos_core.seeds.reading import check_config, check_namespace
 from nacos_core.seeds.values import SeedValue, write_values
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.config import checkout, line_ends, plan
 from nacos_core.tools.config.plan import Current
 from nacos_core.tools.config.values import find_secret_texts, name_some, to_seed
@@ -114,7 +114,7 @@ async def _list_namespaces(server: Server) -> list[str]:
 
 def _find_obstacle(folder: SeedFolder, namespace: str, namespaces: Collection[str]) -> str:
     """Return why this system cannot have a folder for a namespace; an empty text if it can."""
-    if sys.platform != "win32" or namespace == DEFAULT_NAMESPACE:
+    if not PLATFORM.has_windows_names or namespace == DEFAULT_NAMESPACE:
         return ""
     if is_reserved(namespace):
         return "Windows cannot have a folder with this name"
@@ -243,7 +243,7 @@ def _choose_paths(base: Path, configs: dict[Key, Config], old_paths: dict[Key, P
         elif is_file_name(group) and is_file_name(data_id) and groups[group.lower()] == 1:
             is_short = group == DEFAULT_GROUP and data_id.lower() not in groups and not (base / data_id).is_dir()
             path = base / data_id if is_short else base / group / data_id
-            if not _fits_windows(base, key) and (sys.platform == "win32" or key in old_paths):
+            if not _fits_windows(base, key) and (PLATFORM.has_windows_names or key in old_paths):
                 continue  # other systems leave it in the metadata, so that Windows can still check the folder out
             if taken.isdisjoint((str(path).lower(), str(path.parent).lower())):
                 taken.add(str(path).lower())

@@ -1,9 +1,10 @@
 """The line ends of files in a folder, which Git for Windows turns into CRLF at a checkout (reference/windows.md)."""
 
-import sys
 from typing import Final
 
-DEFAULT: Final = "auto" if sys.platform == "win32" else "exact"
+from nacos_core.system.platforms import PLATFORM
+
+DEFAULT: Final = "auto" if PLATFORM.checks_out_crlf else "exact"
 MODES: Final = ("auto", "exact")
 
 

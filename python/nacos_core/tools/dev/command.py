@@ -1,16 +1,15 @@
 """``nacos-core dev``: a node for development and tests."""
 
-import os
-
 from nacos_core import settings
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.hosts import resolve
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.dev.options import build_parser, print_error
 
 
 def main(arguments: list[str]) -> int:
     """Run the node until it is stopped. Return 0, or 1 if it failed, or 2 if the options or the seeds are wrong."""
-    parent_id = os.getppid()
+    has_parent_ended = PLATFORM.watch_parent()
     args = build_parser().parse_args(arguments)
     try:
         if args.watch and args.seed is None:
@@ -18,7 +17,7 @@ def main(arguments: list[str]) -> int:
         _check_hosts(args.host)
         from nacos_core.tools.dev.server import run
 
-        run(args, parent_id if args.exit_with_parent else None)
+        run(args, has_parent_ended if args.exit_with_parent else None)
     except SettingsError as error:
         print_error(error)
         return 2

@@ -57,4 +57,9 @@ def _parser_of(name: str) -> Callable[[str], Any]:
 
 def print_error(error: object) -> None:
     """Print a message of the command to stderr."""
-    print(f"nacos-core dev: {to_lines(str(error))}", file=sys.stderr, flush=True)
+    print(format_error(error), file=sys.stderr, flush=True)
+
+
+def format_error(error: object) -> str:
+    """Return a message of the command."""
+    return f"nacos-core dev: {to_lines(str(error))}"

@@ -1,7 +1,6 @@
 """Runs the node of ``nacos-core dev`` until it is stopped."""
 
 import os
-import select
 import signal
 import stat
 import sys
@@ -20,6 +19,7 @@ from nacos_core.settings import Settings
 from nacos_core.system.clock import elapsed_seconds
 from nacos_core.system.logs import log_to_stderr
 from nacos_core.system.memory import freeze_gc, return_large_buffers
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.resources import raise_descriptor_limit
 from nacos_core.system.supervision import only_error
 from nacos_core.testing.clock import MovableClock, pause
@@ -27,7 +27,7 @@ from nacos_core.testing.control import ControlledTraffic
 from nacos_core.testing.planting import plan_changes
 from nacos_core.testing.server import RunningNode, open_running_node
 from nacos_core.tools.cli import say
-from nacos_core.tools.dev.options import PASSWORD, print_error
+from nacos_core.tools.dev.options import PASSWORD, format_error
 
 if TYPE_CHECKING:
     from argparse import Namespace
@@ -40,11 +40,11 @@ _PARENT_SECONDS: Final = 0.5
 """Interval between two checks whether the parent process still runs."""
 
 
-def run(args: "Namespace", parent_id: int | None) -> None:
+def run(args: "Namespace", has_parent_ended: Callable[[], bool] | None) -> None:
     """Run a node with the options of ``tools.dev_options``, until a signal stops it.
 
     Args:
-        parent_id: process whose end stops the node as well.
+        has_parent_ended: stops the node as well.
 
     Raises:
         SettingsError: an option or the seed folder is wrong.
@@ -55,18 +55,18 @@ def run(args: "Namespace", parent_id: int | None) -> None:
     raise_descriptor_limit()
     sys.setswitchinterval(limits.SWITCH_SECONDS)
     clock = MovableClock(is_stopped=args.stopped_clock)
-    trio.run(_serve, args, parent_id, clock, clock=clock)
+    trio.run(_serve, args, has_parent_ended, clock, clock=clock)
 
 
-async def _serve(args: "Namespace", parent_id: int | None, clock: MovableClock) -> None:
+async def _serve(args: "Namespace", has_parent_ended: Callable[[], bool] | None, clock: MovableClock) -> None:
     with trio.open_signal_receiver(*_stop_signals()) as signals:
         try:
             async with trio.open_nursery() as nursery:
                 stop = nursery.cancel_scope.cancel
                 nursery.start_soon(_stop_at_a_signal, signals, stop)
-                if parent_id is not None:
+                if has_parent_ended is not None:
                     nursery.start_soon(_stop_with_input, stop)
-                    nursery.start_soon(_stop_with_parent, parent_id, stop)
+                    nursery.start_soon(_stop_with_parent, has_parent_ended, stop)
                 await _serve_until_cancelled(args, clock)
         except BaseExceptionGroup as group:
             raise only_error(group) from None
@@ -95,10 +95,8 @@ async def _serve_until_cancelled(args: "Namespace", clock: MovableClock) -> None
 
 
 def _stop_signals() -> list[signal.Signals]:
-    signals = [signal.SIGTERM, signal.SIGINT]
-    if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # nohup ignores it
-        signals.append(signal.SIGHUP)
-    return signals
+    heeded = [each for each in PLATFORM.terminal_signals if signal.getsignal(each) is not signal.SIG_IGN]  # see nohup
+    return [*PLATFORM.stop_signals, *heeded]
 
 
 async def _stop_at_a_signal(signals: AsyncIterator[int], stop: Callable[[], None]) -> None:
@@ -113,15 +111,14 @@ async def _stop_with_input(stop: Callable[[], None]) -> None:
     except OSError:  # there is no standard input
         return
     if stat.S_ISFIFO(mode) or stat.S_ISSOCK(mode):
-        while await trio.to_thread.run_sync(os.read, 0, 65_536, abandon_on_cancel=True):
-            pass
+        await trio.to_thread.run_sync(PLATFORM.wait_for_end_of_input, abandon_on_cancel=True)
         stop()
 
 
-async def _stop_with_parent(parent_id: int, stop: Callable[[], None]) -> None:
-    """Stop when the parent ends. The system then assigns another parent."""
+async def _stop_with_parent(has_parent_ended: Callable[[], bool], stop: Callable[[], None]) -> None:
+    """Stop when the parent ends."""
     while True:
-        if os.getppid() != parent_id:
+        if has_parent_ended():
             stop()
         await pause(_PARENT_SECONDS)
 
@@ -142,7 +139,7 @@ def _address_file(path: Path | None) -> Iterator[Callable[[str], None]]:
     def write(address: str) -> None:
         nonlocal written
         written = f"{address}\n"
-        beside.write_text(written)
+        beside.write_bytes(written.encode())
         beside.replace(path)  # so that no reader finds a part of the address
 
     try:
@@ -169,18 +166,18 @@ async def _follow(folder: SeedFolder, running: RunningNode) -> None:
         if update is not None:
             old, running.seeds = running.seeds, update.seeds
             for mistake in update.mistakes:
-                _print(print_error, sys.stderr, mistake)
+                _print(sys.stderr, format_error(mistake))
             for change in plan_changes(old, update.seeds):
                 try:
                     await change.apply(running.node)
                 except NacosCoreError as error:
-                    _print(print_error, sys.stderr, f"not {change.done}: {error}")
+                    _print(sys.stderr, format_error(f"not {change.done}: {error}"))
                 else:
-                    _print(say, sys.stdout, change.done)
+                    _print(sys.stdout, change.done)
         await pause(pause_seconds)
 
 
-def _print(write: Callable[[str], None], stream: TextIO, text: str) -> None:
+def _print(stream: TextIO, text: str) -> None:
     """Print a line, or drop it if it does not fit into the pipe, because waiting would block the node."""
-    if select.select([], [stream], [], 0)[1]:
-        write(text)
+    with suppress(OSError):  # the reader has closed the pipe
+        PLATFORM.write_without_waiting(stream, text)

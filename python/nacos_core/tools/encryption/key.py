@@ -26,6 +26,7 @@ from nacos_core.system.data_keys import (
     parse_secrets,
     read_secrets,
 )
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import accounts, remote, streams
 from nacos_core.tools.shared.parser import Parser
 from nacos_core.tools.shared.remote import DONE, REFUSED
@@ -219,7 +220,7 @@ def _create(path: Path | None, secrets: list[bytes]) -> None:
         _print_keys(secrets)
         return
     try:
-        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        descriptor = PLATFORM.open_private(str(path), os.O_WRONLY | os.O_CREAT | os.O_EXCL)
     except FileExistsError:
         raise NacosCoreError(f"{path} exists already, and a key is never overwritten: give a new file") from None
     except OSError as error:
@@ -228,7 +229,7 @@ def _create(path: Path | None, secrets: list[bytes]) -> None:
         with open(descriptor, "wb") as file:
             file.write(format_secrets(secrets))
             file.flush()
-            os.fsync(descriptor)
+            PLATFORM.sync_file(descriptor)
     except BaseException:
         path.unlink()
         raise
@@ -240,8 +241,6 @@ def _replace(path: Path | None, secrets: list[bytes]) -> None:
     if path is None:
         _print_keys(secrets)
         return
-    before = path.stat()
     with replace_atomically(path) as file:
-        os.fchown(file.fileno(), before.st_uid, before.st_gid)
-        os.fchmod(file.fileno(), before.st_mode & 0o777)
+        PLATFORM.copy_access(path, file)
         file.write(format_secrets(secrets))

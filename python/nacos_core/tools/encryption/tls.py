@@ -9,6 +9,7 @@ from typing import Final
 
 from nacos_core.errors import SettingsError
 from nacos_core.system.clock import system_wall_clock
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared.parser import Parser
 from nacos_core.tools.shared.remote import DONE, REFUSED, USAGE, print_json, print_line, print_message
 
@@ -110,7 +111,8 @@ def _authority(folder: Path, now: int) -> tuple[str, list[Path]]:
 
 def _write(folder: Path, title: str, pair: tuple[str, str]) -> list[Path]:
     certificate, key = folder / f"{title}.pem", folder / f"{title}-key.pem"
-    for path, text, mode in ((certificate, pair[0], 0o644), (key, pair[1], 0o600)):
-        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "w") as file:
-            file.write(text)
+    with open(certificate, "xb", opener=lambda path, flags: os.open(path, flags, 0o644)) as file:
+        file.write(pair[0].encode())
+    with open(key, "xb", opener=PLATFORM.open_private) as file:
+        file.write(pair[1].encode())
     return [certificate, key]

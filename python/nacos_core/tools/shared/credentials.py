@@ -8,6 +8,7 @@ from typing import Final
 
 from nacos_core.errors import SettingsError
 from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.system.platforms import PLATFORM
 
 ADMIN_VARIABLE: Final = "NACOS_CORE_ADMIN_PASSWORD"
 
@@ -50,10 +51,4 @@ def _has_terminal() -> bool:
     """Return whether ``getpass`` can ask. Without a terminal it would read the content that is piped to the command."""
     if sys.stdin is not None and sys.stdin.isatty():
         return True
-    if sys.platform == "win32":  # it asks in the console, unless ``streams.prepare`` has replaced stdin
-        return sys.stdin is sys.__stdin__ and sys.stderr.isatty()
-    try:
-        os.close(os.open("/dev/tty", os.O_RDWR | os.O_NOCTTY))
-    except OSError:
-        return False
-    return sys.stderr.isatty()
+    return PLATFORM.has_terminal_beside_input() and sys.stderr.isatty()

@@ -2,13 +2,13 @@
 
 import os
 import re
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from nacos_core.common.text_files import from_system
+from nacos_core.system.platforms import PLATFORM
 
 _CLASSES: Final = {
     "alnum": "a-zA-Z0-9",
@@ -20,7 +20,7 @@ _CLASSES: Final = {
     "upper": "A-Z",
     "xdigit": "0-9a-fA-F",
 }
-_FLAGS: Final = re.DOTALL | (re.IGNORECASE if sys.platform == "win32" else re.NOFLAG)
+_FLAGS: Final = re.DOTALL | (re.IGNORECASE if PLATFORM.has_windows_names else re.NOFLAG)
 """Git sets ``core.ignoreCase`` on Windows."""
 _split_pattern = re.compile(r"(?<![^/])\*{2,}(?:/|\Z)|\*+|\[[!^]?+\]?+(?:\[:\w+:\]|\\.|[^\]])*+\]|\\.|.").findall
 _split_set = re.compile(r"\[:(\w+):\]|(\\?.)(?:-(\\?.))?").findall

@@ -24,7 +24,8 @@ from nacos_core.common.printable import escape_json, to_line
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.features.config import rules
-from nacos_core.tools.shared import credentials, signals
+from nacos_core.system.platforms import PLATFORM
+from nacos_core.tools.shared import credentials
 from nacos_core.tools.shared.exit_codes import DONE as DONE
 from nacos_core.tools.shared.exit_codes import INTERRUPTED
 from nacos_core.tools.shared.exit_codes import REFUSED as REFUSED
@@ -275,7 +276,7 @@ async def _until_signalled(work: Callable[[], Awaitable[int]], code: int) -> int
         tasks.cancel_scope.cancel()
 
     failure: Exception | None = None
-    with signals.open_receiver() as received:  # before ``work`` starts
+    with PLATFORM.open_signal_receiver() as received:  # before ``work`` starts
         async with anyio.create_task_group() as tasks:
             tasks.start_soon(cancel_at_a_signal)
             try:
@@ -351,7 +352,7 @@ def check_target(path: Path) -> None:
 async def confirm(question: str) -> bool:
     """Ask in the terminal, and return whether the answer is yes. Unlike ``input``, this ends at a signal."""
     print(f"{question} [y/N] ", end="", file=sys.stderr, flush=True)
-    return (await signals.read_line()).strip().lower() in ("y", "yes")
+    return (await PLATFORM.read_line()).strip().lower() in ("y", "yes")
 
 
 def print_line(text: str) -> None:

@@ -1,55 +1,22 @@
 """The standard streams, and the file name ``-`` for them, as ``kubectl exec`` and ``docker exec`` pass them."""
 
-import errno
 import io
 import os
 import sys
 from pathlib import Path
-from typing import IO, Any, Final
+from typing import IO, Final
 
 from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.system.platforms import PLATFORM
 
-END_KEYS: Final = "Ctrl-Z and Enter" if sys.platform == "win32" else "Ctrl-D"
-"""They end the input from a terminal."""
 _PIECE_BYTES: Final = 1024 * 1024
-
-
-class _WindowsOutput(io.FileIO):
-    """A pipe or a file that behaves as on other systems."""
-
-    def isatty(self) -> bool:
-        """Return False, also for the device NUL."""
-        return False
-
-    def write(self, data: Any, /) -> int:
-        """Write, and raise ``BrokenPipeError`` if the reader has closed the pipe."""
-        try:
-            return super().write(data)
-        except OSError as error:
-            if error.errno == errno.EINVAL:
-                raise BrokenPipeError(errno.EPIPE, os.strerror(errno.EPIPE)) from None
-            raise
 
 
 def prepare() -> None:
     """Make the output of a command UTF-8 with unchanged line ends, in any locale and code page."""
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(encoding="utf-8")
-    if sys.platform != "win32":
-        return
-    if _is_redirected(sys.stdout):
-        output = io.BufferedWriter(_WindowsOutput(sys.stdout.fileno(), "w", closefd=False))
-        sys.stdout = io.TextIOWrapper(output, "utf-8", newline="")
-    if isinstance(sys.stderr, io.TextIOWrapper):
-        sys.stderr.reconfigure(encoding="utf-8", errors="backslashreplace")
-    if _is_redirected(sys.stdin) and sys.stdin.isatty():  # NUL, where nobody answers a question
-        sys.stdin = io.TextIOWrapper(io.BytesIO(), "utf-8")
-
-
-def _is_redirected(stream: Any) -> bool:
-    """Return whether a standard stream of Windows is not the console, and has not been replaced."""
-    buffer = getattr(stream, "buffer", None)
-    return stream in (sys.__stdin__, sys.__stdout__) and isinstance(getattr(buffer, "raw", buffer), io.FileIO)
+    PLATFORM.prepare_streams()
 
 
 def parse_file(text: str) -> Path | None:
@@ -87,6 +54,6 @@ def open_temporary() -> IO[bytes]:
     try:
         return tempfile.TemporaryFile()
     except FileNotFoundError:
-        if sys.platform == "win32":  # there, ``tempfile`` never gives up on a folder that it has not tested itself
+        if not PLATFORM.has_file_modes:  # then ``tempfile`` never gives up on a folder that it has not tested itself
             raise
         return tempfile.TemporaryFile(dir=os.environ.get("NACOS_CORE_DATA"))

@@ -8,8 +8,8 @@ from typing import Final
 
 from nacos_core.errors import SettingsError
 from nacos_core.features.values.changes import VALUE_BYTES_MAX
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import remote
-from nacos_core.tools.shared.streams import END_KEYS
 
 _READ_BYTES_MAX: Final = 4 * (VALUE_BYTES_MAX + 3)
 """More than any encoding of the longest value needs."""
@@ -57,7 +57,8 @@ def _ask(name: str) -> str:
 
 def _read_stdin(*, keeps_line_break: bool) -> str:
     if sys.stdin.isatty():
-        remote.print_message("value set", f"type the text, then press {END_KEYS} at the beginning of a line")
+        keys = PLATFORM.end_of_input_keys
+        remote.print_message("value set", f"type the text, then press {keys} at the beginning of a line")
     data = sys.stdin.buffer.read(_READ_BYTES_MAX + 1)
     if len(data) > _READ_BYTES_MAX:
         raise _refuse_length()

@@ -21,6 +21,7 @@ from nacos_core.features.accounts.external import LDAP, roles_for, user_name
 from nacos_core.features.accounts.tasks import ldap_process
 from nacos_core.features.accounts.tasks.ldap_process import Answer, Question
 from nacos_core.settings import is_loopback
+from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.identity import Password
@@ -138,7 +139,6 @@ async def _ask_process(question: Question) -> Answer:
     """Check a login in a new process. Cancellation ends the process, and its connections with it."""
     command = [sys.executable, "-P", ldap_process.__file__]
     try:
-        # With its own session, the process does not get signals such as Ctrl+C from the node's terminal.
         ended = await trio.run_process(
             command,
             stdin=msgspec.json.encode(question),
@@ -146,7 +146,7 @@ async def _ask_process(question: Question) -> Answer:
             capture_stderr=True,
             check=False,
             deliver_cancel=_kill,
-            start_new_session=True,
+            **PLATFORM.apart_from_terminal,
         )
     except OSError as error:
         return Answer(problem=f"cannot start a process: {error}")

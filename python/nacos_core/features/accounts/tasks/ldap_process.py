@@ -6,7 +6,7 @@ thread cannot be ended, but a process can, and its connections end with it. ``ld
 The process reads a ``Question`` as JSON from stdin and writes an ``Answer`` to stdout.
 """
 
-import signal
+import faulthandler
 import sys
 from contextlib import suppress
 from typing import Any
@@ -127,7 +127,8 @@ def _explain(error: Exception) -> str:
 def main() -> None:
     """Answer one question."""
     asked = msgspec.json.decode(sys.stdin.buffer.read(), type=Question)
-    signal.alarm(asked.total_seconds)  # ends the process even if the node was killed
+    # Ends the process even if the node was killed, and even inside a library.
+    faulthandler.dump_traceback_later(asked.total_seconds, exit=True)
     sys.stdout.buffer.write(msgspec.json.encode(_check_login(asked)))
 
 

@@ -9,7 +9,7 @@ from nacos_core import limits
 from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
 from nacos_core.features.accounts.passwords import verify_password
 from nacos_core.features.accounts.tokens import Tokens
-from nacos_core.system.processors import usable_processors
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ class Logins:
         self._run_in_thread = run_in_thread
         self._renew = renew
         """Replaces the hash of a correct password that came from Nacos."""
-        threads_count = min(usable_processors() // 2, memory_bytes_max() // _MEMORY_BYTES_PER_HASH)
+        threads_count = min(PLATFORM.processors_count() // 2, memory_bytes_max() // _MEMORY_BYTES_PER_HASH)
         self._limiter = trio.CapacityLimiter(max(1, threads_count))
         self._waiting = 0
         self._tokens: tuple[bytes, Tokens] | None = None

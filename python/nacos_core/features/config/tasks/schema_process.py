@@ -11,10 +11,7 @@ never loads anything from the network.
 """
 
 import base64
-import faulthandler
-import os
 import re
-import signal
 import sys
 from collections.abc import Callable, Iterable
 from functools import lru_cache
@@ -24,6 +21,7 @@ import msgspec
 
 from nacos_core.common.properties import find_malformed_escape
 from nacos_core.features.config.parse_errors import TOO_DEEP, Malformed, check_toml_keys, describe_place, explain_toml
+from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
     import jsonschema_rs
@@ -37,8 +35,6 @@ _SCHEMAS_COUNT: Final = 8
 """Number of compiled schemas to cache. An import often has many contents with the same schema."""
 _YAML_BYTES_PER_SECOND: Final = 64 * 1024
 """Parsing gets one more second of processor time for this much YAML."""
-_WINDOWS_SECONDS: Final = 15.0
-"""Timeout of a check on Windows, which has no timer for processor time."""
 _PLACES_COUNT_MAX: Final = 3
 """Lines that an error lists for a name that it withholds."""
 
@@ -163,15 +159,8 @@ def _read_yaml(content: bytes) -> "list[yaml.Node]":
     """Extend the timer meanwhile: the parser is written in Python, and needs about a second for the longest YAML."""
     from nacos_core.features.config import yaml_rules
 
-    if sys.platform == "win32":
+    with PLATFORM.extend_work_timer(len(content) / _YAML_BYTES_PER_SECOND):
         return yaml_rules.read(content.decode())
-    left_seconds, _ = signal.getitimer(signal.ITIMER_PROF)
-    if left_seconds:
-        signal.setitimer(signal.ITIMER_PROF, left_seconds + len(content) / _YAML_BYTES_PER_SECOND)
-    try:
-        return yaml_rules.read(content.decode())
-    finally:
-        signal.setitimer(signal.ITIMER_PROF, left_seconds)
 
 
 def _parse_json(content: bytes) -> Iterable[Any]:
@@ -284,29 +273,6 @@ def _verdict(type: str, schema: str, content: bytes, mask: str = "") -> tuple[st
         return "content", "it has a number or a nesting that the validation does not support"
 
 
-def _limit(memory_bytes: int) -> None:
-    if sys.platform == "win32":
-        return
-    import resource
-
-    os.nice(5)  # the node has priority
-    signal.signal(signal.SIGPROF, signal.SIG_DFL)
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGPROF])
-    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    if sys.platform == "linux":  # other systems ignore or refuse this limit
-        resource.setrlimit(resource.RLIMIT_AS, (memory_bytes, memory_bytes))
-
-
-def _set_timer(cpu_seconds: float) -> None:
-    """End the process after this processor time; 0 stops the timer."""
-    if sys.platform != "win32":
-        signal.setitimer(signal.ITIMER_PROF, cpu_seconds)
-    elif cpu_seconds:  # its thread needs no interpreter lock, which a library may hold
-        faulthandler.dump_traceback_later(_WINDOWS_SECONDS, exit=True)
-    else:
-        faulthandler.cancel_dump_traceback_later()
-
-
 def _read(stream: BinaryIO) -> bytes | None:
     head = stream.read(_LENGTH_BYTES)
     return stream.read(int.from_bytes(head, "big")) if len(head) == _LENGTH_BYTES else None
@@ -314,12 +280,12 @@ def _read(stream: BinaryIO) -> bytes | None:
 
 def main(cpu_seconds: float, memory_bytes: int) -> None:
     """Answer requests until stdin is closed. The kernel ends the process if a check exceeds ``cpu_seconds``."""
-    _limit(memory_bytes)
+    PLATFORM.confine(memory_bytes)
     requests, answers = sys.stdin.buffer, sys.stdout.buffer
     while (request := _read(requests)) is not None:
-        _set_timer(cpu_seconds)
+        PLATFORM.set_work_timer(cpu_seconds)
         answer = msgspec.msgpack.encode(_verdict(*msgspec.msgpack.decode(request)))
-        _set_timer(0)
+        PLATFORM.set_work_timer(0)
         answers.write(len(answer).to_bytes(_LENGTH_BYTES, "big") + answer)
         answers.flush()
 

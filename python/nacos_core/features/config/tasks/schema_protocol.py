@@ -1,6 +1,5 @@
 """Starts and talks to the program ``schema_process.py``, for a node and for ``config plan``."""
 
-import signal
 import sys
 from pathlib import Path
 from typing import Final
@@ -8,6 +7,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.features.config.schema import Subject, ValidationResult
+from nacos_core.system.platforms import PLATFORM
 
 SCHEMA_CPU_SECONDS: Final = 1.0
 """Processor time for one check, plus some for long YAML. The validation process is ended after that."""
@@ -33,12 +33,4 @@ def write_request(subject: Subject) -> bytes:
 
 def explain_exit(code: int) -> str:
     """Return the reason why the process has ended during a check."""
-    if sys.platform == "win32":
-        return "it is nested too deeply, or takes too much time or memory"
-    match -code:
-        case signal.SIGPROF:
-            return f"it takes more than {SCHEMA_CPU_SECONDS:g} s of processor time"
-        case signal.SIGSEGV | signal.SIGBUS | signal.SIGABRT:
-            return "it is nested too deeply or takes too much memory"
-        case _:
-            return f"the validation process ended with {code}"
+    return PLATFORM.explain_exit(code, SCHEMA_CPU_SECONDS) or f"the validation process ended with {code}"

@@ -24,6 +24,7 @@ from nacos_core.features.config.tasks import schema_protocol as protocol
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.options import Strictness
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
@@ -103,8 +104,9 @@ class SchemaProcess:
             raise _NoAnswer("there is no Python interpreter to start the validation process")
         memory_bytes = min(protocol.SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, SCHEMA_MEMORY_BYTES_MIN))
         command = protocol.build_command(memory_bytes)
-        # With its own session, the process does not get signals such as Ctrl+C from the node's terminal.
-        return await self._open_process(command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, start_new_session=True)
+        return await self._open_process(
+            command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, **PLATFORM.apart_from_terminal
+        )
 
 
 async def _exchange(process: trio.Process, request: bytes) -> bytes:

@@ -1,0 +1,200 @@
+"""What Linux, macOS and other systems of the Unix family have in common."""
+
+import fcntl
+import os
+import resource
+import select
+import signal
+import socket
+import stat
+import sys
+import time
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager, suppress
+from functools import partial
+from pathlib import Path
+from types import MappingProxyType
+from typing import IO, TextIO
+
+from nacos_core.system.platforms.interface import MemoryUse, Platform
+
+if sys.platform == "win32":  # type checkers then skip the rest
+    raise ImportError("this module needs Unix")
+
+
+class Unix(Platform):
+    """See ``Platform`` for all methods."""
+
+    terminal_signals = (signal.SIGHUP,)
+    apart_from_terminal = MappingProxyType({"start_new_session": True})
+
+    def open_private(self, path: str, flags: int) -> int:
+        return os.open(path, flags, 0o600)
+
+    def open_without_waiting(self, path: str, flags: int) -> int:
+        return os.open(path, flags | os.O_NONBLOCK)
+
+    def copy_access(self, old: Path, new: IO[bytes]) -> None:
+        before = old.stat()
+        os.fchown(new.fileno(), before.st_uid, before.st_gid)
+        os.fchmod(new.fileno(), before.st_mode & 0o777)
+
+    def sync_path(self, path: Path) -> None:
+        descriptor = self.open_without_waiting(str(path), os.O_RDONLY)
+        try:
+            self.sync_file(descriptor)
+        finally:
+            os.close(descriptor)
+
+    @contextmanager
+    def lock_like_core(self, file: Path) -> Iterator[None]:
+        with open(file, "r+b") as opened:
+            fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            yield
+
+    def is_mounted_read_only(self, path: Path) -> bool:
+        return bool(os.statvfs(path).f_flag & os.ST_RDONLY)
+
+    @property
+    def monotonic_seconds(self) -> Callable[[], float]:
+        return partial(time.clock_gettime, time.CLOCK_MONOTONIC)
+
+    def uptime_ns(self) -> int:
+        return time.clock_gettime_ns(time.CLOCK_MONOTONIC)
+
+    def wall_ns(self) -> int:
+        return time.clock_gettime_ns(time.CLOCK_REALTIME)
+
+    def memory_use(self) -> MemoryUse:
+        return MemoryUse(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024)
+
+    def memory_limits(self) -> Iterable[int]:
+        limits = (find_soft_limit(resource.RLIMIT_AS), find_soft_limit(resource.RLIMIT_DATA))
+        physical_bytes = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+        return [physical_bytes, *(each for each in limits if each is not None)]
+
+    def load_average(self) -> float:
+        return os.getloadavg()[0]
+
+    def open_files_count(self) -> int | None:
+        try:
+            return len(os.listdir("/dev/fd")) - 1  # without the descriptor that lists them
+        except OSError:
+            return None
+
+    def open_files_max(self) -> int | None:
+        return find_soft_limit(resource.RLIMIT_NOFILE)
+
+    def raise_open_files_max(self, wanted_count: int) -> None:
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        allowed = wanted_count if hard == resource.RLIM_INFINITY else min(wanted_count, hard)
+        if soft != resource.RLIM_INFINITY and soft < allowed:
+            resource.setrlimit(resource.RLIMIT_NOFILE, (allowed, hard))
+
+    def allow_restart(self, listener: socket.socket) -> None:
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+
+    def keepalive_options(self, *, probe_seconds: int, probes_count: int, unacknowledged_ms: int) -> Mapping[int, int]:
+        options = {
+            "TCP_KEEPIDLE": probe_seconds,
+            "TCP_KEEPALIVE": probe_seconds,  # the name of the former on macOS
+            "TCP_KEEPINTVL": probe_seconds,
+            "TCP_KEEPCNT": probes_count,
+            "TCP_USER_TIMEOUT": unacknowledged_ms,
+        }
+        return {getattr(socket, name): value for name, value in options.items() if hasattr(socket, name)}
+
+    send = staticmethod(os.write)
+    receive = staticmethod(os.read)
+
+    def send_local_datagram(self, address: str, data: bytes, timeout_seconds: float) -> None:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:
+            sender.settimeout(timeout_seconds)
+            sender.sendto(data, address)
+
+    def find_sockets(self) -> Iterator[socket.socket]:
+        for descriptor in map(int, os.listdir("/dev/fd")):
+            with suppress(OSError):
+                if stat.S_ISSOCK(os.fstat(descriptor).st_mode):
+                    found = socket.socket(fileno=descriptor)
+                    try:
+                        yield found
+                    finally:
+                        found.detach()
+
+    def open_signal_receiver(self) -> AbstractContextManager[AsyncIterator[int]]:
+        import anyio
+
+        return anyio.open_signal_receiver(*self.stop_signals)
+
+    def watch_parent(self) -> Callable[[], bool]:
+        parent_id = os.getppid()
+        return lambda: os.getppid() != parent_id  # the system assigns another parent
+
+    def register_at_fork(self, **hooks: Callable[[], object]) -> None:
+        os.register_at_fork(**hooks)
+
+    def yield_processor(self) -> None:
+        os.sched_yield()
+
+    def confine(self, memory_bytes: int) -> None:
+        os.nice(5)
+        signal.signal(signal.SIGPROF, signal.SIG_DFL)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGPROF])
+        resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+        self._limit_address_space(memory_bytes)
+
+    def _limit_address_space(self, bytes_count: int) -> None:
+        resource.setrlimit(resource.RLIMIT_AS, (bytes_count, bytes_count))
+
+    def set_work_timer(self, cpu_seconds: float) -> None:
+        signal.setitimer(signal.ITIMER_PROF, cpu_seconds)
+
+    @contextmanager
+    def extend_work_timer(self, cpu_seconds: float) -> Iterator[None]:
+        left_seconds, _ = signal.getitimer(signal.ITIMER_PROF)
+        if left_seconds:
+            self.set_work_timer(left_seconds + cpu_seconds)
+        try:
+            yield
+        finally:
+            self.set_work_timer(left_seconds)
+
+    def explain_exit(self, code: int, cpu_seconds: float) -> str:
+        match -code:
+            case signal.SIGPROF:
+                return f"it takes more than {cpu_seconds:g} s of processor time"
+            case signal.SIGSEGV | signal.SIGBUS | signal.SIGABRT:
+                return "it is nested too deeply or takes too much memory"
+            case _:
+                return ""
+
+    def prepare_streams(self) -> None:
+        pass
+
+    def has_terminal_beside_input(self) -> bool:
+        try:
+            os.close(os.open("/dev/tty", os.O_RDWR | os.O_NOCTTY))
+        except OSError:
+            return False
+        return True
+
+    async def read_line(self) -> str:
+        import anyio
+
+        await anyio.wait_readable(sys.stdin.fileno())
+        return sys.stdin.readline()
+
+    def wait_for_end_of_input(self) -> None:
+        while os.read(0, 65_536):
+            pass
+
+    def write_without_waiting(self, stream: TextIO, line: str) -> None:
+        if select.select([], [stream], [], 0)[1]:
+            os.write(stream.fileno(), f"{line}\n".encode(errors="backslashreplace"))
+
+
+def find_soft_limit(kind: int) -> int | None:
+    """Return a limit of this process, or None if it is not set."""
+    soft, _ = resource.getrlimit(kind)
+    return None if soft == resource.RLIM_INFINITY else soft
