@@ -175,7 +175,7 @@ def test_damaged_file_is_reported_and_ignored(tmp_path: Path, caplog: pytest.Log
 
 @pytest.mark.sweep
 def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nacos_core.consensus.distro.saved_instances.SAVED_INSTANCES_BYTES_MIN", 4_000)
+    monkeypatch.setattr("nacos_core.system.journal.JOURNAL_BYTES_MIN", 4_000)
     monkeypatch.setattr("nacos_core.consensus.distro.saved_instances.SAVED_INSTANCES_PAGE_BYTES", 500)
 
     async def main() -> None:

@@ -33,7 +33,7 @@ _DRIVERS: Final = {
     "forwarding": "consensus.distro.forwarding_driver",
     "loads": "features.members.tasks.loads",
     "raft": "consensus.raft.driver",
-    "saved_instances": "consensus.distro.saved_instances",
+    "saved_instances": "system.journal",
     "slow_requests": "features.telemetry.tasks.slow_requests",
     "stalls": "system.stalls",
     "udp": "server.push.udp_port",
