@@ -850,6 +850,8 @@ class Connections:
         """Return the address of the first client that sent a request before its setup. Reported only once."""
     def close(self, connection: int) -> None:
         """Drop a connection's publications and close it after its output is written. Also ends a local publisher."""
+    def close_silent(self, connection: int, now_ms: int) -> None:
+        """Like `close`, because the client has not answered a probe. The history of instances says so."""
     def serve_forwarded(self, request: bytes, remote_ip: str, now_ms: int) -> bytes:
         """Handle a request that another node authorized and forwarded, whichever node owns its address.
 
@@ -875,6 +877,37 @@ class Connections:
         """Return the connections that have output to write or must be closed."""
     def take_events(self) -> list[Event]:
         """Return the events of this thread. Only `Reactor.turn` returns those of others, which may never end."""
+
+@final
+class History:
+    """The past of instances and subscriptions on this node. Texts are JSON (features/naming/history.py)."""
+
+    def load(self, batch: bytes) -> None:
+        """Add a batch of an earlier run, before the first event of this one. Raise ValueError if it is invalid."""
+    def begin(self, now_ms: int) -> None:
+        """Note that the history is complete only from now on."""
+    def save(self) -> bytes:
+        """Return the whole history as one batch."""
+    def take_unsaved(self, count_max: int) -> tuple[bytes, str] | None:
+        """Return a batch with all that is new since the last call, and up to `count_max` departures in it."""
+    def set_operator(self, operator: str | None) -> None:
+        """Name the user who has sent the next commands of the log."""
+    def events(
+        self, service: tuple[str, str, str], ip: str | None, port: int | None, since_ms: int, count_max: int
+    ) -> str:
+        """Return the newest events of a service."""
+    def departures(self, since_ms: int, count_max: int, *, only_idle: bool) -> str:
+        """Return the newest departures of all services, or of those without a serving instance."""
+    def note_sightings(self, place: int, count: int, now_ms: int) -> int | None:
+        """Remember what `count` clients use now. `place` is 0 at first. Return the next one, or None at the end."""
+    def neighbours(self, service: tuple[str, str, str], now_ms: int) -> str:
+        """Return the present and past callers of a service, and the services that it calls."""
+    def has_subscribers(self, service: tuple[str, str, str]) -> bool:
+        """Return whether a connection of this node subscribes to a service."""
+    def registering_subscribers(self, service: tuple[str, str, str]) -> list[tuple[str, tuple[str, str, str]]]:
+        """Return the id and the first service of each subscriber that has registered one."""
+    def configs_of_service(self, service: tuple[str, str, str], ips: set[str]) -> list[tuple[str, str, str]]:
+        """Return the configurations that the clients of a service listen or listened to, and nameless ones at `ips`."""
 
 @final
 class Naming:
@@ -904,7 +937,7 @@ class Naming:
         """Check before a proposal that a service may contain this kind of instance. Raise KindConflict if not."""
     def deregister(self, publisher: int, namespace: str, group: str, service: str, now_ms: int) -> bool: ...
     def apply_persistent(
-        self, register: bool, namespace: str, group: str, service: str, instance: bytes, now_ms: int
+        self, register: bool, namespace: str, group: str, service: str, instance: bytes, now_ms: int, *, index: int = 0
     ) -> None:
         """Apply a command of the log. The result depends only on the log, so the instance is accepted even if the
         service has ephemeral instances.
@@ -947,7 +980,9 @@ class Naming:
     @staticmethod
     def check_metadata_change(change: bytes) -> None:
         """Raise ValueError with the reason if the metadata change is invalid."""
-    def change_metadata(self, namespace: str, group: str, service: str, change: bytes, now_ms: int) -> None:
+    def change_metadata(
+        self, namespace: str, group: str, service: str, change: bytes, now_ms: int, *, index: int = 0
+    ) -> None:
         """Apply a metadata change of the log. Raise ValueError if it is rejected, which all nodes do alike."""
     def expired_metadata(
         self, now_ms: int, after_ms: int, sees_all: bool
@@ -1548,6 +1583,8 @@ class Hub:
     def connections(self) -> Connections: ...
     @property
     def naming(self) -> Naming: ...
+    @property
+    def history(self) -> History: ...
     @property
     def configs(self) -> Configs: ...
     @property

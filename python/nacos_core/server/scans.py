@@ -1,9 +1,13 @@
 """Scans of the stores that endpoints of several features need. They run in slices."""
 
 from collections import Counter
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
+import msgspec
+
 from nacos_core import _core
+from nacos_core.common.names import Key
 from nacos_core.server.authorization import ANY, Action, may
 from nacos_core.server.streaming import each_found
 
@@ -13,6 +17,20 @@ if TYPE_CHECKING:
     from nacos_core.server.context import Context
 
 _SCANNED_SERVICES_COUNT: Final = 256
+
+
+class IdleService(msgspec.Struct, rename="camel"):
+    """A service of a search, with the numbers of its instances."""
+
+    name: str
+    group_name: str
+    ip_count: int
+    healthy_instance_count: int
+    serving_count: int
+
+
+class _Page(msgspec.Struct, rename="camel"):
+    service_list: list[IdleService]
 
 
 async def find_readable_ids(
@@ -45,16 +63,36 @@ async def find_readable_ids(
     return ids
 
 
-async def count_services(context: "Context") -> Counter[str]:
-    """Return the number of services by namespace."""
-    counts: Counter[str] = Counter()
+async def list_services(context: "Context") -> list[Key]:
+    """Return the services of all namespaces."""
+    found: list[Key] = []
     place: int | None = 0
 
     def scan() -> bool:
         nonlocal place
         keys, place = context.hub.naming.service_keys(place or 0, _SCANNED_SERVICES_COUNT)
-        counts.update(namespace for namespace, _, _ in keys)
+        found.extend(keys)
         return place is None
 
     await context.background.run_in_slices(scan)
-    return counts
+    return found
+
+
+async def count_services(context: "Context") -> Counter[str]:
+    """Return the number of services by namespace."""
+    return Counter(namespace for namespace, _, _ in await list_services(context))
+
+
+async def find_idle_services(context: "Context") -> tuple[set[Key], dict[Key, IdleService]]:
+    """Return all services, and those of them that have no instance which gets requests."""
+    existing = set(await list_services(context))
+    idle: dict[Key, IdleService] = {}
+    for namespace in sorted({key[0] for key in existing}):
+        search = _core.ServiceSearch(
+            namespace, "", "", with_empty=True, page_no=1, page_size=2**31 - 1, only_unhealthy=True, trouble_first=True
+        )
+        await context.background.run_in_slices(partial(context.hub.naming.search, search))
+        for each in msgspec.json.decode(search.to_json(), type=_Page).service_list:
+            if not each.serving_count:
+                idle[namespace, each.group_name, each.name] = each
+    return existing, idle

@@ -192,6 +192,16 @@ pub const DISTRO_REMOVAL_MS: u64 = 60_000;
 /// Milliseconds for which the old publication of a client is kept after its new one has arrived from another node. The
 /// other nodes receive the new one in this time.
 pub const DISTRO_MOVED_MS: u64 = 1_000;
+/// Memory for the history of instances on one node. The oldest events make room for new ones.
+pub const EVENTS_BYTES_MAX: usize = 12 * 1024 * 1024;
+/// The share of one service in it.
+pub const SERVICE_EVENTS_BYTES_MAX: usize = 3 * 1024 * 1024;
+/// Events of one instance that a node keeps.
+pub const INSTANCE_EVENTS_COUNT_MAX: u32 = 40;
+/// Longest name of a user, an application or a client's version in the history. The rest is cut off.
+pub const EVENT_TEXT_BYTES_MAX: usize = 256;
+/// Memory for past subscriptions and listeners on one node.
+pub const SIGHTINGS_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Maximum number of removals that are remembered. Above it, the oldest is dropped. If its instance reappears, the
 /// comparison of digests finds the difference.
 pub const DISTRO_REMOVALS_COUNT_MAX: usize = 500_000;

@@ -129,6 +129,10 @@ impl Connections {
         self.0.lock_for(connection).close(connection);
     }
 
+    fn close_silent(&self, connection: u64, now_ms: u64) {
+        self.0.lock_for(connection).close_silent(connection, now_ms);
+    }
+
     #[pyo3(signature = (remote_ip, remote_port, *, grpc, now_ms))]
     fn open(&self, remote_ip: &str, remote_port: u16, grpc: bool, now_ms: u64) -> PyResult<u64> {
         self.lock()

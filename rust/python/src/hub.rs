@@ -41,6 +41,8 @@ subject! {
     Configs,
     /// Ephemeral publications that the nodes of a cluster replicate.
     Distro,
+    /// The past of instances and subscriptions on this node.
+    History,
     /// Users, roles and permissions that the core checks.
     Access,
 }
@@ -53,6 +55,7 @@ pub struct Hub {
     naming: Py<Naming>,
     configs: Py<Configs>,
     distro: Py<Distro>,
+    history: Py<History>,
     access: Py<Access>,
 }
 
@@ -157,6 +160,7 @@ impl Hub {
             naming: Py::new(py, Naming(shared.clone()))?,
             configs: Py::new(py, Configs(shared.clone()))?,
             distro: Py::new(py, Distro(shared.clone()))?,
+            history: Py::new(py, History(shared.clone()))?,
             access: Py::new(py, Access(shared))?,
         })
     }

@@ -12,6 +12,7 @@ mod events;
 mod finished;
 mod frozen;
 mod grays;
+mod history;
 mod hub;
 mod log;
 mod metrics;
@@ -53,8 +54,8 @@ mod _core {
     use super::grays::{GrayView, check_gray_rule};
     #[pymodule_export]
     use super::hub::{
-        Access, Configs, Connections, Distro, Hub, Naming, find_key_error, has_more_values, parse_metadata, read_flag,
-        service_key,
+        Access, Configs, Connections, Distro, History, Hub, Naming, find_key_error, has_more_values, parse_metadata,
+        read_flag, service_key,
     };
     #[pymodule_export]
     use super::log::{

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use nacos_core::registry::{Form, Publisher, Registry, View};
+use nacos_core::registry::{Form, Registry, View};
 use nacos_core::serve;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -56,9 +56,11 @@ impl Naming {
 
     fn deregister(&self, publisher: u64, namespace: &str, group: &str, service: &str, now_ms: u64) -> PyResult<bool> {
         let name = self::service((namespace, group, service))?;
-        Ok(self.lock().registry_mut().withdraw(&Publisher::Connection(publisher), name.key(), now_ms))
+        Ok(self.lock().deregister(publisher, &name, now_ms))
     }
 
+    #[pyo3(signature = (register, namespace, group, service, instance, now_ms, *, index = 0))]
+    #[expect(clippy::too_many_arguments, reason = "the fields of a command, and its place in the log")]
     fn apply_persistent(
         &self,
         register: bool,
@@ -67,9 +69,10 @@ impl Naming {
         service: &str,
         instance: &[u8],
         now_ms: u64,
+        index: u64,
     ) -> PyResult<()> {
         let name = self::service((namespace, group, service))?;
-        self.lock().apply_persistent(register, &name, instance, now_ms).map_err(|error| errors::apply(&error))
+        self.lock().apply_persistent(register, &name, instance, (index, now_ms)).map_err(|error| errors::apply(&error))
     }
 
     #[staticmethod]
@@ -154,9 +157,18 @@ impl Naming {
         serve::Hub::check_metadata_change(change).map_err(|error| errors::apply(&error))
     }
 
-    fn change_metadata(&self, namespace: &str, group: &str, service: &str, change: &[u8], now_ms: u64) -> PyResult<()> {
+    #[pyo3(signature = (namespace, group, service, change, now_ms, *, index = 0))]
+    fn change_metadata(
+        &self,
+        namespace: &str,
+        group: &str,
+        service: &str,
+        change: &[u8],
+        now_ms: u64,
+        index: u64,
+    ) -> PyResult<()> {
         let name = self::service((namespace, group, service))?;
-        self.lock().change_metadata(&name, change, now_ms).map_err(|error| errors::apply(&error))
+        self.lock().change_metadata(&name, change, (index, now_ms)).map_err(|error| errors::apply(&error))
     }
 
     fn expired_metadata(&self, now_ms: u64, after_ms: u64, sees_all: bool) -> Vec<ExpiredMetadata> {

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from types import SimpleNamespace
 
 import trio
@@ -13,6 +14,7 @@ from nacos_core.server.connections.detection import (
     detect,
     run_detection,
 )
+from support.hub_clients import World
 
 ANSWER = DETECTION_ANSWER_SECONDS
 
@@ -34,7 +36,7 @@ class Connections:
         self.probed.append(connection)
         return len(self.probed)
 
-    def close(self, connection: int) -> None:
+    def close_silent(self, connection: int, now_ms: int) -> None:
         self.closed.append(connection)
 
     def scan(self, probed: dict[int, float], now: float) -> dict[int, float]:
@@ -78,3 +80,26 @@ async def test_pause_of_the_node_does_not_count_against_a_probe(autojump_clock: 
         await trio.sleep(0.2)
         assert connections.closed == [7]
         nursery.cancel_scope.cancel()
+
+
+def test_history_tells_a_silent_client_from_one_that_the_server_has_dropped() -> None:
+    async def main() -> None:
+        world = World()
+        silent, dropped = world.connect(), world.connect()
+        for port, client in enumerate((silent, dropped)):
+            request = {
+                "serviceName": "orders",
+                "type": "registerInstance",
+                "instance": {"ip": "10.0.0.1", "port": port},
+            }
+            assert client.call("InstanceRequest", request)["resultCode"] == 200
+        world.hub.connections.close(dropped.id)
+        detect(world.hub, detect(world.hub, {}, 21_000, 21.0), 26_000, 26.0)
+        events = json.loads(world.hub.history.events(("public", "DEFAULT_GROUP", "orders"), None, None, 0, 2))["events"]
+        assert [(each["port"], each["reason"]) for each in events] == [
+            (0, "connection-silent"),
+            (1, "connection-dropped"),
+        ]
+        assert events[0]["time"] == 26_000
+
+    trio.run(main, clock=trio.testing.MockClock())

@@ -111,6 +111,8 @@ class SetHealth(_Change, frozen=True, tag="instance.health"):
 
     instance: InstanceName
     healthy: bool
+    operator: str | msgspec.UnsetType = msgspec.UNSET
+    """The user who has set it, for the history of instances. Unset: a health check."""
 
 
 class Expire(_Change, frozen=True, tag="expire"):

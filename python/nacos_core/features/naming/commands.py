@@ -3,6 +3,7 @@
 import re
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.common.names import Key
 from nacos_core.features.naming.changes import may_add_data
 from nacos_core.features.naming.descriptions import describe_change, describe_instance
 from nacos_core.features.naming.switches import ClusterSwitches
@@ -36,6 +37,10 @@ class _OfService(Command, frozen=True):
         return (ResourceKey("service", self.namespace, self.group, self.service),)
 
     @property
+    def _key(self) -> Key:
+        return self.namespace, self.group, self.service
+
+    @property
     def _resource(self) -> str:
         return f"{self.namespace}:{self.group}:naming/{self.service}"
 
@@ -56,7 +61,7 @@ class RegisterPersistent(_OfInstance, frozen=True, tag="instance.register"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
-            state.hub.naming.apply_persistent(True, self.namespace, self.group, self.service, self.instance, now_ms)
+            state.hub.naming.apply_persistent(True, *self._key, self.instance, now_ms, index=index)
         return None
 
 
@@ -67,7 +72,7 @@ class DeregisterPersistent(_OfInstance, frozen=True, tag="instance.deregister"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
-            state.hub.naming.apply_persistent(False, self.namespace, self.group, self.service, self.instance, now_ms)
+            state.hub.naming.apply_persistent(False, *self._key, self.instance, now_ms, index=index)
         return None
 
 
@@ -83,14 +88,14 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
-            state.hub.naming.change_metadata(self.namespace, self.group, self.service, self.change, now_ms)
+            state.hub.naming.change_metadata(*self._key, self.change, now_ms, index=index)
         return None
 
     def describe(self) -> tuple[str, str]:
         return self._resource, describe_change(self.change)
 
     def digest(self, state: "StateMachine", now_ms: int) -> str | None:
-        naming, key = state.hub.naming, (self.namespace, self.group, self.service)
+        naming, key = state.hub.naming, self._key
         detail = naming.service_detail(*key)
         return None if detail is None else md5(_PASSWORD.sub(b"", detail) + naming.all_instances(*key))
 

@@ -25,6 +25,7 @@ from nacos_core.features.naming.api import (
 )
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
+from nacos_core.features.naming.tasks.history import HistoryKeeper
 from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.context import Context
@@ -40,6 +41,7 @@ def _allows_pushes(state: StateMachine) -> Callable[[], bool]:
 
 def _open(host: Host) -> None:
     context, switches = host.context, host.context.state[ClusterSwitches]
+    host.resources.callback(host.keep(HistoryKeeper(host)).close)
     host.handle(_core.PersistentInstance, partial(persistent.handle, context))
     host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
@@ -71,6 +73,8 @@ async def _start(host: Host) -> None:
         empty_service_ms=host.settings.empty_service_ms,
     )
     host.keep_running("beats", beats)
+    host.keep_running("history of instances", context.own(HistoryKeeper).gather)
+    host.keep_running("file of the history", context.own(HistoryKeeper).run)
     expiry = partial(
         run_metadata_expiry,
         hub=host.hub,
@@ -114,8 +118,10 @@ FEATURE: Final = Feature(
         explanations,
         connected,
     ],
+    rare_endpoints=["nacos_core.features.naming.api.history", "nacos_core.features.naming.api.callers"],
     open=_open,
     start=_start,
+    abandon=lambda context: context.own(HistoryKeeper).abandon(),
     allows_pushes=_allows_pushes,
     metrics=_measure,
 )

@@ -1,6 +1,7 @@
 """The commands that record changes of instances by operators, or take them back."""
 
 from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, Literal
 
 import msgspec
@@ -87,6 +88,15 @@ class _ByOperator(Command, frozen=True):
     user: str | None
     message: str
 
+    @contextmanager
+    def _acting(self, state: "StateMachine") -> Iterator[None]:
+        """Let the history of instances name the user."""
+        state.hub.history.set_operator(self.user or "")
+        try:
+            yield
+        finally:
+            state.hub.history.set_operator(None)
+
     def _record(self, state: "StateMachine", service: Key, edits: list[InstanceEdit], is_complete: bool = True) -> int:
         log = state[ChangeLog]
         log.describe("instance", self.user, self.message)
@@ -120,7 +130,8 @@ class ChangeInstances(_ByOperator, frozen=True, tag="instances.change"):
         with refuse_invalid():
             targets = dict(target for each in self.changes for target in _find_targets(naming, service, each))
         before = {name: _read_overrides(naming, service, name) for name in list(targets)[:EDITS_COUNT_MAX]}
-        outcomes = [state.apply_command(each, index, now_ms) for each in self.changes]
+        with self._acting(state):
+            outcomes = [state.apply_command(each, index, now_ms) for each in self.changes]
         problems = [each for each in outcomes if isinstance(each, Problem)]
         if len(problems) == len(outcomes):
             return problems[0]
@@ -170,17 +181,22 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
         naming = state.hub.naming
         if address := next(self.find_outdated(naming), None):
             raise CommandRefused(f"the instance {address} has changed since")
-        for each in self.edits:
-            if (old := each.before) is not None:  # first, so that no client gets an instance that was disabled
-                fields: tuple[Literal["enabled", "weight"], ...] = ("enabled", "weight")
-                unset = [name for name in fields if getattr(old, name) is None]
-                change = UpdateInstance(each.name, old.enabled, old.weight, old.metadata, unset)
-                naming.change_metadata(*self.service, write_change(change), now_ms)
-            if each.registration is not None:
-                naming.apply_persistent(old is not None, *self.service, write_instances(each.registration), now_ms)
+        with self._acting(state):
+            for each in self.edits:
+                self._restore(naming, each, index, now_ms)
         edits = [replace(each, before=each.after, after=each.before) for each in self.edits]
         state[ChangeLog].note(undoes=f"instance-{self.undoes}")
         return self._record(state, self.service, edits)
+
+    def _restore(self, naming: "Naming", edit: InstanceEdit, index: int, now_ms: int) -> None:
+        if (old := edit.before) is not None:  # first, so that no client gets an instance that was disabled
+            fields: tuple[Literal["enabled", "weight"], ...] = ("enabled", "weight")
+            unset = [name for name in fields if getattr(old, name) is None]
+            change = UpdateInstance(edit.name, old.enabled, old.weight, old.metadata, unset)
+            naming.change_metadata(*self.service, write_change(change), now_ms, index=index)
+        if edit.registration is not None:
+            instance = write_instances(edit.registration)
+            naming.apply_persistent(old is not None, *self.service, instance, now_ms, index=index)
 
     def describe(self) -> tuple[str, str]:
         return "{}:{}:naming/{}".format(*self.service), f"takes back instance-{self.undoes}: {self.message}"

@@ -10,11 +10,15 @@ from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.rules import show_url
 from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Progress, Target, Webhooks
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 TARGETS_COUNT_MAX: Final = 32
+
+REASONS_VERSION: Final = 4
+"""From this version of the cluster on, all members add the reasons to ``service.down``."""
 
 
 class _OfWebhooks(Command, frozen=True):
@@ -111,11 +115,14 @@ class ReportServices(_OfWebhooks, frozen=True, tag="webhook.services"):
     """Queue an event for each service that has gone down or recovered, unless an earlier leader has done that."""
 
     need = "nothing"
+    best_version = REASONS_VERSION
 
     down: list[Key]
     recovered: list[Key]
     forgotten: list[Key]
     """They were removed long ago."""
+    reasons: tuple[str, ...] = ()
+    """Why the instances of each service in ``down`` have gone."""
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         webhooks = state[Webhooks]
@@ -125,17 +132,24 @@ class ReportServices(_OfWebhooks, frozen=True, tag="webhook.services"):
         for key in self.recovered:
             if known.pop(key, None) is not None:
                 webhooks.announce(_of_service("service.recovered", now_ms, key, "has serving instances again"))
+        reasons = (
+            dict(zip(self.down, self.reasons, strict=False)) if state[VersionState].used >= REASONS_VERSION else {}
+        )
         for key in self.down:
             if key not in known and len(known) < DOWN_SERVICES_COUNT_MAX:
                 known[key] = now_ms
-                webhooks.announce(_of_service("service.down", now_ms, key, "has no serving instance"))
+                why = reasons.get(key, "")
+                webhooks.announce(_of_service("service.down", now_ms, key, "has no serving instance", why))
         return None
 
 
-def _of_service(type: EventType, now_ms: int, key: Key, predicate: str) -> Event:
+def _of_service(type: EventType, now_ms: int, key: Key, predicate: str, reasons: str = "") -> Event:
     namespace, group, name = key
     summary = f"Service {group}/{name} in {namespace} {predicate}."
-    return Event(type, now_ms, namespace, summary, {"groupName": group, "serviceName": name})
+    details: dict[str, str | int] = {"groupName": group, "serviceName": name}
+    if reasons:
+        summary, details["reasons"] = f"{summary} Reasons: {reasons}.", reasons
+    return Event(type, now_ms, namespace, summary, details)
 
 
 def _describe(target: Target) -> tuple[str, str]:

@@ -51,5 +51,5 @@ def detect(hub: "Hub", probed: dict[int, float], now_ms: int, now: float) -> dic
             still_probed[connection] = deadline
         else:
             _logger.info("closing a client connection that does not respond: connection=%d", connection)
-            hub.connections.close(connection)
+            hub.connections.close_silent(connection, now_ms)
     return still_probed

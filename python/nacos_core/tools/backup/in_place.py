@@ -16,7 +16,15 @@ from nacos_core.system.storage import LOG_FOLDER, lock_log
 
 FILES_OF_NODE: Final = (
     *(LOG_FOLDER, "instances.log*", "fatal-entries.json", "digest.key", "clock.json", "audit*.jsonl", "reserve"),
-    *("addresses.json", "memory-limits.json", DAMAGE_FILE, DAMAGED_FOLDER, IDENTITY_FILE, "left-cluster"),
+    *(
+        "instance-history.log*",
+        "addresses.json",
+        "memory-limits.json",
+        DAMAGE_FILE,
+        DAMAGED_FOLDER,
+        IDENTITY_FILE,
+        "left-cluster",
+    ),
 )
 """Other files, such as backups, stay in place. The identity moves late, because a node refuses it without its log.
 The mark of a pod that has left moves last, so that its next start finishes an interrupted move."""

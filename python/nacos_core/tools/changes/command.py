@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, Final
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.errors import SettingsError
-from nacos_core.system.clock import system_wall_clock
 from nacos_core.tools.changes import following, options, review, steps
 from nacos_core.tools.changes.following import id_of
 from nacos_core.tools.config import gray as config_gray
@@ -25,7 +24,6 @@ if TYPE_CHECKING:
 _COMMANDS: Final = "list|show|undo|wait|pause|continue|approve|reject|withdraw|submit|renew|schedule"
 _TIMEOUT_SECONDS: Final = 30.0
 """The server waits for members that do not name their clients."""
-_UNITS_MS: Final = {"s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
 _ACTIONS: Final = {"I": "created", "U": "changed", "D": "removed"}
 _LINKS: Final = {"undoes": "takes back", "undoneBy": "taken back by"}
 _CLIENT_DETAILS: Final = {
@@ -65,8 +63,13 @@ def build_parser() -> Parser:
     add = command(
         "list", "list pending requests and active rollouts, then the other changes, newest first"
     ).add_argument
-    add("--since", metavar="TIME", type=_read_time, help="an age such as 30m, 1h or 7d, or 2027-03-01T02:00+08:00")
-    add("--until", metavar="TIME", type=_read_time, help="the same for the latest time")
+    add(
+        "--since",
+        metavar="TIME",
+        type=review_options.read_past_time,
+        help="an age such as 30m, 1h or 7d, or 2027-03-01T02:00+08:00",
+    )
+    add("--until", metavar="TIME", type=review_options.read_past_time, help="the same for the latest time")
     add("--namespace", default="", help=f"namespace id (all; with --config: {remote.default_namespace()})")
     add("--config", metavar="DATA_ID", help="only the timeline of this configuration, with the values that it uses")
     add("--group", help=f"group of --config ({DEFAULT_GROUP})")
@@ -94,17 +97,6 @@ def main(arguments: list[str]) -> int:
     """Run the command. Return one of the exit codes that ``remote`` defines."""
     args = build_parser().parse_args(arguments)
     return remote.run(f"changes {args.command}".removesuffix(" list"), partial(following.run_to_end, _run, args))
-
-
-def _read_time(text: str) -> int:
-    """Return an age or a date in milliseconds since 1970."""
-    if age := re.fullmatch(r"([0-9]{1,9})([smhd])", text):
-        return max(0, system_wall_clock() - int(age[1]) * _UNITS_MS[age[2]])
-    try:
-        return max(0, review_options.read_time(text))
-    except argparse.ArgumentTypeError:
-        examples = "an age such as 30m, 1h or 7d, nor a time such as 2027-03-01T02:00+08:00"
-        raise argparse.ArgumentTypeError(f"{text!r} is neither {examples}") from None
 
 
 def _read_count(text: str) -> int:

@@ -11,6 +11,7 @@ from nacos_core.client.errors import ClientError, NoSuchRoute
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.naming.model import Instance
+from nacos_core.tools.naming import past
 from nacos_core.tools.naming.addresses import format_address, parse_address
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.parser import Parser
@@ -36,7 +37,9 @@ def build_parser() -> Parser:
         epilog=remote.EPILOG,
     )
     common = remote.common_options()
-    commands = parser.add_subparsers(dest="command", required=True, metavar="register|deregister|list|subscribe|watch")
+    commands = parser.add_subparsers(
+        dest="command", required=True, metavar="register|deregister|list|subscribe|watch|history|callers"
+    )
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
         return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
@@ -66,6 +69,7 @@ def build_parser() -> Parser:
         "name of a service, to watch its instances; or a pattern with *, as in order*, to watch services (%(default)s)"
     )
     watch.add_argument("service", metavar="SERVICE", nargs="?", default="*", help=named)
+    past.add_parsers(command)
     return parser
 
 
@@ -78,6 +82,8 @@ def main(arguments: list[str]) -> int:
         "list": _list,
         "subscribe": _subscribe,
         "watch": _watch,
+        "history": past.show_history,
+        "callers": past.show_callers,
     }[args.command]
     is_endless = args.command in ("register", "subscribe", "watch")
     return remote.run(f"naming {args.command}", partial(handler, args), is_endless=is_endless)

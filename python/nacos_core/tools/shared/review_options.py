@@ -1,6 +1,7 @@
 """The options with which every command that writes asks for a review or a time, or overrides a review."""
 
 import argparse
+import re
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlencode
@@ -8,6 +9,7 @@ from urllib.parse import urlencode
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.errors import SettingsError
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
+from nacos_core.system.clock import system_wall_clock
 
 if TYPE_CHECKING:
     from nacos_core.client.login import Login
@@ -19,6 +21,7 @@ PROTECTIONS_PATH: Final = "/nacos/v3/admin/review/protection"
 TIME_HELP: Final = (
     "apply it at this time, after its review if it has one, as in 2027-03-01T02:00+08:00 (default zone: local)"
 )
+_UNITS_MS: Final = {"s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
 
 
 def add(parser: argparse.ArgumentParser) -> None:
@@ -38,6 +41,17 @@ def read_time(text: str) -> int:
         return round(datetime.fromisoformat(text).timestamp() * 1000) or 1  # 0 would mean "at once"
     except (ValueError, OverflowError, OSError):
         raise argparse.ArgumentTypeError(f"{text!r} is not a time such as 2027-03-01T02:00+08:00") from None
+
+
+def read_past_time(text: str) -> int:
+    """Return an age or a date in milliseconds since 1970."""
+    if age := re.fullmatch(r"([0-9]{1,9})([smhd])", text):
+        return max(0, system_wall_clock() - int(age[1]) * _UNITS_MS[age[2]])
+    try:
+        return max(0, read_time(text))
+    except argparse.ArgumentTypeError:
+        examples = "an age such as 30m, 1h or 7d, nor a time such as 2027-03-01T02:00+08:00"
+        raise argparse.ArgumentTypeError(f"{text!r} is neither {examples}") from None
 
 
 def read_terms(args: argparse.Namespace) -> dict[str, str]:

@@ -57,6 +57,8 @@ pub enum Content {
     Versions,
     /// Keys of the publications that a node requests.
     WantedPublications,
+    /// Events of instances, and past callers.
+    History,
 }
 
 impl Content {
@@ -69,6 +71,7 @@ impl Content {
             Self::Publications => *b"NPB\x01",
             Self::Versions => *b"NPV\x01",
             Self::WantedPublications => *b"NPW\x01",
+            Self::History => *b"NIH\x01",
         }
     }
 }
@@ -82,6 +85,7 @@ impl std::fmt::Display for Content {
             Self::Publications => "a batch of publications",
             Self::Versions => "versions of publications",
             Self::WantedPublications => "keys of publications",
+            Self::History => "a part of the history of instances",
         })
     }
 }

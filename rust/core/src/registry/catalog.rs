@@ -271,6 +271,12 @@ impl Registry {
         is_done
     }
 
+    /// Return whether a service has an instance that gets requests.
+    pub fn is_serving(&self, key: KeyParts<'_>) -> bool {
+        let view = self.services.find(key).map(|id| self.service_view(&self.services.get(id).key, id));
+        view.is_some_and(|view| view.serving_count > Some(0))
+    }
+
     fn service_view(&self, key: &ResourceKey, id: u32) -> ServiceView {
         let service_metadata = self.services.get(id).service_metadata.as_deref();
         let threshold =

@@ -6,8 +6,9 @@
 use super::Registry;
 use super::digest::Digest;
 use super::distro::visible;
+use super::history::{Kind, Place, Reason};
 use super::key::KeyParts;
-use super::model::PublisherRef;
+use super::model::{ClusterName, PublisherRef};
 use super::overlay::{Overlay, Pairs, Presence, id_of, write_id};
 use super::publication;
 use super::service_metadata::{ClusterRecord, Selector, ServiceMetadata, ServiceRecord};
@@ -89,10 +90,27 @@ pub enum MetadataChange {
     StripMetadata { instances: Vec<InstanceName>, keys: Vec<String> },
     /// Set the health of a persistent instance.
     #[serde(rename = "instance.health")]
-    SetHealth { instance: InstanceName, healthy: bool },
+    SetHealth {
+        instance: InstanceName,
+        healthy: bool,
+        /// The user who has set it; `None` for a health check.
+        operator: Option<String>,
+    },
     /// Remove the metadata of services and instances that no longer exist.
     #[serde(rename = "expire")]
     Expire(Expiry),
+}
+
+impl MetadataChange {
+    /// Return the reason and its detail for the history of instances.
+    pub fn reason(&self) -> (Reason, String) {
+        match self {
+            Self::SetHealth { operator: Some(operator), .. } => (Reason::Operator, operator.clone()),
+            Self::SetHealth { healthy: true, .. } => (Reason::CheckPassed, String::new()),
+            Self::SetHealth { healthy: false, .. } => (Reason::CheckFailed, String::new()),
+            _ => (Reason::Operator, String::new()),
+        }
+    }
 }
 
 /// Expired metadata, each with the revision at the time of the scan. Metadata that changed since then is kept.
@@ -165,7 +183,7 @@ impl Registry {
             MetadataChange::StripMetadata { instances, keys } => self.overlay(key, &instances, now_ms, |overlay| {
                 overlay.metadata.retain(|name, _| !keys.contains(name));
             }),
-            MetadataChange::SetHealth { instance, healthy } => {
+            MetadataChange::SetHealth { instance, healthy, .. } => {
                 let publisher = PublisherRef::Address(&instance.ip, instance.port, false);
                 if let Some(link) = self.find_publication(publisher, key) {
                     self.set_healthy(link, healthy, now_ms);
@@ -230,12 +248,18 @@ impl Registry {
         if before.map_or(0, BTreeMap::len) + instances.len() > OVERLAYS_COUNT_MAX {
             return Err(MetadataChangeError::TooMany);
         }
-        let mut updated_overlays = BTreeMap::new();
+        let (mut updated_overlays, mut switched) = (BTreeMap::new(), Vec::new());
         for name in instances {
             let mut id = String::new();
             write_id(&mut id, &name.ip, name.port, &name.cluster_name);
             let mut overlay = before.and_then(|overlays| overlays.get(&id)).cloned().unwrap_or_default();
+            let was_disabled = overlay.enabled == Some(false);
             update(&mut overlay);
+            if was_disabled != (overlay.enabled == Some(false)) {
+                let place =
+                    Place { port: name.port, ip: name.ip[..].into(), cluster: ClusterName::new(&name.cluster_name) };
+                switched.push((place, if was_disabled { Kind::Enabled } else { Kind::Disabled }));
+            }
             overlay.revision = self.metadata_revision;
             // If the instance is gone, the change is meant for its next registration.
             overlay.presence = Presence::Unseen;
@@ -244,6 +268,7 @@ impl Registry {
             }
             updated_overlays.insert(id, overlay);
         }
+        switched.into_iter().for_each(|(place, kind)| self.note_change(key, place, kind));
         self.update_service_metadata(key, now_ms, |service_metadata, _| {
             service_metadata.overlays.extend(updated_overlays);
             service_metadata.overlays.retain(|_, overlay| !overlay.is_empty());

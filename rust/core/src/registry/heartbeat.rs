@@ -3,6 +3,7 @@
 use super::Registry;
 use super::deadlines::{Deadline, NEVER_MS, NO_SLOT};
 use super::distro::Cause;
+use super::history::{Actor, Reason};
 use super::key::KeyParts;
 use super::metadata::Metadata;
 use super::model::{Instance, PublisherRef};
@@ -46,7 +47,7 @@ impl Registry {
             return Beat::Unknown;
         };
         self.take_over(link, now_ms);
-        self.set_healthy(link, true, now_ms);
+        self.recorded(Actor::new(Reason::Heartbeat), now_ms, |registry| registry.set_healthy(link, true, now_ms));
         self.schedule_beat(link, now_ms);
         self.known_beat(link)
     }
@@ -100,7 +101,8 @@ impl Registry {
                 expired.more = true;
                 break;
             }
-            let (unhealthy, removed) = self.expire_one(link, now_ms, remove_late);
+            let actor = Actor::new(Reason::HeartbeatsMissed);
+            let (unhealthy, removed) = self.recorded(actor, now_ms, |own| own.expire_one(link, now_ms, remove_late));
             expired.unhealthy += unhealthy;
             expired.removed += removed;
             acted += usize::from(unhealthy + removed > 0);
@@ -139,6 +141,7 @@ impl Registry {
         if publication.entries.as_slice().iter().all(|entry| entry.instance.healthy == healthy) {
             return 0;
         }
+        self.note_health(link, healthy);
         let before = self.begin_change(link);
         let changed = self.publications.value_mut(link).entries.set_healthy(healthy, &mut self.digester);
         self.finish_change(link, before, Cause::Changed, now_ms);

@@ -1,5 +1,10 @@
 //! Writes JSON directly into a buffer.
 
+/// Return a value as JSON text.
+pub fn to_text(value: &impl serde::Serialize) -> String {
+    serde_json::to_string(value).expect("writing to memory cannot fail")
+}
+
 /// Append `text` as a JSON string with quotes (RFC 8259 section 7).
 pub fn write_string(out: &mut Vec<u8>, text: &str) {
     out.push(b'"');

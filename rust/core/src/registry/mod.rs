@@ -19,6 +19,7 @@ mod error;
 mod expiry;
 mod fuzzy;
 mod heartbeat;
+pub mod history;
 pub mod json;
 mod key;
 pub(crate) mod links;
@@ -30,6 +31,7 @@ mod protect;
 mod publication;
 mod publishers;
 mod queries;
+mod recording;
 mod render;
 mod responsible;
 mod sampling;
@@ -72,9 +74,11 @@ pub type ServiceKey = ResourceKey;
 use deadlines::Deadlines;
 use digest::Digester;
 use distro::Distro;
+use history::History;
 use links::Links;
 use publication::Publication;
 use publishers::Publishers;
+use recording::Recording;
 use responsible::Responsible;
 use services::Services;
 use std::collections::BTreeMap;
@@ -105,6 +109,8 @@ pub struct Registry {
     metadata_revision: u64,
     instance_count: usize,
     client_timing: ClientTiming,
+    history: History,
+    recording: Recording,
 }
 
 /// Timing that operators can set for all clients (protocol/semantics.md section 3, "Switches").
@@ -143,6 +149,8 @@ impl Registry {
             metadata_revision: 0,
             instance_count: 0,
             client_timing: ClientTiming::default(),
+            history: History::default(),
+            recording: Recording::default(),
         }
     }
 

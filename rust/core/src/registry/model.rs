@@ -7,7 +7,7 @@ use std::fmt;
 pub const CLUSTER_DEFAULT: &str = "DEFAULT";
 
 /// The name of a cluster. The default cluster, which contains nearly all instances, needs no allocation.
-#[derive(Clone, PartialEq, Eq, Default)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct ClusterName(Box<str>);
 
 impl ClusterName {

@@ -7,6 +7,7 @@ use super::protect::{ResponseInstance, protect};
 use super::render::{View, write_head, write_hosts, write_tail};
 use super::select::select;
 use super::{Registry, RegistryError};
+use std::sync::atomic::Ordering;
 
 /// How long an empty service insists on the kind of its creation. Nacos drops it after this time.
 const CREATED_KIND_KEPT_MS: u64 = 60_000;
@@ -65,6 +66,21 @@ impl Registry {
         let Some((hosts, ..)) = self.cached_list(key, view, now_ms) else { return false };
         out.extend_from_slice(hosts);
         true
+    }
+
+    /// Note that a client reads a list without a subscription. The time is exact to a second, so that threads rarely
+    /// write it.
+    pub fn note_read(&self, key: KeyParts<'_>, now_ms: u64) {
+        let Some(service) = self.services.find(key) else { return };
+        let last_read_ms = &self.services.get(service).last_read_ms;
+        if last_read_ms.load(Ordering::Relaxed).abs_diff(now_ms) >= 1000 {
+            last_read_ms.store(now_ms, Ordering::Relaxed);
+        }
+    }
+
+    /// Return the time of the last `note_read`, or 0.
+    pub fn last_read_ms(&self, key: KeyParts<'_>) -> u64 {
+        self.services.find(key).map_or(0, |service| self.services.get(service).last_read_ms.load(Ordering::Relaxed))
     }
 
     /// Return one page of the services published in a group, in order of their first registration, and the number of

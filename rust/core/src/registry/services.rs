@@ -42,6 +42,8 @@ pub(super) struct Service {
     pub(super) created_ms: u64,
     changed_ms: u64,
     last_sent_ms: AtomicU64,
+    /// When a client last read the list without a subscription.
+    pub(super) last_read_ms: AtomicU64,
     pending: Option<Pending>,
 }
 
@@ -132,6 +134,7 @@ impl Services {
             changed_ms: 0,
             // The first change must be newer than all responses from before the service existed.
             last_sent_ms: AtomicU64::new(self.unknown_last_sent_ms.load(Ordering::Relaxed)),
+            last_read_ms: AtomicU64::new(0),
             pending: None,
         };
         let ordered_key = service.key.clone();

@@ -55,6 +55,7 @@ impl Registry {
         self.mark_active(owner);
         let link = self.find_or_insert_publication(owner, service);
         let entries = Entries::new(instances, ephemeral, &mut self.digester);
+        self.note_replacement(link, entries.as_slice());
         let before = self.begin_change(link);
         let publication = self.publications.value_mut(link);
         let (added_count, removed_count) = (entries.as_slice().len(), publication.entries.as_slice().len());
@@ -230,6 +231,7 @@ impl Registry {
         if beat != NO_SLOT {
             self.unschedule_beat(beat);
         }
+        self.note_replacement(link, &[]);
         self.remember_presence(self.publications.get(link).subject);
         let before = self.begin_change(link);
         let removed = self.publications.remove(link);

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher as _;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use super::{ConnectionId, Hub, LOCAL_SLOT};
 use crate::configs::{self, Labels};
 use crate::limits::CLIENT_SCAN_COUNT;
-use crate::registry::{KeyParts, Publisher};
+use crate::registry::history::{Actor, Reason};
+use crate::registry::{KeyParts, Publisher, ResourceKey};
 use foldhash::fast::FixedState;
 use serde::Serialize;
 
@@ -36,6 +37,8 @@ pub struct Client {
     pub(super) labels: Arc<Labels>,
     /// Time of its last message.
     pub(super) last_active_ms: AtomicU64,
+    /// The first service in which it has registered an instance. It names the client, also after a deregistration.
+    pub(super) first_service: OnceLock<ResourceKey>,
 }
 
 impl Client {
@@ -50,6 +53,16 @@ impl Client {
     /// Return the application name from the client's labels.
     pub fn app(&self) -> &str {
         if self.app.is_empty() { APP_UNKNOWN } else { &self.app }
+    }
+
+    /// Return the application name, unless the client has sent none or the placeholder of an official client.
+    pub(super) fn named_app(&self) -> Option<&str> {
+        Some(self.app()).filter(|app| ![APP_UNKNOWN, "-"].contains(app))
+    }
+
+    /// Return this client as the cause of a change of instances.
+    pub(super) fn actor(&self, reason: Reason) -> Actor<'_> {
+        Actor { reason, detail: "", client_ip: self.client_ip(), client_port: self.remote_port, agent: &self.version }
     }
 }
 
@@ -137,6 +150,12 @@ impl Clients {
         let hash = hash_id(client_id);
         let candidates = self.by_id.range((hash, 0)..=(hash, ConnectionId::MAX));
         candidates.map(|(_, connection)| &*self.all[connection]).find(|client| &*client.connection_id == client_id)
+    }
+
+    /// Return up to `count` clients from a position on, and the next position if there are more.
+    pub fn shared_page(&self, place: u64, count: usize) -> (Vec<Arc<Client>>, Option<u64>) {
+        let mut clients = self.all.range(place..).map(|(_, client)| client);
+        (clients.by_ref().take(count).cloned().collect(), clients.next().map(|client| client.connection))
     }
 
     /// Return some clients from a position on, and the next position if there are more.
@@ -368,7 +387,7 @@ impl Hub {
         }
     }
 
-    fn client_of(&self, connection: ConnectionId) -> Option<&Client> {
+    pub(super) fn client_of(&self, connection: ConnectionId) -> Option<&Client> {
         self.state.stores.clients.all.get(&connection).map(|client| &**client)
     }
 }

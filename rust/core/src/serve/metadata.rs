@@ -4,6 +4,7 @@
 use super::routing::input::{InputError, ServiceName, check_cluster, check_ip, check_length, check_metadata};
 use super::{ApplyError, Hub};
 use crate::limits;
+use crate::registry::history::Actor;
 use crate::registry::{ClusterRecord, HealthChecker, InstanceName, MetadataChange, Pairs, Selector, ServiceFields};
 
 /// Parse and check a metadata change.
@@ -82,8 +83,19 @@ impl Hub {
     }
 
     /// Apply a command of the log: change the metadata of a service, its clusters or its instances (JSON).
-    pub fn change_metadata(&mut self, service: &ServiceName<'_>, change: &[u8], now_ms: u64) -> Result<(), ApplyError> {
-        Ok(self.state.stores.write().registry.change_metadata(service.key(), read(change)?, now_ms)?)
+    pub fn change_metadata(
+        &mut self,
+        service: &ServiceName<'_>,
+        change: &[u8],
+        (index, now_ms): (u64, u64),
+    ) -> Result<(), ApplyError> {
+        let change = read(change)?;
+        let (reason, detail) = change.reason();
+        let actor = Actor { detail: &detail, ..Actor::new(reason) };
+        let registry = &mut self.state.stores.write().registry;
+        Ok(registry.recorded_in_log(actor, index, now_ms, |registry| {
+            registry.change_metadata(service.key(), change, now_ms)
+        })?)
     }
 }
 

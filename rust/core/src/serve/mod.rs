@@ -1,6 +1,7 @@
 //! The hub: client connections, the request router and the stores. Sans-IO: the caller passes received bytes in and
 //! takes output bytes and events out. The reactor, or one task per stream, does the I/O.
 
+mod callers;
 mod clients;
 mod config_list;
 mod connections;
@@ -51,7 +52,10 @@ use std::sync::Arc;
 use crate::configs::Configs;
 use crate::grpc::GrpcEvent;
 use crate::reactor::LockWaits;
-use crate::registry::{Beat, ClientTiming, KeyParts as RegistryKey, Publisher, Registry, View};
+use crate::registry::history::{Actor, Reason};
+use crate::registry::{
+    Beat, ClientTiming, Instance, KeyParts as RegistryKey, Publisher, Registry, RegistryError, View,
+};
 use crate::{gzip, limits};
 use connections::connection::Connection;
 use connections::encryption::Encryption;
@@ -139,6 +143,27 @@ pub struct State {
 }
 
 impl State {
+    /// Replace the instances of a publisher in a service, and record the differences.
+    fn publish(
+        &mut self,
+        actor: Actor<'_>,
+        publisher: &Publisher,
+        key: RegistryKey<'_>,
+        instances: Vec<Instance>,
+    ) -> Result<(), RegistryError> {
+        let now_ms = self.now_ms;
+        self.stores
+            .write()
+            .registry
+            .recorded(actor, now_ms, |registry| registry.publish(publisher, key, instances, now_ms))
+    }
+
+    /// Remove the instances of a publisher in a service, and record that. Return false if it has none.
+    fn withdraw(&mut self, actor: Actor<'_>, publisher: &Publisher, key: RegistryKey<'_>) -> bool {
+        let now_ms = self.now_ms;
+        self.stores.write().registry.recorded(actor, now_ms, |registry| registry.withdraw(publisher, key, now_ms))
+    }
+
     /// Append the ServiceInfo of a service to the body. Lists are rendered once and then only copied.
     fn write_service_info(&mut self, key: RegistryKey<'_>, view: &View<'_>) {
         if !self.stores.registry.write_cached_service_info(key, view, self.now_ms, &mut self.body) {
@@ -385,7 +410,14 @@ impl Hub {
             .map(|input| input.into_instance(service, true, IdStyle::AsSent))
             .collect::<Result<Vec<_>, _>>()?;
         let publisher = Publisher::Connection(publisher);
-        Ok(self.state.stores.write().registry.publish(&publisher, service.key(), instances, now_ms)?)
+        self.state.now_ms = now_ms;
+        Ok(self.state.publish(Actor::new(Reason::Registered), &publisher, service.key(), instances)?)
+    }
+
+    /// Remove the instances that an in-process publisher has in a service. Return false if it has none.
+    pub fn deregister(&mut self, publisher: ConnectionId, service: &ServiceName<'_>, now_ms: u64) -> bool {
+        self.state.now_ms = now_ms;
+        self.state.withdraw(Actor::new(Reason::Deregistered), &Publisher::Connection(publisher), service.key())
     }
 
     /// Check a persistent instance before it is proposed, by the rules of `apply_persistent`.
@@ -397,23 +429,26 @@ impl Hub {
         Ok(input.into_instance(service, false, IdStyle::AsSent).map(drop)?)
     }
 
-    /// Apply a command of the log: register or remove a persistent instance (JSON).
+    /// Apply a command in the entry `index` of the log: register or remove a persistent instance (JSON).
     pub fn apply_persistent(
         &mut self,
         register: bool,
         service: &ServiceName<'_>,
         instance: &[u8],
-        now_ms: u64,
+        (index, now_ms): (u64, u64),
     ) -> Result<(), ApplyError> {
         let input: InstanceInput<'_> = serde_json::from_slice(instance)?;
         let instance = input.into_instance(service, false, IdStyle::AsSent)?;
         let publisher = Publisher::address(&instance.ip, instance.port, false);
-        if register {
-            self.state.stores.write().registry.publish(&publisher, service.key(), vec![instance], now_ms)?;
-        } else {
-            self.state.stores.write().registry.withdraw(&publisher, service.key(), now_ms);
-        }
-        Ok(())
+        let actor = Actor::new(if register { Reason::Registered } else { Reason::Deregistered });
+        self.state.stores.write().registry.recorded_in_log(actor, index, now_ms, |registry| {
+            if register {
+                registry.publish(&publisher, service.key(), vec![instance], now_ms)?;
+            } else {
+                registry.withdraw(&publisher, service.key(), now_ms);
+            }
+            Ok(())
+        })
     }
 
     /// Set whether the node is ready. Until then gRPC requests fail with "server is starting", and HTTP requests are

@@ -131,7 +131,7 @@ fn persistent_instance_is_delegated_and_applied() {
     let events = hub.take_events();
     let [Event::Persistent(event)] = events.as_slice() else { panic!("{events:?}") };
     let service = ServiceName::new(&event.namespace, &event.group, &event.service).expect("valid");
-    hub.apply_persistent(true, &service, &event.instance, 3_000).expect("applied");
+    hub.apply_persistent(true, &service, &event.instance, (1, 3_000)).expect("applied");
     hub.reply_http(id, event.call, 200, &[], b"ok");
     assert_eq!(body(&text(&mut hub, id)), "ok");
     let listed = exchange(&mut hub, id, &get("/nacos/v1/ns/instance/list?serviceName=pers"));

@@ -190,6 +190,20 @@ def test_service_is_reported_once_as_down_and_then_as_recovered(start, receiver)
         pass_time(cluster, lambda: receiver.accepted("service.recovered"))
     for type in ("service.down", "service.recovered"):
         assert [each["serviceName"] for each in receiver.accepted(type)] == ["orders"]
+    assert receiver.accepted("service.down")[0]["reasons"] == "set by its client (1)"
+
+
+def test_service_that_is_down_names_the_reasons(start, receiver) -> None:
+    with start(3) as cluster:
+        add(cluster, receiver.url, events="service")
+        for number in range(3):
+            cluster[number].naming.register("orders", f"10.0.0.{number}", 80)
+        for number in range(3):
+            cluster[number].naming.deregister("orders", f"10.0.0.{number}", 80)
+        pass_time(cluster, lambda: receiver.accepted("service.down"))
+    (event,) = receiver.accepted("service.down")
+    assert event["reasons"] == "deregistered (3)"
+    assert event["summary"].endswith("has no serving instance. Reasons: deregistered (3).")
 
 
 def test_cluster_without_a_majority_still_reports_its_trouble(start, receiver) -> None:

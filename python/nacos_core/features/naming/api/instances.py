@@ -24,6 +24,7 @@ from nacos_core.features.naming.api.parameters import (
     instance_metadata,
     number,
     read_hosts,
+    read_operator,
 )
 from nacos_core.features.naming.api.services import find_service
 from nacos_core.features.naming.changes import InstanceName, Pairs, SetHealth, UpdateInstance
@@ -177,7 +178,7 @@ def set_health(call: Call, asked: ChangedHealth) -> Deferred:
     if (name.ip, name.port, name.cluster_name) not in ((each.ip, each.port, each.cluster) for each in persistent):
         text = f"no persistent instance {name.ip}:{name.port} in cluster {name.cluster_name} of service {grouped(key)}"
         raise RequestError(404, NOT_FOUND, text)
-    return change_service(call, key, SetHealth(name, asked.healthy))
+    return change_service(call, key, SetHealth(name, asked.healthy, read_operator(call)[0] or ""))
 
 
 def _listed(call: Call, service: Key, cluster: str, *, healthy_only: bool) -> Hosts:

@@ -4,17 +4,21 @@ All nodes know the publishers of a service. Each node knows only its own subscri
 """
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from itertools import chain
 from typing import Final, TypeVar
 
 import msgspec
+import trio
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.features.naming.api.clients import PublisherInfo, SubscriberInfo
-from nacos_core.features.naming.api.parameters import PAGE_NO, PAGE_SIZE, SERVICE, whole_number
+from nacos_core.features.naming.api.parameters import PAGE_NO, PAGE_SIZE, SERVICE, may_read_services, whole_number
+from nacos_core.features.naming.tasks.history import SUBSCRIBER_SERVICES
 from nacos_core.server.call import DEFERRED, Call, Deferred
-from nacos_core.server.clients.queries import UDP_CLIENT_END
+from nacos_core.server.clients.members import ask_parts
+from nacos_core.server.clients.queries import APPLICATION_UNKNOWN, UDP_CLIENT_END
 from nacos_core.server.endpoint import ADMIN, GET, endpoint
 from nacos_core.server.parameters import Parameters, flag, text
 from nacos_core.server.response_styles import RequestError
@@ -158,11 +162,31 @@ def _merge(rows: list[Row]) -> list[tuple[str, str, int, str, str, str]]:
 
 def _gather(call: Call, asked: Subscribers, show: Callable[[list[Row]], object]) -> Deferred:
     query = ClientQuery("subscribers", asked.service)
+
+    async def ask_all() -> object:
+        rows: list[Row] = []
+
+        async def list_rows() -> None:
+            rows.extend(await call.context.cluster_query.gather(query))
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(list_rows)
+            parts, _ = await ask_parts(call.context, SUBSCRIBER_SERVICES, asked.service, list[tuple[str, Key]])
+        return show(_name_by_service(call, rows, chain(*parts.values())))
+
     if asked.asks_others:
-        call.context.cluster_query.all(query, call.when_done(show))
-    else:
-        call.answer(show(call.context.cluster_query.local(query)))
+        return call.start(ask_all)
+    named = call.context.hub.history.registering_subscribers(asked.service)
+    call.answer(show(_name_by_service(call, call.context.cluster_query.local(query), named)))
     return DEFERRED
+
+
+def _name_by_service(call: Call, rows: list[Row], services: Iterable[tuple[str, Key]]) -> list[Row]:
+    """Replace a missing application with the service that the subscriber has registered, if the user may read that."""
+    names = {client_id: key[2] for client_id, key in services if may_read_services(call, *key)}
+    return [
+        (*row[:4], names.get(row[0], row[4]), *row[5:]) if row[4] in (APPLICATION_UNKNOWN, "-") else row for row in rows
+    ]
 
 
 def _find_publishers(call: Call, asked: ClientsOfService, show: Callable[[list[PublisherInfo]], T]) -> T | Deferred:

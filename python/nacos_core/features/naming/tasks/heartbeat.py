@@ -39,7 +39,6 @@ async def run_heartbeats(
         while more:
             unhealthy, removed, more = hub.naming.expire(wall_clock())
             if unhealthy or removed:
-                _logger.info("missed client beats: unhealthy=%d removed=%d", unhealthy, removed)
                 process_events()
             await trio.lowlevel.checkpoint()
         if lost := hub.distro.end_moves(wall_clock()):

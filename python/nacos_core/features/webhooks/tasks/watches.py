@@ -2,18 +2,19 @@
 
 from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
-import msgspec
 import trio
 
 from nacos_core import _core
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.naming import history
 from nacos_core.features.webhooks.commands import Announce, ReportServices
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Webhooks
+from nacos_core.server.clients.members import ask_parts
+from nacos_core.server.scans import find_idle_services
 
 if TYPE_CHECKING:
     from nacos_core.server.feature import Host
@@ -25,18 +26,9 @@ FORGET_MS: Final = 7 * 86_400_000
 """A removed service that returns later is new, and has not recovered."""
 _PAUSE_FACTOR: Final = 20
 """The pause after a scan of the services is at least this multiple of its duration."""
-_SCAN_COUNT: Final = 256
 _REPORT_COUNT: Final = 500
-
-
-class _Found(msgspec.Struct, rename="camel"):
-    name: str
-    group_name: str
-    serving_count: int
-
-
-class _Page(msgspec.Struct, rename="camel"):
-    service_list: list[_Found]
+_REASONS_MS: Final = 5 * 60_000
+"""Departures within this time explain why a service is down."""
 
 
 async def watch_services(host: "Host") -> None:
@@ -61,33 +53,25 @@ async def watch_services(host: "Host") -> None:
         with suppress(NacosCoreError):  # the next scan finds them again
             for first in range(0, max(len(down), len(recovered), len(forgotten)), _REPORT_COUNT):
                 batch = slice(first, first + _REPORT_COUNT)
-                report = ReportServices(down=down[batch], recovered=recovered[batch], forgotten=forgotten[batch])
-                await host.proposer.apply(report)
+                reasons = await _find_reasons(host, down[batch])
+                await host.proposer.apply(ReportServices(down[batch], recovered[batch], forgotten[batch], reasons))
+
+
+async def _find_reasons(host: "Host", down: list[Key]) -> tuple[str, ...]:
+    """Return why the instances of each service have gone."""
+    if not down:
+        return ()
+    question = history.DeparturesQuestion(host.wall_clock() - _REASONS_MS, only_idle=True)
+    parts, missing = await ask_parts(host.context, history.DEPARTURES, question, history.Part)
+    by_service = history.group_by_service(history.merge(parts))
+    return tuple(history.summarize(by_service.get(key, []), missing) for key in down)
 
 
 async def _scan(host: "Host") -> tuple[set[Key], set[Key]]:
     """Return the reported services that serve again, and all services that do not serve."""
-    naming, background = host.hub.naming, host.context.background
-    existing: set[Key] = set()
-    namespaces: set[str] = set()
-    place: int | None = 0
-
-    def list_some() -> bool:
-        nonlocal place
-        keys, place = naming.service_keys(place or 0, _SCAN_COUNT)
-        existing.update(keys)
-        namespaces.update(key[0] for key in keys)
-        return place is None
-
-    await background.run_in_slices(list_some)
-    idle: set[Key] = set()
-    for namespace in sorted(namespaces):
-        search = _core.ServiceSearch(
-            namespace, "", "", with_empty=True, page_no=1, page_size=2**31 - 1, only_unhealthy=True, trouble_first=True
-        )
-        await background.run_in_slices(partial(naming.search, search))
-        page = msgspec.json.decode(search.to_json(), type=_Page)
-        idle.update((namespace, each.group_name, each.name) for each in page.service_list if not each.serving_count)
+    naming = host.hub.naming
+    existing, found = await find_idle_services(host.context)
+    idle = set(found)
     known = host.context.state[Webhooks].down_services
     # An empty service may have been removed during the scan.
     return {key for key in known if key in existing and key not in idle and _exists(naming, key)}, idle

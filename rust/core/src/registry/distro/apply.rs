@@ -141,6 +141,7 @@ impl Registry {
             DecodedPublisher::Address(ip, port) => Publisher::address(ip, port, true),
         };
         let link = self.set_publication(&publisher, key, instances, Cause::Replicated(stamp), now_ms);
+        self.record_returns(link, stamp.owner, stamp.published_ms, now_ms);
         if is_enforced(Rule::OnlyOwnerExpires) {
             self.stop_beat_timer(link);
         }

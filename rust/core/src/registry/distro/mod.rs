@@ -107,6 +107,11 @@ impl Registry {
         Ok(())
     }
 
+    /// Return whether this node is about to stop. The instances of connections that close now have not left.
+    pub fn distro_is_stopping(&self) -> bool {
+        self.distro.as_ref().is_some_and(|distro| distro.is_stopping)
+    }
+
     /// Stop recording changes because this node is about to stop. Its connections will close, but other nodes must keep
     /// their records until the clients have connected to another node.
     pub fn distro_prepare_stop(&mut self) {

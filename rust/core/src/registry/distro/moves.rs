@@ -4,6 +4,7 @@
 //! until then, or until the grace period ends. A standalone node has no other node for its clients and keeps nothing.
 
 use super::super::Registry;
+use super::super::history::{Actor, Reason};
 use super::super::model::{Publisher, PublisherRef};
 use super::Distro;
 use super::owners::THIS_NODE;
@@ -113,11 +114,15 @@ impl Registry {
             let is_deregistered = kept.has_returned && stamp.hidden_count == 0;
             if is_deregistered || (now_ms >= kept.due_ms && (kept.has_returned || is_current)) {
                 lost += usize::from(!kept.has_returned);
-                ended.push(*link);
+                ended.push((*link, kept.has_returned));
             }
         }
-        for link in ended {
-            self.remove_moved(link, now_ms);
+        for (link, has_returned) in ended {
+            if has_returned {
+                self.remove_moved(link, now_ms);
+            } else {
+                self.recorded(Actor::new(Reason::NotReturned), now_ms, |registry| registry.remove_moved(link, now_ms));
+            }
         }
         lost
     }

@@ -2,6 +2,7 @@
 
 use super::super::Registry;
 use super::super::deadlines::{Deadline, NO_SLOT};
+use super::super::history::{Actor, Reason};
 use super::super::key::KeyParts;
 use super::super::model::Publisher;
 use super::owners::THIS_NODE;
@@ -108,7 +109,8 @@ impl Registry {
             with_addresses || matches!(publisher, Publisher::Remote { .. })
         };
         let dropped: Vec<u32> = links.into_iter().filter(is_remote).collect();
-        self.discard_publications(&dropped, now_ms);
+        let actor = Actor { detail: owner.0, ..Actor::new(Reason::MemberLost) };
+        self.recorded(actor, now_ms, |registry| registry.discard_publications(&dropped, now_ms));
         if let Some(distro) = &mut self.distro
             && let Some(slot) = distro.owners.find(owner).filter(|slot| *slot != THIS_NODE)
             && distro.owners.get(slot).records == 0

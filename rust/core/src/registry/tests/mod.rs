@@ -2,6 +2,7 @@
 
 mod dns_names;
 mod heartbeats;
+mod history;
 mod kinds;
 mod metadata;
 mod pushes;

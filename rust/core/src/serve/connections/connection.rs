@@ -7,6 +7,8 @@ use super::encryption::Session;
 use super::grpc_connection::GrpcConnection;
 use crate::grpc::{SharedMessage, Status};
 use crate::http1::{Http1, Refusal, Step};
+use crate::registry::Registry;
+use crate::registry::history::Reason;
 use crate::serve::clients::Client;
 use crate::serve::metrics::{Unanswered, grpc_status, http_status};
 use crate::serve::rights::Sender;
@@ -40,6 +42,8 @@ pub(crate) struct Connection {
     /// The driver has been notified that there is output.
     pub is_dirty: bool,
     pub is_closing: bool,
+    /// Why its instances leave when it ends.
+    pub end_reason: Reason,
     /// The part of the hub's `input_bytes` that belongs to this connection.
     pub counted_bytes: usize,
     /// Its unsent output as the totals count it: in its own buffers, and in shared ones.
@@ -116,6 +120,7 @@ impl Connection {
             output_since_ms: now_ms,
             is_dirty: false,
             is_closing: false,
+            end_reason: Reason::ConnectionClosed,
             counted_bytes: 0,
             counted_output: (0, 0),
             load: Load::default(),
@@ -258,6 +263,7 @@ impl Connection {
 
     /// Close the connection at once and discard its output.
     pub fn abort(&mut self) {
+        self.end_reason = Reason::ConnectionDropped;
         self.tls = None;
         *self.output() = Vec::new();
         match &mut self.engine {
@@ -568,9 +574,15 @@ impl Connection {
     /// Drop subscriptions, listeners and watches of the connection, and its publications unless the client is moving to
     /// another node.
     pub fn release_resources(&self, state: &mut State) {
-        if self.is_grpc() {
-            let stores = state.stores.write();
-            stores.registry.close_connection(self.id, state.now_ms);
+        if let Engine::Grpc(inner) = &self.engine {
+            let (stores, now_ms) = (state.stores.write(), state.now_ms);
+            stores.note_sightings(&inner.client, now_ms);
+            let close = |registry: &mut Registry| registry.close_connection(self.id, now_ms);
+            if stores.registry.distro_is_stopping() {
+                close(&mut stores.registry);
+            } else {
+                stores.registry.recorded(inner.client.actor(self.end_reason), now_ms, close);
+            }
             stores.registry.drop_subscriber(self.id);
             stores.registry.drop_watcher(self.id);
             stores.configs.drop_listener(self.id);

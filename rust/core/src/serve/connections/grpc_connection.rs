@@ -1,8 +1,8 @@
 //! The gRPC side of a client connection: its requests, its setup and its stream for pushes.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use hashbrown::HashMap;
@@ -57,6 +57,7 @@ impl GrpcConnection {
                 app: Box::default(),
                 labels: Arc::default(),
                 last_active_ms: AtomicU64::new(now_ms),
+                first_service: OnceLock::new(),
             }),
             stream: None,
             pending: HashMap::new(),
@@ -211,6 +212,7 @@ impl GrpcConnection {
             app: labels.get(APP_LABEL).and_then(Option::as_deref).unwrap_or_default().into(),
             labels: Arc::new(Labels::new(pairs.clone())),
             last_active_ms: AtomicU64::new(state.now_ms),
+            first_service: OnceLock::new(),
         });
         state.stores.write().clients.add(Arc::clone(&self.client));
         state.events.push(Event::ConnectionReady(ConnectionReady {

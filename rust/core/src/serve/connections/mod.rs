@@ -19,6 +19,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use super::{ConnectionId, Event, HUB_SHIFT, Hub, LOCAL_SLOT, Requests, State};
 use crate::limits;
 use crate::registry::Publisher;
+use crate::registry::history::{Actor, Reason};
 use connection::{Connection, Owner};
 
 impl Hub {
@@ -81,12 +82,26 @@ impl Hub {
     /// Release the publications, subscriptions and listeners of a connection at once, and close it after its output is
     /// written. Also ends an in-process publisher.
     pub fn close(&mut self, id: ConnectionId) {
+        self.close_for(id, Reason::ConnectionDropped);
+    }
+
+    /// Like `close`, because the client has not answered a probe.
+    pub fn close_silent(&mut self, id: ConnectionId, now_ms: u64) {
+        self.state.now_ms = now_ms;
+        self.close_for(id, Reason::ConnectionSilent);
+    }
+
+    fn close_for(&mut self, id: ConnectionId, reason: Reason) {
         self.with(id, |connection, state| {
+            connection.end_reason = reason;
             connection.close(state);
             connection.release_resources(state);
         });
         if id & u64::from(u32::MAX) == u64::from(LOCAL_SLOT) {
-            self.state.stores.write().registry.drop_publisher(&Publisher::Connection(id), self.state.now_ms);
+            let now_ms = self.state.now_ms;
+            self.state.stores.write().registry.recorded(Actor::new(Reason::Deregistered), now_ms, |registry| {
+                registry.drop_publisher(&Publisher::Connection(id), now_ms)
+            });
         }
     }
 

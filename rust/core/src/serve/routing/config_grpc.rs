@@ -162,7 +162,7 @@ pub(crate) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
         let changed = if request.listen && context.has_possible_size() {
             state.stores.write().configs.listen(connection, &client, key, tenant, md5)
         } else {
-            state.stores.write().configs.unlisten(connection, key);
+            state.stores.write().unlisten(call.client, key, state.now_ms);
             state.stores.configs.md5_for(key, || client) != md5
         };
         if !changed || state.stores.configs.is_withheld(key) {

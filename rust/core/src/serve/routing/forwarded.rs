@@ -4,7 +4,7 @@
 use memchr::memmem;
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 
-use super::http::{self, Call, Outcome};
+use super::http::{self, AGENT_PARAMETER, Call, OPERATOR_PARAMETER, Outcome};
 use crate::http1::{Http1, Refusal, Step};
 use crate::limits;
 use crate::serve::event::{Event, ForwardRequired};
@@ -51,7 +51,12 @@ pub(crate) fn forward_to_owner(state: &mut State, call: &Call<'_>, ip: &str, por
 fn encode(call: &Call<'_>) -> Option<Vec<u8>> {
     let mut form = String::new();
     // The owner gets the namespace and group that were authorized. Version 0.1 knows only these names for them.
-    let scope = [("namespaceId", call.naming_namespace()), ("groupName", call.naming_group())];
+    let scope = [
+        ("namespaceId", call.naming_namespace()),
+        ("groupName", call.naming_group()),
+        (OPERATOR_PARAMETER, call.operator().and(call.sender.name()).unwrap_or_default()),
+        (AGENT_PARAMETER, call.request.header("user-agent").unwrap_or_default()),
+    ];
     let is_passed_on = |name: &str| !CREDENTIALS.contains(&name) && scope.iter().all(|(own, _)| *own != name);
     let others = call.parameters.iter().filter(|(name, _)| is_passed_on(name));
     for (name, value) in scope.into_iter().filter(|(_, value)| !value.is_empty()).chain(others) {

@@ -10,10 +10,15 @@ use super::scalar::read_flag;
 use super::{config_http, naming_http, publications};
 use crate::configs::ClientContext;
 use crate::http1::{Params, Request, names_after_unencoded_value, normal_path};
+use crate::registry::history::{Actor, Reason};
 use crate::serve::event::{Event, HttpRequest};
 use crate::serve::rights::access::bearer;
 use crate::serve::rights::{Action, Denied, Resource, Sender};
 use crate::serve::{CallId, ConnectionId, Pairs, State};
+
+/// Parameters of a forwarded request, with the user and the type of the client that have sent it.
+pub(super) const OPERATOR_PARAMETER: &str = "forwardedUser";
+pub(super) const AGENT_PARAMETER: &str = "forwardedAgent";
 
 /// Maximum number of characters of a parameter name in an error message.
 const SHOWN_CHARACTERS_MAX: usize = 40;
@@ -72,6 +77,18 @@ impl<'a> Call<'a> {
     /// Return the user if this node is the first to get the request, on a route for people. Without a user it is empty.
     pub fn operator(&self) -> Option<String> {
         (self.is_for_people() && !self.is_local).then(|| self.sender.name().unwrap_or_default().to_owned())
+    }
+
+    /// Return the sender as the cause of a change of instances. On a route for people it is an operator, if it has a
+    /// name or removes something.
+    pub fn actor(&self, reason: Reason) -> Actor<'_> {
+        let is_forwarded = self.connection == 0;
+        let user = if is_forwarded { self.get(OPERATOR_PARAMETER) } else { self.sender.name() };
+        if self.is_for_people() && (user.is_some() || reason == Reason::Deregistered) {
+            return Actor { detail: user.unwrap_or_default(), ..Actor::new(Reason::Operator) };
+        }
+        let agent = if is_forwarded { self.get(AGENT_PARAMETER) } else { self.request.header("user-agent") };
+        Actor { client_ip: self.remote_ip, agent: agent.unwrap_or_default(), ..Actor::new(reason) }
     }
 
     /// Return the namespace of a naming request. The names of the configuration API count, too: ignoring them would send

@@ -12,7 +12,8 @@ use super::responses::json_string;
 use super::snowflake::assign_id;
 use super::text::Text;
 use crate::limits;
-use crate::registry::{Form, Publisher, View};
+use crate::registry::history::Reason;
+use crate::registry::{Form, Instance, Publisher, ResourceKey, View};
 use crate::serve::event::{Api, Event, PersistentInstance};
 use crate::serve::rights::{ANY, Action, Kind, Resource};
 use crate::serve::{Budget, Refusal, State};
@@ -68,7 +69,6 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
         return malformed(state);
     };
     let input = request.instance.take();
-    let publisher = Publisher::Connection(call.client.connection);
     let done = (|| {
         let service = request.service(call, Action::Write)?;
         match request.kind.as_deref().unwrap_or("") {
@@ -77,12 +77,11 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
                 assign_id(state, &mut input, &service);
                 let style = input.grpc_id_style();
                 let instance = input.into_instance(&service, true, style)?;
-                state.admit_instances((&publisher, service.key()), 1, &call.client.remote_ip)?;
-                state.stores.write().registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+                publish(state, call, &service, vec![instance])?;
                 Ok(REGISTER)
             }
             DEREGISTER => {
-                state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms);
+                withdraw(state, call, &service);
                 Ok(DEREGISTER)
             }
             other => Err(InputError::RequestType(other.to_owned()).into()),
@@ -114,18 +113,35 @@ pub(crate) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
                 input.into_instance(&service, true, style)
             })
             .collect::<Result<Vec<_>, _>>()?;
-        let publisher = Publisher::Connection(call.client.connection);
         if instances.is_empty() {
             // Clients send an empty batch after they removed its last instance. Then this connection publishes nothing
             // in the service any more.
-            state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms);
+            withdraw(state, call, &service);
         } else {
-            state.admit_instances((&publisher, service.key()), instances.len(), &call.client.remote_ip)?;
-            state.stores.write().registry.publish(&publisher, service.key(), instances, state.now_ms)?;
+            publish(state, call, &service, instances)?;
         }
         Ok(BATCH_REGISTER)
     })();
     finish(state, &request, RESPONSE, done)
+}
+
+/// Replace the instances that the sender has in a service.
+fn publish(
+    state: &mut State,
+    call: &Call<'_>,
+    service: &ServiceName<'_>,
+    instances: Vec<Instance>,
+) -> Result<(), Refusal> {
+    let publisher = Publisher::Connection(call.client.connection);
+    state.admit_instances((&publisher, service.key()), instances.len(), &call.client.remote_ip)?;
+    state.publish(call.client.actor(Reason::Registered), &publisher, service.key(), instances)?;
+    call.client.first_service.get_or_init(|| ResourceKey::new(service.key()));
+    Ok(())
+}
+
+fn withdraw(state: &mut State, call: &Call<'_>, service: &ServiceName<'_>) {
+    let publisher = Publisher::Connection(call.client.connection);
+    state.withdraw(call.client.actor(Reason::Deregistered), &publisher, service.key());
 }
 
 /// Validate a persistent instance and delegate it to Python, because it must go through the log.
@@ -198,7 +214,7 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
         }
         state.stores.write().registry.subscribe(connection, service.key(), clusters);
     } else {
-        state.stores.write().registry.unsubscribe(connection, service.key());
+        state.stores.write().unsubscribe(call.client, service.key(), state.now_ms);
     }
     open_ok(&mut state.body, request.request_id.as_deref(), Some("success"));
     state.body.extend_from_slice(b",\"serviceInfo\":");
@@ -221,6 +237,9 @@ pub(crate) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
     };
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     state.body.extend_from_slice(b",\"serviceInfo\":");
+    if state.stores.registry.subscription(call.client.connection, service.key()).is_none() {
+        state.stores.registry.note_read(service.key(), state.now_ms);
+    }
     let view = View { clusters, healthy_only: request.healthy_only, form: Form::Grpc };
     state.write_service_info(service.key(), &view);
     close_ok(&mut state.body);

@@ -12,6 +12,7 @@ use super::scalar;
 use super::snowflake::assign_id;
 use super::text::Text;
 use crate::limits;
+use crate::registry::history::Reason;
 use crate::registry::{Beat, Form, Publisher, View};
 use crate::serve::event::{Api, Event, InstanceRemoved, PersistentInstance, UdpSubscribed};
 use crate::serve::rights::{ANY, Action, Kind, Resource};
@@ -19,7 +20,7 @@ use crate::serve::{Refusal, State};
 
 pub fn list_v1(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
-        let service = service(call, Action::Read)?;
+        let service = read_service(state, call)?;
         let clusters = call.get("clusters").or_else(|| call.get("clusterName")).unwrap_or("");
         check_clusters(clusters)?;
         let view = View { clusters, healthy_only: call.flag("healthyOnly", false)?, form: Form::Version1 };
@@ -33,7 +34,7 @@ pub fn list_v1(state: &mut State, call: &Call<'_>) -> Outcome {
 /// Respond like v1, wrapped in a result object.
 pub fn list_v2(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
-        let service = service(call, Action::Read)?;
+        let service = read_service(state, call)?;
         let clusters = call.get("clusterName").or_else(|| call.get("clusters")).unwrap_or("");
         check_clusters(clusters)?;
         let view = View { clusters, healthy_only: call.flag("healthyOnly", false)?, form: Form::Http };
@@ -47,7 +48,7 @@ pub fn list_v2(state: &mut State, call: &Call<'_>) -> Outcome {
 
 pub fn list_v3(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
-        let service = service(call, Action::Read)?;
+        let service = read_service(state, call)?;
         let clusters = call.get("clusterName").or_else(|| call.get("clusters")).unwrap_or("");
         check_clusters(clusters)?;
         let view = View { clusters, healthy_only: false, form: Form::Http };
@@ -166,7 +167,7 @@ pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
         let (interval_ms, code) = match (known, full) {
             (Beat::Known { interval_ms }, _) => (interval_ms, 10200),
             (Beat::Unknown, None) => (limits::BEAT_INTERVAL_MS_DEFAULT, 20404),
-            (Beat::Unknown, Some(beat)) => (publish_beat(state, &service, beat, call.remote_ip)?, 10200),
+            (Beat::Unknown, Some(beat)) => (publish_beat(state, &service, beat, call)?, 10200),
         };
         let body = &mut state.body;
         body.extend_from_slice(b"{\"clientBeatInterval\":");
@@ -190,7 +191,7 @@ fn publish_beat(
     state: &mut State,
     service: &ServiceName<'_>,
     beat: BeatInput<'_>,
-    remote_ip: &str,
+    call: &Call<'_>,
 ) -> Result<u64, Refusal> {
     let mut input = InstanceInput {
         ip: Some(beat.ip),
@@ -204,8 +205,8 @@ fn publish_beat(
     let instance = input.into_instance(service, true, IdStyle::Grouped)?;
     let publisher = Publisher::address(&instance.ip, instance.port, true);
     let (ip, port) = (instance.ip.clone(), instance.port);
-    state.admit_instances((&publisher, service.key()), 1, remote_ip)?;
-    state.stores.write().registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+    state.admit_instances((&publisher, service.key()), 1, call.remote_ip)?;
+    state.publish(call.actor(Reason::Registered), &publisher, service.key(), vec![instance])?;
     match state.stores.write().registry.beat(&ip, port, service.key(), state.now_ms) {
         Beat::Known { interval_ms } => Ok(interval_ms),
         Beat::Unknown => Ok(limits::BEAT_INTERVAL_MS_DEFAULT),
@@ -228,7 +229,7 @@ fn register(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
         }
         let publisher = Publisher::address(&instance.ip, instance.port, true);
         state.admit_instances((&publisher, service.key()), 1, call.remote_ip)?;
-        state.stores.write().registry.publish(&publisher, service.key(), vec![instance], state.now_ms)?;
+        state.publish(call.actor(Reason::Registered), &publisher, service.key(), vec![instance])?;
         Ok(Some(()))
     })();
     acknowledge(state, call, api, result)
@@ -253,7 +254,7 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
         }
-        if !state.stores.write().registry.withdraw(&publisher, service.key(), state.now_ms) {
+        if !state.withdraw(call.actor(Reason::Deregistered), &publisher, service.key()) {
             check_no_other_instance(state, call, api, &service, (ip, port))?;
         }
         Ok(Some(()))
@@ -325,6 +326,13 @@ fn check_no_other_instance(
         Publisher::Address { ephemeral: false, .. } => "it is persistent, so send ephemeral=false",
         _ => "it belongs to the gRPC connection of its application, so stop that, or disable the instance",
     }))
+}
+
+/// Return the service whose list the sender wants, if it has the permission.
+fn read_service<'a>(state: &State, call: &'a Call<'_>) -> Result<ServiceName<'a>, Refusal> {
+    let service = service(call, Action::Read)?;
+    state.stores.registry.note_read(service.key(), state.now_ms);
+    Ok(service)
 }
 
 /// Return the requested service if the sender has the permission.

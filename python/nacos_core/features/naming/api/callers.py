@@ -1,0 +1,101 @@
+"""The endpoint for the question who calls a service, as far as subscriptions tell."""
+
+from collections.abc import Iterable
+from typing import Final, Literal, TypeAlias
+
+import msgspec
+
+from nacos_core.features.naming.api.history import OneService, routes
+from nacos_core.features.naming.api.parameters import may_read_services
+from nacos_core.features.naming.tasks.history import NEIGHBOURS
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.clients.members import ask_parts
+from nacos_core.server.endpoint import endpoint
+
+NEIGHBOURS_COUNT_MAX: Final = 1000
+"""Callers in one answer, and services that are called."""
+
+Kind: TypeAlias = Literal["service", "application", "address"]
+_Row: TypeAlias = tuple[tuple[Kind, str, str, str], int, int]
+"""Kind, namespace, group and name; connections that are subscribed now; the time of the last sighting."""
+
+
+class _Part(msgspec.Struct, rename="camel"):
+    callers: list[_Row]
+    callees: list[_Row]
+    last_read_time: int
+    complete_since: int
+
+
+class Neighbour(msgspec.Struct, rename="camel"):
+    """A caller of a service, or a service that it calls."""
+
+    name: str
+    kind: Kind
+    """What names it: the first service that it has registered, its application, or its IP address."""
+    namespace_id: str
+    group_name: str
+    service_name: str
+    """These three are empty unless it is a service."""
+    subscribers_count: int = 0
+    """Connections that are subscribed now."""
+    last_seen_time: int = 0
+    """In ms."""
+
+
+class Callers(msgspec.Struct, rename="camel", kw_only=True):
+    """Who subscribes to a service, and to what its instances subscribe. Present ones come first."""
+
+    callers: list[Neighbour]
+    callers_count: int
+    callees: list[Neighbour]
+    callees_count: int
+    is_registered: bool
+    """Whether the service exists now."""
+    hidden_count: int
+    """Callers that the user may not read."""
+    last_read_time: int | None
+    """When a client last read the list without a subscription, in ms. None: not since the members have started."""
+    complete_since: int
+    """Callers that were last seen before this time in ms may be missing."""
+    missing_members: list[str]
+    """Addresses of the members whose part is missing."""
+
+
+@endpoint(routes("callers"), access="permission", response=Callers)
+def list_callers(call: Call, asked: OneService) -> Deferred:
+    """Return the present and past subscribers of a service by name, and the services to which it subscribes."""
+
+    def is_readable(each: Neighbour) -> bool:
+        return each.kind != "service" or may_read_services(call, each.namespace_id, each.group_name, each.name)
+
+    async def find() -> Callers:
+        answers, missing = await ask_parts(call.context, NEIGHBOURS, asked.service, tuple[_Part, list[str]])
+        parts, now_ms = [part for part, _ in answers.values()], call.context.wall_clock()
+        by_udp: list[_Row] = [(("address", "", "", ip), 1, now_ms) for _, ips in answers.values() for ip in ips]
+        all_callers = _add_up([*by_udp, *(row for part in parts for row in part.callers)])
+        callers = list(filter(is_readable, all_callers))
+        callees = list(filter(is_readable, _add_up(row for part in parts for row in part.callees)))
+        return Callers(
+            callers=callers[:NEIGHBOURS_COUNT_MAX],
+            callers_count=len(callers),
+            callees=callees[:NEIGHBOURS_COUNT_MAX],
+            callees_count=len(callees),
+            is_registered=call.context.hub.naming.service_detail(*asked.service) is not None,
+            hidden_count=len(all_callers) - len(callers),
+            last_read_time=max(part.last_read_time for part in parts) or None,
+            complete_since=max(part.complete_since for part in parts),
+            missing_members=missing,
+        )
+
+    return call.start(find)
+
+
+def _add_up(rows: Iterable[_Row]) -> list[Neighbour]:
+    found: dict[tuple[str, ...], Neighbour] = {}
+    for identity, subscribers_count, last_seen_ms in rows:
+        kind, namespace, group, name = identity
+        each = found.setdefault(identity, Neighbour(name, kind, namespace, group, name if kind == "service" else ""))
+        each.subscribers_count += subscribers_count
+        each.last_seen_time = max(each.last_seen_time, last_seen_ms)
+    return sorted(found.values(), key=lambda each: (not each.subscribers_count, each.name, each.namespace_id))

@@ -1,0 +1,156 @@
+"""The history of instances as people read it: the members' parts as one list, and each reason in words."""
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping
+from typing import Final, Literal, TypeAlias
+
+import msgspec
+
+from nacos_core.common.names import Key
+
+EVENTS: Final = "instance-events"
+DEPARTURES: Final = "instance-departures"
+"""Topics of queries between members. Both answer with a ``Part``."""
+EVENTS_COUNT_MAX: Final = 5000
+"""Events in one answer."""
+_SAME_LOSS_MS: Final = 60_000
+"""Members that report the loss or the return of an instance within this time mean the same one."""
+
+Kind: TypeAlias = Literal["arrived", "left", "unhealthy", "healthy", "disabled", "enabled"]
+
+_REASONS: Final = {
+    "connection-closed": "connection closed",
+    "connection-silent": "connection silent",
+    "connection-dropped": "connection closed by the server",
+    "not-returned": "did not register at another member",
+    "heartbeats-missed": "heartbeats missed",
+    "check-failed": "check failed",
+    "check-passed": "check passed",
+    "member-lost": "member lost",
+    "member-returned": "member returned",
+}
+"""The reasons whose name does not read as words."""
+
+
+class EventsQuestion(msgspec.Struct, array_like=True):
+    """Asks for the newest events of a service."""
+
+    service: Key
+    ip: str | None = None
+    port: int | None = None
+    since_ms: int = 0
+    count_max: int = EVENTS_COUNT_MAX
+
+
+class DeparturesQuestion(msgspec.Struct, array_like=True):
+    """Asks for the newest departures of all services, or of those without a serving instance."""
+
+    since_ms: int
+    only_idle: bool
+
+
+class Event(msgspec.Struct, rename="camel", kw_only=True):
+    """An arrival, a departure or a change of health of an instance."""
+
+    time: int
+    """In ms."""
+    ip: str
+    port: int
+    cluster_name: str
+    kind: Kind
+    reason: str
+    """See the table of reasons in the reference."""
+    detail: str
+    """The user or the member that the reason refers to."""
+    client: str = ""
+    """Address and version of the client that has caused it, if any."""
+    member: str = ""
+    """Address of the member that has recorded it. Empty: all have."""
+    earlier_count: int = 0
+    """On the oldest event of an instance: how many older ones are no longer kept."""
+
+    @property
+    def address(self) -> str:
+        """The address of the instance."""
+        return _join(self.ip, self.port)
+
+    def explain(self) -> str:
+        """Return the reason in words."""
+        words = _REASONS.get(self.reason, self.reason)
+        if self.reason == "registered" and self.kind != "arrived":
+            return "omitted from its batch" if self.kind == "left" else "set by its client"
+        if not self.detail:
+            return words
+        return f"{words} by {self.detail}" if self.reason == "drained" else f"{words} {self.detail}"
+
+
+class Recorded(Event, kw_only=True):
+    """An event as the core of one member has it."""
+
+    service: Key
+    client_ip: str
+    client_port: int
+    agent: str
+    is_replicated: bool
+
+    def show(self) -> Event:
+        """Return the fields that users get."""
+        return Event(**{name: getattr(self, name) for name in Event.__struct_fields__})
+
+
+class Part(msgspec.Struct, rename="camel"):
+    """The answer of one member."""
+
+    events: list[Recorded]
+    """The newest first."""
+    total_count: int
+    complete_since: int
+
+
+def merge(parts: Mapping[str, Part]) -> list[Recorded]:
+    """Return the events of all members, the newest first. An event that several have recorded appears once."""
+    events = []
+    for member, part in parts.items():
+        for event in part.events:
+            event.member = "" if event.is_replicated else member
+            event.client = f"{_join(event.client_ip, event.client_port)} {event.agent}".strip()
+            events.append(event)
+    events.sort(key=lambda event: -event.time)
+    newer: dict[tuple[object, ...], Recorded] = {}
+    merged = []
+    for event in events:
+        name = event.service, event.ip, event.port, event.cluster_name, event.kind, event.reason, event.detail
+        if (twin := newer.get(name)) is not None and _is_same(twin, event):
+            twin.member = ""
+        else:
+            newer[name] = event
+            merged.append(event)
+    return merged
+
+
+def _is_same(newer: Recorded, older: Recorded) -> bool:
+    if older.reason in ("member-lost", "member-returned"):
+        return newer.member != older.member and newer.time - older.time < _SAME_LOSS_MS
+    return newer.is_replicated and older.is_replicated and newer.time == older.time
+
+
+def group_by_service(events: Iterable[Recorded]) -> dict[Key, list[Recorded]]:
+    """Return the events of each service, in their order."""
+    groups: defaultdict[Key, list[Recorded]] = defaultdict(list)
+    for event in events:
+        groups[event.service].append(event)
+    return dict(groups)
+
+
+def summarize(departures: list[Recorded], missing_members: list[str]) -> str:
+    """Count the instances by the reason of their last departure. ``departures`` begins with the newest."""
+    last = {(event.address, event.cluster_name): event for event in reversed(departures)}
+    counts = Counter(event.explain() for event in last.values())
+    words = ", ".join(f"{reason} ({count})" for reason, count in counts.most_common(5)) or "none recorded"
+    return f"{words}; no answer from {', '.join(missing_members)}" if missing_members else words
+
+
+def _join(ip: str, port: int) -> str:
+    if not port:
+        return ip
+    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
