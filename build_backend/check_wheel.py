@@ -29,6 +29,8 @@ EXTRAS = sorted(PROJECT["optional-dependencies"].keys() - {"ldap"})  # python-ld
 COMMAND = Path(sys.executable).with_name("nacos-core")
 TIMEOUT_SECONDS = 120
 PURE_SUFFIX = "-py3-none-any.whl"
+ONLY_FOR_NODES = re.compile(r"(trio|bcrypt)\b(?!.*\bextra\b).*")
+"""Dependencies of the native wheels that the wheel for any platform has only in extras."""
 ONLY_NATIVE = re.compile(
     r"nacos_core(/_core\.abi3\.so|\.(dy)?libs/.*|/features/console/site/.*)|.*\.dist-info/sboms/.*"
 )
@@ -59,7 +61,8 @@ def read_wheel(wheel: Path) -> dict[str, object]:
                 message = email.message_from_string(content.decode())
                 found["description"] = message.get_payload().strip()
                 for field in message:
-                    found[field] = sorted(sorted(re.split(r"[\s,;]+", each)) for each in message.get_all(field))
+                    values = [each for each in message.get_all(field) if not ONLY_FOR_NODES.fullmatch(each)]
+                    found[field] = sorted(sorted(re.split(r"[\s,;]+", each)) for each in values)
             case "entry_points.txt":
                 found[name] = content.replace(b" ", b"").split()
             case "RECORD" | "WHEEL":
@@ -120,6 +123,7 @@ def check_metadata(wheel: Path) -> None:
     assert nacos_core.__version__ == package.version == version
     if not wheel.name.endswith(PURE_SUFFIX):
         assert (f">=3.{python.removeprefix('cp3')}", abi) == (package.metadata["Requires-Python"], "abi3")
+        assert any(map(ONLY_FOR_NODES.fullmatch, package.requires or ())), "a native wheel installs all for nodes"
         assert platform.startswith(("manylinux", "musllinux", "macosx")), "package indexes refuse other platforms"
     assert package.metadata["License-Expression"] == PROJECT["license"]
     assert set(package.metadata.get_all("Provides-Extra", [])) == set(PROJECT["optional-dependencies"])

@@ -36,7 +36,7 @@ class CoreMissing(NacosCoreError, ImportError):
         """Build the error for something that needs the core, such as "a node"."""
         return cls(
             f"{subject} needs the Rust core, but this installation of nacos-core has only the client and the commands "
-            "for a running server: use a native wheel on Linux or macOS, or the container image",
+            "for a running server: use a native wheel for this system, or the container image",
             name="nacos_core._core",
         )
 

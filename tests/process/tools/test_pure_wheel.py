@@ -1,7 +1,8 @@
-"""The wheel for any platform: the client and the commands work without the core, and without trio, as on Windows."""
+"""The wheel for any platform: the client and the commands work without the core, and without trio."""
 
 from __future__ import annotations
 
+import email
 import os
 import runpy
 import subprocess
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 ROOT = Path(__file__).parents[3]
 REMEDY = (
     "needs the Rust core, but this installation of nacos-core has only the client and the commands for a running "
-    "server: use a native wheel on Linux or macOS, or the container image\n"
+    "server: use a native wheel for this system, or the container image\n"
 )
 pytestmark = pytest.mark.process
 
@@ -77,7 +78,7 @@ def packages(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     with zipfile.ZipFile(wheel) as archive:
         archive.extractall(folder)
     for name in ("trio", "bcrypt"):
-        (folder / f"{name}.py").write_text(f"raise ModuleNotFoundError('absent, as on Windows', name={name!r})")
+        (folder / f"{name}.py").write_text(f"raise ModuleNotFoundError('absent', name={name!r})")
     return folder
 
 
@@ -98,6 +99,13 @@ def test_wheel_has_all_modules_and_nothing_built(wheel: Path) -> None:
     assert {path.relative_to(ROOT / "python") for path in (ROOT / "python").rglob("*.py")} <= held
     assert {path.name for path in held} >= {"py.typed", "_core.pyi", "LICENSE"}
     assert [path for path in held if path.suffix in (".so", ".pyc") or "site" in path.parts] == []
+
+
+def test_wheel_needs_no_package_of_nodes(wheel: Path) -> None:
+    with zipfile.ZipFile(wheel) as archive:
+        described = email.message_from_bytes(archive.read(f"nacos_core-{nacos_core.__version__}.dist-info/METADATA"))
+    needed = {each.partition(">")[0] for each in described.get_all("Requires-Dist", []) if "extra" not in each}
+    assert needed == {"anyio", "h2", "httpx", "msgspec", "pyyaml"}
 
 
 @pytest.mark.sweep
