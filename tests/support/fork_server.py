@@ -43,7 +43,8 @@ def serve(requests: socket.socket) -> None:
     Each message comes with the standard streams of the process, and a pipe that gets its id and then its exit code.
     """
     reports: dict[int, int] = {}
-    woken, wake = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+    woken, wake = os.pipe()
+    os.set_blocking(wake, False)
     signal.signal(signal.SIGCHLD, lambda *_: None)
     signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
     while True:

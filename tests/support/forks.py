@@ -73,7 +73,9 @@ class ForkedProcess:
             return b""
         line = b""
         while not line.endswith(b"\n"):  # the process may have ended already: leave the second line in the pipe
-            line += os.read(self._reports, 1)
+            byte = os.read(self._reports, 1)
+            assert byte, "the fork server has ended"
+            line += byte
         return line
 
     def poll(self) -> int | None:

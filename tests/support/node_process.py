@@ -64,6 +64,15 @@ class _Output:
             self._changed.notify_all()
 
 
+def read_cpu_seconds(process_id: int) -> float:
+    """Return the processor time used by a process."""
+    if sys.platform == "linux":
+        fields = Path(f"/proc/{process_id}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    used = subprocess.check_output(["ps", "-o", "cputime=", "-p", str(process_id)], text=True)
+    return sum(float(part) * 60**power for power, part in enumerate(reversed(used.strip().split(":"))))
+
+
 class NodeProcess:
     """`python -m nacos_core` in its own folder. Ports and data stay the same after restarts."""
 
@@ -194,11 +203,7 @@ class NodeProcess:
 
     def cpu_seconds(self) -> float:
         """Return the processor time used by the node. The load of the machine does not affect it."""
-        if sys.platform == "linux":
-            fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
-            return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-        used = subprocess.check_output(["ps", "-o", "cputime=", "-p", str(self.process.pid)], text=True)
-        return sum(float(part) * 60**power for power, part in enumerate(reversed(used.strip().split(":"))))
+        return read_cpu_seconds(self.process.pid)
 
     def memory_bytes(self) -> int:
         """Return the resident memory."""

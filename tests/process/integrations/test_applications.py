@@ -292,11 +292,13 @@ def test_forked_process_does_not_keep_connection_of_killed_parent(start: str, no
 
         client = nacos_core.connect()
         client.naming.register("orders", "10.0.0.1", 80)
-        own = {os.readlink(each.path) for each in os.scandir("/proc/self/fd")}
-        connections = {f"socket:[{os.fstat(each.fileno()).st_ino}]" for each in client._background._loop._sockets
-                       if each.fileno() >= 0}
+        def count_open():
+            return sum(os.path.samestat(os.fstat(number), before) for number, before in connections.items())
+        numbers = [each.fileno() for each in client._background._loop._sockets if each.fileno() >= 0]
+        connections = {number: os.fstat(number) for number in numbers}
+        own = count_open()
         if not os.fork():
-            print(len(connections & own), len(connections & {os.readlink(f.path) for f in os.scandir("/proc/self/fd")}))
+            print(own, count_open())
             with client.naming.subscribe("orders") as states:
                 while states.next(30).hosts:
                     pass

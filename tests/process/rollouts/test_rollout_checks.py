@@ -37,7 +37,7 @@ class Settings:
 
 
 @contextmanager
-def serve(answer: Callable[[BaseHTTPRequestHandler], tuple[int, str]], ip: str = "127.0.0.1") -> Iterator[str]:
+def serve(answer: Callable[[BaseHTTPRequestHandler], tuple[int, str]]) -> Iterator[str]:
     """Answer GET requests on a free port, and yield host and port."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -52,9 +52,9 @@ def serve(answer: Callable[[BaseHTTPRequestHandler], tuple[int, str]], ip: str =
         def log_message(self, *arguments: object) -> None:
             pass
 
-    with ThreadingHTTPServer((ip, 0), Handler) as server:
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        yield f"{ip}:{server.server_port}"
+        yield f"127.0.0.1:{server.server_port}"
         server.shutdown()
 
 
@@ -82,7 +82,8 @@ def listen(node: NodeProcess, name: str) -> Iterator[Callable[[], str]]:
 
 
 def test_check_outside_the_networks_is_refused(run: Callable) -> None:
-    with serve(lambda request: (200, ""), "127.0.0.2") as host:
+    with serve(lambda request: (200, "")) as allowed:
+        host = allowed.replace("127.0.0.1", "127.0.0.2")  # macOS cannot bind it, and the refusal needs no server
         for option, value, words in (
             ("--health-path", "/health", "--health-check-networks lists no network"),
             ("--check-url", f"http://ann:hunter2@{host}/", "--webhook-networks does not allow 127.0.0.2"),

@@ -15,7 +15,7 @@ import httpx
 import pytest
 
 from support.forks import ForkedProcess, run_command
-from support.node_process import clean_environment, log_lines
+from support.node_process import clean_environment, log_lines, read_cpu_seconds
 from support.patience import PATIENCE_S, wait_until
 from support.ports import free_ports
 
@@ -368,11 +368,6 @@ def test_dev_that_follows_a_folder_uses_little_processor_time(dev: Callable[...,
         (folder / f"app-{number}.yaml").write_text(f"a: {number}")
     node = dev("--seed", str(tmp_path / "seed"), "--watch")
     assert node.address
-    before = cpu_seconds(node.process.pid)
+    before = read_cpu_seconds(node.process.pid)
     time.sleep(2)
-    assert cpu_seconds(node.process.pid) - before < 0.2
-
-
-def cpu_seconds(process_id: int) -> float:
-    fields = Path(f"/proc/{process_id}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    assert read_cpu_seconds(node.process.pid) - before < 0.2

@@ -69,13 +69,12 @@ class Windows(Platform):
                 raise
 
     def lock_like_core(self, file: Path) -> AbstractContextManager[None]:
-        # A folder with an open file cannot move. So the lock is only tried, and a node that starts prevents the move.
-        with open(file, "r+b") as opened:
-            try:
-                msvcrt.locking(opened.fileno(), msvcrt.LK_NBLCK, 1)
-            except PermissionError:
-                raise BlockingIOError from None
-            msvcrt.locking(opened.fileno(), msvcrt.LK_UNLCK, 1)
+        # The core shares the open file with nobody. Windows moves no folder with an open file, so this one is closed
+        # again, and a node that starts meanwhile prevents the move.
+        try:
+            file.open("r+b").close()
+        except PermissionError:
+            raise BlockingIOError from None
         return nullcontext()
 
     @property
