@@ -105,8 +105,9 @@ async def _ask(args: argparse.Namespace, question: str, filters: dict[str, str])
 
 def _finish(args: argparse.Namespace, notes: list[str], found: dict[str, Any]) -> int:
     """Print what the answer leaves out. JSON has these facts in its fields."""
-    for note in () if args.json else notes:
-        remote.print_message(f"naming {args.command}", note)
+    if not args.json:
+        for note in notes:
+            remote.print_message(f"naming {args.command}", note)
     if missing := found["missingMembers"]:
         text = f"the answer lacks the part of {', '.join(missing)}: silent, or an older version"
         remote.print_message(f"naming {args.command}", text)
