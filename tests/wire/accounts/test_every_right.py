@@ -37,6 +37,7 @@ FOR_ALL_USERS = {
     ("GET", "/nacos/v3/admin/core/namespace/list"),
     ("GET", "/nacos/v3/console/core/namespace/list"),
     # These contain only what the user may read, in all namespaces.
+    *(("GET", f"/nacos/v3/{api}/ns/attention") for api in ("admin", "console")),
     ("GET", "/nacos/v3/console/session"),
     *(("GET", f"/nacos/v3/{api}/cs/apply/list") for api in ("admin", "console")),
     *(
