@@ -13,6 +13,8 @@ DEPARTURES: Final = "instance-departures"
 """Topics of queries between members. Both answer with a ``Part``."""
 EVENTS_COUNT_MAX: Final = 5000
 """Events in one answer."""
+DEPARTURES_COUNT_MAX: Final = 2000
+"""Departures in the part of one member. The last one of each service has precedence."""
 _SAME_LOSS_MS: Final = 60_000
 """Members that report the loss or the return of an instance within this time mean the same one."""
 
@@ -142,11 +144,11 @@ def group_by_service(events: Iterable[Recorded]) -> dict[Key, list[Recorded]]:
     return dict(groups)
 
 
-def summarize(departures: list[Recorded], missing_members: list[str]) -> str:
+def summarize(departures: list[Recorded], missing_members: list[str], *, is_cut: bool) -> str:
     """Count the instances by the reason of their last departure. ``departures`` begins with the newest."""
     last = {(event.address, event.cluster_name): event for event in reversed(departures)}
     counts = Counter(event.explain() for event in last.values())
-    words = ", ".join(f"{reason} ({count})" for reason, count in counts.most_common(5)) or "none recorded"
+    words = ", ".join(f"{reason} ({count}{'+' * is_cut})" for reason, count in counts.most_common(5)) or "unknown"
     return f"{words}; no answer from {', '.join(missing_members)}" if missing_members else words
 
 

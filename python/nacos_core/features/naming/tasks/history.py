@@ -115,7 +115,7 @@ class HistoryKeeper(Journal):
         self._answer(
             history.DEPARTURES,
             history.DeparturesQuestion,
-            lambda of: own.departures(of.since_ms, history.EVENTS_COUNT_MAX, only_idle=of.only_idle),
+            lambda of: own.departures(of.since_ms, history.DEPARTURES_COUNT_MAX, only_idle=of.only_idle),
         )
         self._answer(NEIGHBOURS, tuple[str, str, str], self._find_neighbours)
         self._answer(SERVICE_CONFIGS, tuple[Key, set[str]], lambda of: self._find_configs(*of))

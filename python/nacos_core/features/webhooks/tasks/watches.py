@@ -64,7 +64,8 @@ async def _find_reasons(host: "Host", down: list[Key]) -> tuple[str, ...]:
     question = history.DeparturesQuestion(host.wall_clock() - _REASONS_MS, only_idle=True)
     parts, missing = await ask_parts(host.context, history.DEPARTURES, question, history.Part)
     by_service = history.group_by_service(history.merge(parts))
-    return tuple(history.summarize(by_service.get(key, []), missing) for key in down)
+    is_cut = any(part.total_count > len(part.events) for part in parts.values())
+    return tuple(history.summarize(by_service.get(key, []), missing, is_cut=is_cut) for key in down)
 
 
 async def _scan(host: "Host") -> tuple[set[Key], set[Key]]:

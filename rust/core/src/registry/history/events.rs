@@ -39,6 +39,11 @@ impl ServiceEvents {
         self.events.front().map(|event| event.serial)
     }
 
+    /// Return the number of events of an instance.
+    pub(super) fn kept_count(&self, place: &Place) -> u32 {
+        self.tracks.get(place).map_or(0, |track| track.kept_count)
+    }
+
     /// Remove the event at a position, and return its time.
     fn remove(&mut self, position: usize) -> u64 {
         let Some(event) = self.events.remove(position) else { return 0 };

@@ -13,6 +13,7 @@ pub(super) use event::{Origin, Place};
 pub use sightings::{Caller, Sightings, Subject};
 
 use super::key::KeyParts;
+use event::Event;
 use events::{Events, view};
 use serde::Serialize;
 use std::cmp::Reverse;
@@ -78,7 +79,8 @@ impl History {
         FoundEvents::new(events, filter.count_max, complete_since)
     }
 
-    /// Return the departures since a time, in the services that `is_wanted` accepts.
+    /// Return the departures since a time, in the services that `is_wanted` accepts. If there are too many, a large
+    /// service must not hide the others: the last one of each service comes first, then those of instances with a past.
     pub fn departures(
         &self,
         since_ms: u64,
@@ -88,12 +90,21 @@ impl History {
         let mut found = Vec::new();
         for (key, service) in &self.events.services {
             let departures = service.events.iter().filter(|of| of.kind.is_departure() && of.time_ms >= since_ms);
-            let mut departures = departures.peekable();
-            if departures.peek().is_some() && is_wanted(key.parts()) {
-                found.extend(departures.map(|event| view(key, event, 0)));
+            if let Some(last) = departures.clone().next_back().filter(|_| is_wanted(key.parts())) {
+                found.extend(departures.map(|of| (of.serial == last.serial, service.kept_count(&of.place), key, of)));
             }
         }
-        FoundEvents::new(found, count_max, self.events.complete_since_ms)
+        let total_count = found.len();
+        if total_count > count_max {
+            let rank = |(is_last, past_count, _, event): &(bool, u32, _, &Event)| {
+                Reverse((*is_last, *past_count, event.serial))
+            };
+            found.select_nth_unstable_by_key(count_max, rank);
+            found.truncate(count_max);
+        }
+        found.sort_unstable_by_key(|(.., event)| event.serial);
+        let events = found.into_iter().map(|(.., key, event)| view(key, event, 0)).collect();
+        FoundEvents { total_count, ..FoundEvents::new(events, count_max, self.events.complete_since_ms) }
     }
 
     /// Return the departures that `take_unsaved` has not returned yet.

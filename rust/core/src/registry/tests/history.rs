@@ -122,6 +122,20 @@ fn oldest_events_make_room_and_the_history_says_so() {
 }
 
 #[test]
+fn mass_departure_hides_neither_another_service_nor_a_flapping_instance() {
+    let (mut registry, flapping) = (registry(), ("public", "g", "flapping"));
+    for (round, key) in [KEY, flapping, flapping, flapping].into_iter().enumerate() {
+        register(&mut registry, 1, key, &[1], round as u64);
+        close(&mut registry, 1, round as u64);
+    }
+    register(&mut registry, 1, ("public", "g", "large"), &(0..100).collect::<Vec<_>>(), 10);
+    close(&mut registry, 1, 11);
+    let found = registry.history().departures(0, 10, |_| true);
+    let count = |key: KeyParts<'_>| found.events.iter().filter(|event| event.service == key).count();
+    assert_eq!((found.total_count, found.events.len(), count(KEY), count(flapping)), (104, 10, 1, 3));
+}
+
+#[test]
 fn oldest_callers_make_room() {
     let mut history = History::default();
     let subject = Subject::Service(ResourceKey::new(KEY));
