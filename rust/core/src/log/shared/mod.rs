@@ -10,7 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, TryLockError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, TryLockError, Weak};
 use std::thread::{self, JoinHandle, Thread};
 use std::time::{Duration, Instant};
 
@@ -36,8 +36,8 @@ use crate::signal::Signal;
 pub struct SharedLog {
     shared: Arc<Shared>,
     writing: Writing,
-    /// None if nothing is written to a disk.
-    witness: Option<Arc<Witness>>,
+    /// It belongs to the writer, if there is one.
+    witness: Weak<Witness>,
     /// The pass that `scrub` continues.
     scrub: Mutex<Option<Scrub>>,
     /// Serializes snapshots.
@@ -127,6 +127,7 @@ impl SharedLog {
 
     fn new(shared: Arc<Shared>, writing: Writing, witness: Option<Arc<Witness>>) -> Self {
         let (scrub, snapshots) = (Mutex::new(None), Mutex::new(()));
+        let witness = witness.as_ref().map_or_else(Weak::new, Arc::downgrade);
         Self { shared, writing, witness, scrub, snapshots, process_id: std::process::id() }
     }
 
@@ -250,9 +251,10 @@ impl SharedLog {
         }
     }
 
-    /// Drop the log and its lock. Return the error if the log had failed.
+    /// Drop the log, its files and its lock. Return the error if the log had failed.
     fn release_log(&self) -> Result<(), LogError> {
         let log = self.shared.lock().log.take();
+        self.end_scrub();
         self.shared.done.notify_all();
         self.shared.raise();
         log.map_or(Ok(()), |log| log.check())

@@ -10,8 +10,10 @@ impl SharedLog {
     /// Read the next `max_bytes` of the files again, without locking the log. Return whether a pass over all of them
     /// has ended. An error ends the pass too; `Damaged` does not fail the log.
     pub fn scrub(&self, max_bytes: usize) -> Result<bool, LogError> {
-        let (Some(witness), Some(disk)) = (&self.witness, self.with(|log| log.disk())?) else { return Ok(true) };
         let mut kept = self.scrub.lock().unwrap_or_else(PoisonError::into_inner);
+        let (Some(witness), Some(disk)) = (self.witness.upgrade(), self.with(|log| log.disk())?) else {
+            return Ok(true);
+        };
         let mut scrub = match kept.take() {
             Some(scrub) => scrub,
             None => {
@@ -31,5 +33,10 @@ impl SharedLog {
                 if is_compacted { Ok(true) } else { Err(error) }
             }
         }
+    }
+
+    /// Close the files of the current pass. On Windows, a folder with an open file cannot move.
+    pub(super) fn end_scrub(&self) {
+        *self.scrub.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 }

@@ -103,6 +103,20 @@ fn is_readable(log: &SharedLog) -> bool {
 }
 
 #[test]
+fn closed_log_keeps_no_file_open() {
+    let gate = Arc::new(Gate::default());
+    let disk = GatedDisk { disk: SimulatedDisk::new(0).attach(), gate: Arc::clone(&gate) };
+    let log = SharedLog::start(Arc::new(disk), Options::default()).expect("opens");
+    for _ in 0..3 {
+        append(&log, &[7; 1000]);
+    }
+    log.sync(SOON).expect("synced");
+    assert!(!log.scrub(1).expect("intact"), "the pass has more to read");
+    log.close().expect("closes");
+    assert_eq!(Arc::strong_count(&gate), 1, "the disk and each file have the gate");
+}
+
+#[test]
 fn appends_during_sync_form_one_group() {
     let gate = Arc::new(Gate::default());
     let disk = GatedDisk { disk: SimulatedDisk::new(0).attach(), gate: Arc::clone(&gate) };
