@@ -186,15 +186,19 @@ def connect(node: Node, timeout_seconds: float) -> http.client.HTTPConnection:
 
 
 def this_cluster(
-    folder: Path, program: Sequence[str] = ("-m", "nacos_core"), name: str = "nacos-core", members_count: int = 3
+    folder: Path,
+    program: Sequence[str] = ("-m", "nacos_core"),
+    name: str = "nacos-core",
+    members_count: int = 3,
+    python: str = sys.executable,
 ) -> Cluster:
-    """Return a cluster, or a single node, that uses the current Python interpreter."""
+    """Return a cluster, or a single node, of the version that is installed for ``python``."""
     addresses = free_addresses(members_count)
     cluster_options = ["--cluster", ",".join(address.http for address in addresses)] if members_count > 1 else []
     nodes = []
     for address in addresses:
         place = folder / f"{name}-{address.http_port}"
-        command = [sys.executable, *program, "--port", str(address.http_port), "--data", str(place / "data")]
+        command = [python, *program, "--port", str(address.http_port), "--data", str(place / "data")]
         nodes.append(Node(address, place, [*command, *cluster_options]))
     return Cluster(name, nodes, _our_leader)
 

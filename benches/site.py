@@ -1,7 +1,8 @@
 """`make site-bench`: play a whole site against this server and r-nacos, and measure how many clients a node carries.
 
 Without options: 4,000 clients on both servers, then 10,000 and 18,000 clients on one node and on three. This also draws
-docs/site.svg. With --clients, there is a single run.
+docs/site.svg. With --clients or --largest, there is a single run. Together they play that load at another size.
+With --beside PYTHON, another version plays each run too, and a table shows the ratios of both.
 Other options are passed to `nacos-load site`, for example `--gzip off` or `--slow-every 20`.
 """
 
@@ -10,6 +11,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
+import math
 import os
 import resource
 import shutil
@@ -50,11 +52,14 @@ class Run:
     kills_leader: bool = False
     rnacos: Path | None = None
     """The r-nacos program, if it runs instead of this server."""
+    python: str = sys.executable
+    """The interpreter whose version of nacos_core runs."""
+    name: str = "nacos-core"
 
 
 def main() -> int:
-    arguments, options = parse_arguments()
     raise_open_files_limit()
+    arguments, options = parse_arguments()
     signal.signal(signal.SIGTERM, lambda _number, _frame: sys.exit(143))  # so that the servers are stopped
     generator = find_load(arguments.load, compare.CHECKOUT)
     runs = [replace(run, options=(*run.options, *options)) for run in chosen_runs(arguments)]
@@ -62,17 +67,20 @@ def main() -> int:
     started_at = time.monotonic()
     results = [measure(run, generator) for run in runs]
     facts["Took"] = f"{(time.monotonic() - started_at) / 60:.1f} minutes"
+    tables = site_report.tables(results)
+    if isinstance(arguments.beside, str):
+        tables += [site_report.ratios(ours, other) for ours, other in zip(results[::2], results[1::2], strict=True)]
     if arguments.clients or options:
-        print(*site_report.tables(results), sep="\n")
+        print(*tables, sep="\n")
     elif arguments.largest:
         title = f'{LARGEST_CLIENTS:,} clients on three nodes (`make site-bench ARGS="--largest"`)'
-        compare.print_section(title, facts, largest_method(runs), *site_report.tables(results))
+        compare.print_section(title, facts, largest_method(runs), *tables)
     else:
         title = "A whole site (`make site-bench`)"
-        compare.print_section(title, facts, site_report.METHOD, *site_report.tables(results))
+        compare.print_section(title, facts, site_report.METHOD, *tables)
         save_chart([result for result in results if result.clients_count == COMPARED_CLIENTS])
-    is_clean = all(result.is_clean for run, result in zip(runs, results, strict=True) if run.rnacos is None)
-    return 0 if is_clean else 1
+    own = [result for run, result in zip(runs, results, strict=True) if not run.rnacos and run.python == sys.executable]
+    return 0 if all(result.is_clean for result in own) else 1
 
 
 def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
@@ -81,30 +89,62 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
     )
     parser.add_argument("--load", help="the nacos-load program (target/release/nacos-load)")
     parser.add_argument("--rnacos", help="the rnacos program (RNACOS, PATH, or the one that `make compare` installed)")
-    choice = parser.add_mutually_exclusive_group()
-    choice.add_argument("--largest", action="store_true", help="50,000 clients with 10 instances each on three nodes")
-    choice.add_argument("--clients", type=int, help="a single run with this number of clients")
-    parser.add_argument("--nodes", type=int, choices=(1, 3), default=1, help="nodes of the single run (1)")
-    parser.add_argument("--kill", action="store_true", help="kill the leader at the end of the single run")
-    parser.add_argument("--beside", action="store_true", help="repeat the single run on r-nacos")
+    parser.add_argument("--largest", action="store_true", help="50,000 clients with 10 instances each on three nodes")
+    parser.add_argument("--clients", type=int, help="a single run with this number of clients")
+    parser.add_argument("--nodes", type=int, help="nodes of that run (1; with --largest, 3 or as many as it needs)")
+    parser.add_argument("--kill", action="store_true", help="kill the leader at the end of that run")
+    parser.add_argument(
+        "--beside",
+        nargs="?",
+        const=True,
+        metavar="PYTHON",
+        help="repeat the run on r-nacos, or with a Python interpreter that has another version of nacos_core",
+    )
+    parser.add_argument("--name", default="the release", help="name of that version (%(default)s)")
     arguments, options = parser.parse_known_args()
-    if arguments.clients is None and (arguments.nodes != 1 or arguments.kill or arguments.beside):
-        parser.error("--nodes, --kill and --beside need --clients")
-    if arguments.kill and arguments.nodes == 1:
-        parser.error("--kill needs --nodes 3")
-    if arguments.beside and arguments.nodes != 1:
-        parser.error("--beside needs --nodes 1")
+    if arguments.clients is None and (arguments.nodes is not None or arguments.kill):
+        parser.error("--nodes and --kill need --clients")
+    if arguments.beside and not (arguments.clients or arguments.largest):
+        parser.error("--beside needs --clients or --largest")
+    if arguments.nodes is None:
+        arguments.nodes = needed_nodes_count(arguments.clients or LARGEST_CLIENTS) if arguments.largest else 1
+    if arguments.nodes < 1:
+        parser.error(f"--nodes must be at least 1, got {arguments.nodes}")
+    if arguments.kill and arguments.nodes < 3:
+        parser.error("--kill needs --nodes 3 or more")
+    if arguments.beside is True and arguments.nodes != 1:
+        parser.error("--beside without PYTHON needs --nodes 1")
+    if isinstance(arguments.beside, str) and not shutil.which(arguments.beside):
+        parser.error(f"--beside: {arguments.beside} is not a program")
     return arguments, options
 
 
+def open_files_limit() -> int:
+    return resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+
+
+def needed_nodes_count(clients_count: int) -> int:
+    """Return the size of the smallest cluster that can open a socket for each client."""
+    return max(3, math.ceil(clients_count / max(1, open_files_limit() - SPARE_FILES_COUNT)))
+
+
 def chosen_runs(arguments: argparse.Namespace) -> list[Run]:
-    if arguments.largest:
-        return largest_runs(resource.getrlimit(resource.RLIMIT_NOFILE)[0])
+    """Return the runs. With --beside, each is followed by that of the other server."""
     if arguments.clients is not None:
-        run = Run(arguments.clients, arguments.nodes, kills_leader=arguments.kill)
-        return (
-            [run, replace(run, rnacos=find_rnacos(arguments.rnacos, compare.CHECKOUT))] if arguments.beside else [run]
-        )
+        runs = [Run(arguments.clients, arguments.nodes, LARGEST_OPTIONS if arguments.largest else (), arguments.kill)]
+    elif arguments.largest:
+        runs = largest_runs(open_files_limit())
+    else:
+        return default_runs(arguments)
+    if arguments.beside is True:
+        return [runs[0], replace(runs[0], rnacos=find_rnacos(arguments.rnacos, compare.CHECKOUT))]
+    if arguments.beside:
+        python = str(Path(shutil.which(arguments.beside) or "").absolute())  # nodes run in their own folders
+        return [each for run in runs for each in (run, replace(run, python=python, name=arguments.name))]
+    return runs
+
+
+def default_runs(arguments: argparse.Namespace) -> list[Run]:
     runs = [Run(COMPARED_CLIENTS)]
     is_installed = (compare.CHECKOUT / "target" / "rnacos" / "bin" / "rnacos").exists()
     if arguments.rnacos or os.environ.get("RNACOS") or shutil.which("rnacos") or is_installed:
@@ -129,11 +169,11 @@ def largest_method(runs: list[Run]) -> str:
         " instances as a batch and subscribes to 10 others. In the churn, 15 % of the clients replace their batch every"
         " 10 s."
     )
-    if len(runs) == 1:
+    if runs[0].kills_leader:
         return method
     return (
         f"{method} The limit of open files on this machine is too low for {LARGEST_CLIENTS:,} clients on two nodes, so"
-        f" the leader is killed in a second run with {runs[1].clients_count:,} clients."
+        f" the leader is killed in a second run with {runs[-1].clients_count:,} clients."
     )
 
 
@@ -141,16 +181,16 @@ def largest_method(runs: list[Run]) -> str:
 def running(run: Run, folder: Path) -> Iterator[tuple[str, list[tuple[Address, int | None]]]]:
     """Run the servers. Yield their name, and the address and process id of each member, with the leader first."""
     if run.nodes_count > 1:
-        with this_cluster(folder) as cluster:
+        with this_cluster(folder, members_count=run.nodes_count, python=run.python) as cluster:
             cluster.start()
             leader = cluster.leader()
             nodes = sorted(cluster.nodes, key=lambda node: node is not leader)
-            yield cluster.name, [(node.address, node.pid) for node in nodes]
+            yield run.name, [(node.address, node.pid) for node in nodes]
         return
-    server = rnacos(run.rnacos, folder) if run.rnacos else this_server(folder)
+    server = rnacos(run.rnacos, folder) if run.rnacos else this_server(folder, python=run.python)
     with compare.running_and_consistent(server):
         time.sleep(compare.SETTLE_SECONDS if run.rnacos else 0)
-        yield server.name, [(server.address, server.pid)]
+        yield server.name if run.rnacos else run.name, [(server.address, server.pid)]
 
 
 def measure(run: Run, generator: Path) -> Result:

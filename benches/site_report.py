@@ -103,6 +103,21 @@ def phase_cells(phase: Phase) -> list[str]:
     return cells + [f"{count:,}" for count in (phase["timeouts"], phase["repeated_connections"], wrong_count)]
 
 
+def ratios(ours: Result, other: Result) -> str:
+    """Return a table of the phases of two equal runs: each value of both, and the first divided by the second."""
+
+    def values(phase: Phase) -> list[float | None]:
+        return [phase["server_cpu_seconds"], phase["seconds"], phase["delay_p99_ms"], max(phase["peak_mib"], default=0)]
+
+    def cell(own: float | None, others: float | None) -> str:
+        return f"{number(own)} / {number(others)} = **{own / others:.2f}**" if own is not None and others else "–"
+
+    names = [name for name in ours.phases if name in other.phases]
+    rows = [[name, *map(cell, values(ours.phases[name]), values(other.phases[name]))] for name in names]
+    head = ["Phase", "server CPU s", "seconds", "delay ms, p99", "peak MiB of a node"]
+    return f"### {ours.title}, divided by {other.server}\n\n{table(head, rows)}"
+
+
 PANELS = (
     ("All clients start: processor time", "s", "storm", "server_cpu_seconds"),
     ("Large deployment: processor time", "s", "deployment", "server_cpu_seconds"),

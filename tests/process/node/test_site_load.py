@@ -56,6 +56,7 @@ def test_site_on_one_node_is_measured_and_drawn(bench: ModuleType, generator: Pa
     assert "| nacos-core | 70 | 1 |" in "".join(bench.site_report.tables([result]))
     texts = list(ElementTree.fromstring(bench.site_report.chart([result, result])).itertext())
     assert texts.count(f"{bench.site_report.number(result.peak_mib)} MiB") == 2
+    assert bench.site_report.ratios(result, result).count("= **1.00** |\n") == len(result.phases)
 
 
 def test_batches_of_several_processes_survive_a_kill(bench: ModuleType, generator: Path) -> None:
@@ -87,3 +88,11 @@ def test_kill_gets_a_smaller_run_if_files_are_too_few(bench: ModuleType) -> None
 
     assert sizes(65_536) == [(50_000, True)]
     assert sizes(20_000) == [(50_000, False), (38_000, True)]
+
+
+def test_largest_load_gets_enough_nodes_for_both_versions(bench: ModuleType, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(bench, "open_files_limit", lambda: 20_000)
+    monkeypatch.setattr(sys, "argv", ["site.py", "--largest", "--clients", "100000", "--beside", "/bin/sh"])
+    runs = bench.chosen_runs(bench.parse_arguments()[0])
+    assert [(run.nodes_count, run.python) for run in runs] == [(6, sys.executable), (6, "/bin/sh")]
+    assert all(run.options == bench.LARGEST_OPTIONS for run in runs)
