@@ -1423,6 +1423,9 @@ class Distro:
     @property
     def has_changes(self) -> bool:
         """Whether `take_changes` has a batch."""
+    @property
+    def records_bytes(self) -> int:
+        """About the size of all pages of `load`."""
     def take_changes(self, bytes_max: int) -> bytes | None:
         """Return a batch of own records and removals that changed since the last call, in their current state.
 
@@ -1617,7 +1620,7 @@ class Reactor:
 
     @property
     def has_changed(self) -> bool:
-        """Return whether requests may have changed the stores during the last turn, or in another thread."""
+        """Return whether requests may have changed the stores during the last turn, or another thread has news."""
     @property
     def more(self) -> bool:
         """Whether work is left, which does not make the descriptor readable."""

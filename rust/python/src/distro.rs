@@ -162,6 +162,11 @@ impl Distro {
         self.lock().registry().distro_has_changes()
     }
 
+    #[getter]
+    fn records_bytes(&self) -> usize {
+        self.lock().registry().distro_records_bytes()
+    }
+
     fn take_changes<'py>(&self, py: Python<'py>, bytes_max: usize) -> PyResult<Option<Bound<'py, PyBytes>>> {
         let take = |registry: &mut Registry| registry.distro_take_changes(bytes_max);
         let batch = py.detach(|| self.lock().take_from_registry(Registry::distro_has_changes, take));

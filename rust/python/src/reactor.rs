@@ -64,7 +64,7 @@ impl Reactor {
                 hubs.set_time(now_ms);
                 let (mut reactor, mut first) = (self.lock(), hubs.lock());
                 let more = reactor.turn(&mut first, now_ms, Duration::from_micros(budget_us))?;
-                self.has_changed.store(first.end() || hubs.has_threads(), Ordering::Relaxed);
+                self.has_changed.store(first.end() | hubs.take_wake_up(), Ordering::Relaxed);
                 drop((first, reactor));
                 Ok((more, hubs.take_events()))
             })

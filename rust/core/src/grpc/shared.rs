@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::Bytes;
 
 use super::message::{PREFIX_BYTES, prefix};
+use super::payload::Shape;
 
 /// A message with its prefix.
 #[derive(Debug)]
@@ -31,7 +32,19 @@ impl SharedMessage {
     pub fn new(message: &[u8], is_compressed: bool, total_bytes: &Arc<AtomicUsize>) -> Self {
         let mut prefix = prefix(message.len());
         prefix[0] = is_compressed.into();
-        let framed = [&prefix, message].concat();
+        Self::counted([&prefix, message].concat(), total_bytes)
+    }
+
+    /// Encode a Nacos payload without compression. It is counted like in `new`.
+    pub fn payload(kind: &str, body: &[u8], total_bytes: &Arc<AtomicUsize>) -> Self {
+        let shape = Shape::of(kind, &[body]);
+        let mut framed = Vec::with_capacity(PREFIX_BYTES + shape.len());
+        framed.extend_from_slice(&prefix(shape.len()));
+        shape.write(kind, &[body], &mut framed);
+        Self::counted(framed, total_bytes)
+    }
+
+    fn counted(framed: Vec<u8>, total_bytes: &Arc<AtomicUsize>) -> Self {
         total_bytes.fetch_add(framed.len(), Ordering::Relaxed);
         Self(Bytes::from_owner(Counted(framed, Arc::clone(total_bytes))))
     }

@@ -76,8 +76,8 @@ pub struct Reactor {
     lingering: Vec<usize>,
     /// The buffer for all reads. Sharing it means that idle connections need no buffer.
     scratch: Box<[u8]>,
-    /// Empty output buffers for reuse by the next connection with a response. Without them, large responses would make
-    /// the allocator request and release memory pages all the time.
+    /// Empty output buffers for the next connection with a response. An idle connection has none, so these few stay in
+    /// the processor cache, and large responses do not make the allocator request and release pages all the time.
     spare: Vec<Vec<u8>>,
     /// The threads that get the accepted connections. `None`: this reactor serves them itself.
     threads: Option<Arc<Hubs>>,
@@ -166,12 +166,18 @@ impl Reactor {
         Ok(())
     }
 
-    /// Accept, read, answer and write until no socket is ready or `budget` is used up. Then continue one long-running
-    /// request. Return true if there is more work.
+    /// Accept, read, answer and write until no socket is ready, then continue one long-running request and send some
+    /// pushes. Repeat this until `budget` is used up or the caller has events. Return true if there is more work.
     pub fn turn(&mut self, hub: &mut Hub, now_ms: u64, budget: Duration) -> io::Result<bool> {
-        let is_ready = self.serve(hub, now_ms, budget)?;
-        self.watch();
-        Ok(self.resume(hub, now_ms, is_ready) || is_ready)
+        let started = Instant::now();
+        loop {
+            let is_ready = self.serve(hub, now_ms, budget.saturating_sub(started.elapsed()))?;
+            let has_more = self.resume(hub, now_ms, is_ready) || is_ready;
+            if !has_more || hub.has_events() || started.elapsed() >= budget {
+                self.watch();
+                return Ok(has_more);
+            }
+        }
     }
 
     fn watch(&self) {
@@ -331,8 +337,7 @@ impl Reactor {
         }
         match socket.read(&mut self.scratch, &self.registry) {
             Read::Some { bytes, is_drained } => {
-                if let Some(output) = hub.output(id).filter(|output| output.capacity() <= limits::IDLE_BUFFER_BYTES)
-                    && output.is_empty()
+                if let Some(output) = hub.output(id).filter(|output| output.capacity() == 0)
                     && let Some(spare) = self.spare.pop()
                 {
                     *output = spare;
@@ -341,6 +346,9 @@ impl Reactor {
                 assert!(self.scratch[..bytes] != *threads_tests::PANIC, "a test wants it");
                 hub.feed(id, &self.scratch[..bytes], now_ms);
                 let output_bytes = hub.output(id).map_or(0, |output| output.len());
+                if let Some(output) = hub.output(id).filter(|output| output.is_empty()) {
+                    recycle(&mut self.spare, output);
+                }
                 if is_drained && output_bytes == 0 && !hub.has_just_delegated(id) {
                     socket.acknowledge();
                 }
@@ -371,14 +379,7 @@ impl Reactor {
             match socket.write(output, &self.registry) {
                 Ok(0) => break,
                 Ok(written) if written == output.len() => {
-                    output.clear();
-                    if output.capacity() > limits::IDLE_BUFFER_BYTES {
-                        let emptied = std::mem::take(output);
-                        let is_kept = self.spare.len() < SPARE_BUFFERS_COUNT_MAX;
-                        if is_kept && emptied.capacity() <= limits::SPARE_BUFFER_BYTES_MAX {
-                            self.spare.push(emptied);
-                        }
-                    }
+                    recycle(&mut self.spare, output);
                     hub.output_taken(id);
                     hub.pause();
                 }
@@ -507,6 +508,15 @@ impl Reactor {
             self.lingering.clear();
             self.sockets.drain().for_each(|socket| socket.shut_down());
         }
+    }
+}
+
+/// Take the output buffer from a connection that has sent all of it.
+fn recycle(spare: &mut Vec<Vec<u8>>, output: &mut Vec<u8>) {
+    let mut buffer = std::mem::take(output);
+    if spare.len() < SPARE_BUFFERS_COUNT_MAX && (1..=limits::SPARE_BUFFER_BYTES_MAX).contains(&buffer.capacity()) {
+        buffer.clear();
+        spare.push(buffer);
     }
 }
 

@@ -17,7 +17,7 @@ use std::{fmt, io};
 use mio::{Events, Waker};
 use parking_lot::{Mutex, MutexGuard};
 
-use super::{Accepted, LockWaits, Poller, Reactor};
+use super::{Accepted, LockWaits, PUSHES_PER_ROUND, Poller, Reactor};
 use crate::configs::KeyParts;
 use crate::platform::Scheduling;
 use crate::registry::{Registry, ResourceKey};
@@ -25,8 +25,8 @@ use crate::serve::{ConnectionId, Event, Hub, HubSettings, Kind, Messages, Offere
 
 /// Few, because the caller may wait a whole round for a hub.
 const EVENTS_PER_ROUND: usize = 16;
-/// Changes, acknowledgements of pushes and outdated polls wake the caller at most this often. No response depends on
-/// them, and a wake-up costs as much as dozens of requests.
+/// Changes, new clients, acknowledgements of pushes and outdated polls wake the caller at most this often. No response
+/// depends on them, and a wake-up costs as much as dozens of requests.
 const NEWS_INTERVAL_MS: i64 = 2;
 /// Up to this number of responses cost less than waking their thread, and arrive sooner.
 const OWN_WRITES_COUNT_MAX: usize = 2;
@@ -45,6 +45,7 @@ pub struct Hubs {
     has_news: AtomicBool,
     /// The earliest `elapsed_ms` at which they may wake it.
     news_due_ms: AtomicI64,
+    has_woken_caller: AtomicBool,
     damage: Arc<OnceLock<String>>,
     /// Wakes the caller.
     pub(super) waker: OnceLock<Arc<Waker>>,
@@ -171,6 +172,7 @@ impl Hubs {
             events: Mutex::default(),
             has_news: AtomicBool::new(false),
             news_due_ms: AtomicI64::new(0),
+            has_woken_caller: AtomicBool::new(false),
             waker: OnceLock::new(),
             started: Instant::now(),
             started_ms: AtomicI64::new(0),
@@ -247,7 +249,10 @@ impl Hubs {
         receivers.sort_by_key(|(id, _)| hub_number(*id));
         for of_hub in receivers.chunk_by(|(a, _), (b, _)| hub_number(*a) == hub_number(*b)) {
             self.lock_for(of_hub[0].0).offer(kind, of_hub.iter().copied(), (&mut messages, &mut offered), now_ms);
-            self.wake_writers();
+            // Small services change in batches, and the caller's `flush` wakes each thread once for all of them.
+            if kind != Kind::Naming || of_hub.len() >= PUSHES_PER_ROUND {
+                self.wake_writers();
+            }
         }
         offered
     }
@@ -509,8 +514,9 @@ impl Hubs {
         if events.is_empty() {
             return false;
         }
-        let is_urgent =
-            events.iter().any(|event| !matches!(event, Event::PushAcknowledged { .. } | Event::OutdatedPoll(_)));
+        let is_urgent = events.iter().any(|event| {
+            !matches!(event, Event::ConnectionReady(_) | Event::PushAcknowledged { .. } | Event::OutdatedPoll(_))
+        });
         self.acquire(&self.events).extend(events);
         if !is_urgent {
             self.has_news.store(true, Ordering::Release);
@@ -518,7 +524,13 @@ impl Hubs {
         is_urgent
     }
 
+    /// Return whether a thread has woken the caller since the last call. New connections wake it too, and need nothing.
+    pub fn take_wake_up(&self) -> bool {
+        self.has_woken_caller.swap(false, Ordering::AcqRel)
+    }
+
     fn wake_caller(&self) {
+        self.has_woken_caller.store(true, Ordering::Release);
         let _ = self.waker.get().map(|waker| waker.wake());
     }
 

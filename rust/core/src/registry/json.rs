@@ -7,14 +7,22 @@ pub fn to_text(value: &impl serde::Serialize) -> String {
 
 /// Append `text` as a JSON string with quotes (RFC 8259 section 7).
 pub fn write_string(out: &mut Vec<u8>, text: &str) {
+    write_utf8(out, text.as_bytes());
+}
+
+/// Like `write_string`, for bytes that are known to be UTF-8.
+pub(super) fn write_utf8(out: &mut Vec<u8>, text: &[u8]) {
     out.push(b'"');
-    write_escaped(out, text);
+    escape(out, text);
     out.push(b'"');
 }
 
 /// Append `text` as the content of a JSON string, without quotes.
 pub fn write_escaped(out: &mut Vec<u8>, text: &str) {
-    let mut rest = text.as_bytes();
+    escape(out, text.as_bytes());
+}
+
+fn escape(out: &mut Vec<u8>, mut rest: &[u8]) {
     while let Some(at) = find_escape(rest) {
         out.extend_from_slice(&rest[..at]);
         write_escape(out, rest[at]);
@@ -73,7 +81,7 @@ pub fn write_bool(out: &mut Vec<u8>, value: bool) {
 /// JSON cannot represent, become `0.0`.
 pub fn write_float(out: &mut Vec<u8>, value: f64) {
     const EXACT_MAX: f64 = 1e15;
-    if value.fract() == 0.0 && (0.0..EXACT_MAX).contains(&value) {
+    if (0.0..EXACT_MAX).contains(&value) && value as u64 as f64 == value {
         // Exact: the value is an integer below 2^53.
         write_integer(out, value as u64);
         out.extend_from_slice(b".0");

@@ -127,10 +127,12 @@ impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Metadata {
     /// The last value of a duplicate key wins.
     fn from_iter<I: IntoIterator<Item = (K, V)>>(pairs: I) -> Self {
         let mut pairs: Vec<(K, V)> = pairs.into_iter().collect();
-        // The sort is stable. After `reverse`, the last of equal keys comes first and `dedup_by` keeps it.
-        pairs.reverse();
-        pairs.sort_by(|a, b| a.0.as_ref().cmp(b.0.as_ref()));
-        pairs.dedup_by(|later, first| later.0.as_ref() == first.0.as_ref());
+        if !pairs.is_sorted_by(|a, b| a.0.as_ref() < b.0.as_ref()) {
+            // The sort is stable. After `reverse`, the last of equal keys comes first and `dedup_by` keeps it.
+            pairs.reverse();
+            pairs.sort_by(|a, b| a.0.as_ref().cmp(b.0.as_ref()));
+            pairs.dedup_by(|later, first| later.0.as_ref() == first.0.as_ref());
+        }
         let texts = pairs.iter().flat_map(|(key, value)| [key.as_ref(), value.as_ref()]);
         // The exact size for short texts: growing and shrinking the buffer would fragment the heap.
         let mut encoded = Vec::with_capacity(texts.clone().map(|text| 1 + text.len()).sum());

@@ -12,6 +12,13 @@ use std::sync::atomic::Ordering;
 /// How long an empty service insists on the kind of its creation. Nacos drops it after this time.
 const CREATED_KIND_KEPT_MS: u64 = 60_000;
 
+/// Whether a rendered list is cached until it changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Rendering {
+    Cached,
+    Once,
+}
+
 /// Size of the registry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Counts {
@@ -32,9 +39,18 @@ pub struct Counts {
 impl Registry {
     /// Append the ServiceInfo of a service. `hosts` is empty if the service does not exist.
     pub fn write_service_info(&mut self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) {
+        self.write_info(key, view, Rendering::Cached, now_ms, out);
+    }
+
+    /// Like `write_service_info`, but do not cache a newly rendered list: subscribers do not ask for it after its push.
+    pub fn write_pushed_service_info(&mut self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) {
+        self.write_info(key, view, Rendering::Once, now_ms, out);
+    }
+
+    fn write_info(&mut self, key: KeyParts<'_>, view: &View<'_>, rendering: Rendering, now_ms: u64, out: &mut Vec<u8>) {
         if !self.write_cached_service_info(key, view, now_ms, out) {
             write_head(out, key, view, self.client_timing.cache_ms);
-            let (last_ref_time_ms, is_protected) = self.render_list(key, view, now_ms, out);
+            let (last_ref_time_ms, is_protected) = self.render_list(key, view, rendering, now_ms, out);
             write_tail(out, last_ref_time_ms, is_protected);
         }
     }
@@ -57,7 +73,7 @@ impl Registry {
     /// Append only the array of instances, as in responses of the v3 client API.
     pub fn write_instances(&mut self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) {
         if !self.write_cached_instances(key, view, now_ms, out) {
-            self.render_list(key, view, now_ms, out);
+            self.render_list(key, view, Rendering::Cached, now_ms, out);
         }
     }
 
@@ -194,14 +210,22 @@ impl Registry {
         Some((hosts, service.next_last_ref_time(now_ms), is_protected))
     }
 
-    /// Render the `hosts` array of a service, append it and cache it until the list changes. Return the `lastRefTime` of
-    /// the response and whether the list is protected.
-    fn render_list(&mut self, key: KeyParts<'_>, view: &View<'_>, now_ms: u64, out: &mut Vec<u8>) -> (u64, bool) {
+    /// Append the `hosts` array of a service. Return the `lastRefTime` of the response and whether the list is protected.
+    fn render_list(
+        &mut self,
+        key: KeyParts<'_>,
+        view: &View<'_>,
+        rendering: Rendering,
+        now_ms: u64,
+        out: &mut Vec<u8>,
+    ) -> (u64, bool) {
         let id = self.services.find(key).expect("the list of an unknown service needs no rendering");
         let (entries, is_protected) = self.visible_instances(id, view);
         let start = out.len();
         write_hosts(out, key, view, &entries);
-        self.services.keep_view(id, view, &out[start..], is_protected);
+        if rendering == Rendering::Cached {
+            self.services.keep_view(id, view, &out[start..], is_protected);
+        }
         (self.services.get(id).next_last_ref_time(now_ms), is_protected)
     }
 

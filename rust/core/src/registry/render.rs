@@ -1,11 +1,15 @@
 //! Renders instance lists as JSON for clients (order and presence of the fields as recorded in protocol/answers).
 
-use super::json::{write_bool, write_escaped, write_float, write_integer, write_string};
+use super::json::{write_bool, write_escaped, write_float, write_integer, write_string, write_utf8};
 use super::key::{KeyParts, same_text};
-use super::metadata::ID_GENERATOR_KEY;
+use super::metadata::{ID_GENERATOR_KEY, Metadata};
 use super::model::Instance;
 use super::protect::ResponseInstance;
 use crate::limits::VIEWS_COUNT_MAX;
+use std::ops::Range;
+
+/// Number of different metadata whose text is copied for further instances of a list.
+const METADATA_VARIANTS_COUNT_MAX: usize = 4;
 
 /// The protocol that a list is written for.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -122,11 +126,22 @@ pub(super) fn write_hosts(
     let mut service = Vec::with_capacity(group.len() + name.len() + 4);
     write_grouped(&mut service, group, name);
     out.push(b'[');
-    for (at, entry) in entries.iter().enumerate() {
+    // Metadata is half of the text, and most services have only a few variants of it, for example one for each zone.
+    let mut written: Vec<(&Metadata, Range<usize>)> = Vec::new();
+    for (at, instance) in entries.iter().map(ResponseInstance::instance).enumerate() {
         if at > 0 {
             out.push(b',');
         }
-        write_instance(out, &service, entry.instance(), view.has_valid());
+        write_fields(out, &service, instance, view.has_valid());
+        let (metadata, start) = (&instance.metadata, out.len());
+        if let Some((_, range)) = written.iter().find(|(other, _)| *other == metadata) {
+            out.extend_from_within(range.clone());
+            continue;
+        }
+        write_metadata(out, metadata);
+        if written.len() < METADATA_VARIANTS_COUNT_MAX && !metadata.is_empty() {
+            written.push((metadata, start..out.len()));
+        }
     }
     out.push(b']');
 }
@@ -135,7 +150,8 @@ pub(super) fn write_hosts(
 pub(super) fn write_one(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, instance: &Instance) {
     let mut service = Vec::new();
     write_grouped(&mut service, group, name);
-    write_instance(out, &service, instance, false);
+    write_fields(out, &service, instance, false);
+    write_metadata(out, &instance.metadata);
 }
 
 /// Append `group@@name` as a JSON string.
@@ -147,8 +163,8 @@ fn write_grouped(out: &mut Vec<u8>, group: &str, name: &str) {
     out.push(b'"');
 }
 
-/// Append one instance. `service` is the grouped name as a JSON string.
-fn write_instance(out: &mut Vec<u8>, service: &[u8], instance: &Instance, has_valid: bool) {
+/// Append an instance up to its metadata. `service` is the grouped name as a JSON string.
+fn write_fields(out: &mut Vec<u8>, service: &[u8], instance: &Instance, has_valid: bool) {
     out.push(b'{');
     if let Some(instance_id) = &instance.instance_id {
         out.extend_from_slice(b"\"instanceId\":");
@@ -175,21 +191,18 @@ fn write_instance(out: &mut Vec<u8>, service: &[u8], instance: &Instance, has_va
     write_string(out, instance.cluster.as_str());
     out.extend_from_slice(b",\"serviceName\":");
     out.extend_from_slice(service);
-    write_metadata(out, instance);
-    out.push(b'}');
 }
 
-/// Append the metadata and the fields that Nacos derives from it.
-fn write_metadata(out: &mut Vec<u8>, instance: &Instance) {
-    let metadata = &instance.metadata;
+/// Append the rest of an instance: the metadata and the fields that Nacos derives from it.
+fn write_metadata(out: &mut Vec<u8>, metadata: &Metadata) {
     out.extend_from_slice(b",\"metadata\":{");
-    for (at, (key, value)) in metadata.iter().enumerate() {
+    for (at, (key, value)) in metadata.iter_bytes().enumerate() {
         if at > 0 {
             out.push(b',');
         }
-        write_string(out, key);
+        write_utf8(out, key);
         out.push(b':');
-        write_string(out, value);
+        write_utf8(out, value);
     }
     out.extend_from_slice(b"},\"instanceHeartBeatInterval\":");
     write_integer(out, metadata.beat_interval_ms());
@@ -203,4 +216,5 @@ fn write_metadata(out: &mut Vec<u8>, instance: &Instance) {
         out.extend_from_slice(b",\"instanceIdGenerator\":");
         write_string(out, generator);
     }
+    out.push(b'}');
 }

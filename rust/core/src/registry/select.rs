@@ -30,8 +30,10 @@ pub(super) fn select<'a>(
         .filter(|shown| shown.instance().enabled)
         .filter(|shown| shown.instance().healthy || !view.healthy_only);
     // Equal instances of several publishers appear once. Equal digests mean equal instances.
-    let mut seen = HashSet::with_hasher(FixedState::default());
-    chosen.filter(|shown| seen.insert(shown.digest())).collect()
+    let mut chosen: Vec<_> = chosen.collect();
+    let mut seen = HashSet::with_capacity_and_hasher(chosen.len(), FixedState::default());
+    chosen.retain(|shown| seen.insert(shown.digest()));
+    chosen
 }
 
 /// Return whether the comma-separated `filter` contains the cluster. A blank filter matches all clusters.

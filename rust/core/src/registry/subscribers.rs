@@ -16,6 +16,9 @@ pub(super) struct Subscribers {
     subscriptions: Links<Box<str>>,
     /// New and changed subscriptions that the caller has not taken yet.
     changed_subscriptions: Vec<(u64, u32)>,
+    /// By service: the position in that list before which its subscriptions are forgotten. Removing them at once would
+    /// cost a scan for each push.
+    forgotten_before: HashMap<u32, usize, FixedState>,
 }
 
 impl Subscribers {
@@ -116,8 +119,8 @@ impl Registry {
 
     /// Leave the subscriptions of a service out of the next `take_subscribed`.
     pub fn forget_subscribed(&mut self, key: KeyParts<'_>) {
-        let service = self.services.find(key);
-        self.subscribers.changed_subscriptions.retain(|(_, id)| Some(*id) != service);
+        let Subscribers { changed_subscriptions, forgotten_before, .. } = &mut self.subscribers;
+        forgotten_before.extend(self.services.find(key).map(|service| (service, changed_subscriptions.len())));
     }
 
     /// Return whether `take_subscribed` has work to do.
@@ -129,16 +132,30 @@ impl Registry {
     /// meanwhile. A new subscriber always gets a push, even if the list did not change.
     pub fn take_subscribed(&mut self) -> Vec<(u64, ResourceKey)> {
         let changed_subscriptions = std::mem::take(&mut self.subscribers.changed_subscriptions);
-        let active = changed_subscriptions
-            .into_iter()
-            .filter(|(connection, id)| self.subscribers.find(*connection, *id).is_some());
-        active.map(|(connection, id)| (connection, self.services.get(id).key.clone())).collect()
+        let forgotten_before = std::mem::take(&mut self.subscribers.forgotten_before);
+        let active = changed_subscriptions.into_iter().enumerate().filter(|(at, (connection, id))| {
+            forgotten_before.get(id).is_none_or(|end| at >= end) && self.subscribers.find(*connection, *id).is_some()
+        });
+        active.map(|(_, (connection, id))| (connection, self.services.get(id).key.clone())).collect()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_earlier_subscriptions_of_the_service_are_forgotten() {
+        let (key, other) = (("public", "g", "a"), ("public", "g", "b"));
+        let mut registry = Registry::new([7; 16]);
+        registry.subscribe(1, key, "");
+        registry.subscribe(1, other, "");
+        registry.forget_subscribed(key);
+        registry.subscribe(2, key, "");
+        assert_eq!(registry.take_subscribed(), [(1, ResourceKey::new(other)), (2, ResourceKey::new(key))]);
+        registry.subscribe(3, key, "");
+        assert_eq!(registry.take_subscribed(), [(3, ResourceKey::new(key))]);
+    }
 
     #[test]
     fn connection_without_subscriptions_is_removed() {

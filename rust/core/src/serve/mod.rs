@@ -167,7 +167,7 @@ impl State {
     /// Append the ServiceInfo of a service to the body. Lists are rendered once and then only copied.
     fn write_service_info(&mut self, key: RegistryKey<'_>, view: &View<'_>) {
         if !self.stores.registry.write_cached_service_info(key, view, self.now_ms, &mut self.body) {
-            self.stores.write().registry.write_service_info(key, view, self.now_ms, &mut self.body);
+            self.stores.write_quietly().registry.write_service_info(key, view, self.now_ms, &mut self.body);
         }
     }
 

@@ -184,12 +184,18 @@ impl Lease {
     /// ids and checks from before are stale. Call this first if a change depends on a check: later reads and changes of
     /// the request use the same lock.
     pub fn write(&mut self) -> &mut Stores {
+        self.has_changed = true;
+        self.write_quietly()
+    }
+
+    /// Like `write`, for a change that gives Python no work, so `take_changed` does not report it.
+    pub fn write_quietly(&mut self) -> &mut Stores {
         if !matches!(self.held, Held::Exclusive(_)) {
             self.held = Held::Nothing; // release it first: the exclusive lock waits for all readers
             self.held = Held::Exclusive(self.waits.acquire(|| self.stores.try_write_arc(), || self.stores.write_arc()));
         }
         self.unwind_if_damaged();
-        (self.has_changed, self.is_changing, self.is_unsettled) = (true, true, true);
+        (self.is_changing, self.is_unsettled) = (true, true);
         match &mut self.held {
             Held::Exclusive(guard) => guard,
             _ => unreachable!("the lock was just taken"),

@@ -9,9 +9,10 @@ use super::batch::{Batch, DecodedPublisher, Record, decode};
 use super::error::DistroError;
 use super::hash::PublisherKey;
 use super::owners::{OwnerName, THIS_NODE};
-use super::record::{Cause, Stamp};
+use super::record::Cause;
 use super::removals::{EXPLICIT_REMOVAL, PublisherId, Removal};
 use super::rules::{Rule, is_enforced};
+use super::stamp::Stamp;
 use crate::limits::DISTRO_BATCH_BYTES_MAX;
 
 /// The result of applying a batch.

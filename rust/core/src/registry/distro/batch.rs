@@ -2,10 +2,10 @@
 //! refer to.
 
 use super::super::binary::{Content, Reader, SnapshotError, Write};
-use super::super::key::KeyParts;
+use super::super::key::{KeyParts, ResourceKey};
 use super::super::links::Links;
 use super::super::model::{Instance, Publisher};
-use super::super::publication::Publication;
+use super::super::publication::{Entry, Publication};
 use super::super::publishers::Publishers;
 use super::super::services::Services;
 use super::super::snapshot::{INSTANCE_BYTES_MIN, decode_instance, encode_instance};
@@ -121,6 +121,16 @@ impl Batch {
     }
 }
 
+/// Return about the size of a record with these entries in a batch.
+pub(super) fn estimate_bytes(service: &ResourceKey, entries: &[Entry]) -> usize {
+    let texts_bytes = |instance: &Instance| {
+        let id = instance.instance_id.as_deref().unwrap_or_default();
+        instance.ip.len() + instance.cluster.as_str().len() + id.len() + instance.metadata.canonical().len()
+    };
+    let entries_bytes: usize = entries.iter().map(|entry| INSTANCE_BYTES_MIN + texts_bytes(&entry.instance)).sum();
+    RECORD_BYTES_MIN + service.namespace().len() + service.grouped_name().len() + entries_bytes
+}
+
 /// The publisher of a decoded record.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum DecodedPublisher<'a> {
@@ -198,7 +208,11 @@ fn decode_record<'a>(reader: &mut Reader<'a>, owners_count: usize) -> Result<Rec
         if count > BATCH_INSTANCES_COUNT_MAX {
             return Err(reader.invalid("number of instances"));
         }
-        Some((0..count).map(|_| decode_instance(reader)).collect::<Result<_, _>>()?)
+        let mut instances = Vec::with_capacity(count);
+        for _ in 0..count {
+            instances.push(decode_instance(reader)?);
+        }
+        Some(instances)
     } else {
         None
     };

@@ -1,7 +1,7 @@
 //! Hashes that identify and compare records.
 
 use super::super::digest::{Digest, Digester};
-use super::record::Stamp;
+use super::stamp::Stamp;
 
 /// The publisher in the key of a record.
 #[derive(Debug, Clone, Copy)]

@@ -28,6 +28,7 @@ mod ownership;
 mod record;
 mod removals;
 mod rules;
+mod stamp;
 mod tree;
 mod visibility;
 
@@ -47,8 +48,8 @@ use instance_index::InstanceIndex;
 use moves::Moves;
 use outgoing::Changes;
 use owners::{Owners, THIS_NODE};
-use record::Stamp;
 use removals::Removals;
+use stamp::Stamp;
 
 /// The replication state of the publications.
 #[derive(Debug)]
@@ -56,6 +57,8 @@ pub(super) struct Distro {
     owners: Owners,
     /// By publication. The revision is 0 if the publication does not exist or is not a record.
     stamps: Vec<Stamp>,
+    /// The estimated size of all records in batches.
+    records_bytes: usize,
     removals: Removals,
     /// Changes of this node's records that the caller has not taken yet.
     changes: Changes,
@@ -95,6 +98,7 @@ impl Registry {
         self.distro = Some(Box::new(Distro {
             owners: Owners::new(node_id, incarnation, &mut self.digester)?,
             stamps: Vec::new(),
+            records_bytes: 0,
             removals: Removals::default(),
             changes: Changes::default(),
             instance_index: InstanceIndex::new(self.names),

@@ -94,6 +94,11 @@ impl Registry {
         Ok((batch.finish(), Vec::new()))
     }
 
+    /// Return about the size of all pages of `distro_load`.
+    pub fn distro_records_bytes(&self) -> usize {
+        self.distro.as_ref().map_or(0, |distro| distro.records_bytes)
+    }
+
     /// Forget this node's removals up to a revision that all live members have received, and old removals of other
     /// owners. Return how many were forgotten.
     pub fn distro_forget_removals(&mut self, now_ms: u64, up_to_revision: u64) -> usize {

@@ -8,26 +8,13 @@ use super::super::deadlines::NO_SLOT;
 use super::super::digest::Digest;
 use super::super::model::Publisher;
 use super::Distro;
+use super::batch::estimate_bytes;
 use super::hash::PublisherKey;
 use super::outgoing::Change;
 use super::owners::THIS_NODE;
 use super::removals::{EXPLICIT_REMOVAL, PublisherId, Removal};
 use super::rules::{Rule, is_enforced};
-
-/// The version of a record and its other data except the instances.
-#[derive(Debug, Clone, Copy, Default)]
-pub(in super::super) struct Stamp {
-    /// 0 if there is no record.
-    pub(super) revision: u64,
-    /// Wall time of the registration on the node that received it.
-    pub(super) published_ms: u64,
-    pub(super) epoch: u32,
-    pub(super) owner: u32,
-    /// Number of its entries that are hidden.
-    pub(super) hidden_count: u32,
-    /// An entry was hidden at some time. For a redirected client: since the redirect.
-    pub(super) was_hidden: bool,
-}
+use super::stamp::Stamp;
 
 /// Why a publication changes.
 #[derive(Debug, Clone, Copy)]
@@ -94,6 +81,7 @@ impl Registry {
         let Some(distro) = &mut self.distro else { return false };
         let publication = self.publications.get(link);
         let entries = publication.value.entries.as_slice();
+        distro.records_bytes -= estimate_bytes(&self.services.get(publication.subject).key, entries);
         let owner = distro.owners.get_mut(distro.stamps[link as usize].owner);
         owner.records -= 1;
         owner.instances -= entries.len();
@@ -133,6 +121,7 @@ impl Registry {
             }
         }
         let instances = entries.len();
+        distro.records_bytes += estimate_bytes(&self.services.get(publication.subject).key, entries);
         match cause {
             Cause::Replicated(stamp) => {
                 distro.forget_change(link);

@@ -12,7 +12,8 @@ use super::super::links::Links;
 use super::super::publication::{Entry, Publication, shown_digest};
 use super::Distro;
 use super::owners::{OwnerName, THIS_NODE};
-use super::record::{DigestChange, Stamp};
+use super::record::DigestChange;
+use super::stamp::Stamp;
 
 /// Return the entries of a publication that are not hidden by a newer publication of another owner.
 pub(in super::super) fn visible<'a>(

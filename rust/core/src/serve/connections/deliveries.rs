@@ -129,6 +129,10 @@ impl Deliveries {
         !self.queue.is_empty()
     }
 
+    pub fn next_connection(&self) -> Option<ConnectionId> {
+        self.queue.front().map(|receiver| receiver.connection)
+    }
+
     /// Return the next message to send, and count it as sent.
     pub fn take_next(&mut self, now_ms: u64) -> Option<(Receiver, Arc<Message>)> {
         while let Some(receiver) = self.queue.pop_front() {

@@ -14,6 +14,9 @@ use crate::serve::routing::responses::json_string;
 use crate::serve::{ConnectionId, Hub, Owner, State};
 use crate::{gzip, limits};
 
+/// Number of further pushes to the last connection of a round. They share its write, and their acknowledgements a read.
+const EXTRA_PUSHES_COUNT_MAX: usize = 24;
+
 /// A service or config, the cluster filter or tenant of its receivers, and whether they take compression.
 type Form = (Kind, ResourceKey, Box<str>, bool);
 
@@ -35,7 +38,8 @@ impl Hub {
     /// no stream.
     pub fn push(&mut self, id: ConnectionId, kind: &str, module: &str, fields: &[u8]) -> Option<u64> {
         let request_id = self.totals.next_request_id();
-        let mut body = open(request_id);
+        let mut body = Vec::with_capacity(192);
+        open(&mut body, request_id);
         let inner = fields.strip_prefix(b"{").and_then(|rest| rest.strip_suffix(b"}")).unwrap_or(b"");
         if !inner.is_empty() {
             body.push(b',');
@@ -78,10 +82,15 @@ impl Hub {
         }
     }
 
-    /// Send up to `count` queued pushes. Return true if more are queued.
+    /// Send about `count` queued pushes. Return true if more are queued.
     pub fn send_pushes(&mut self, count: usize, now_ms: u64) -> bool {
-        for _ in 0..count {
+        let mut last = None;
+        for sent_count in 0..count.saturating_add(EXTRA_PUSHES_COUNT_MAX) {
+            if sent_count >= count && self.state.deliveries.next_connection() != last {
+                break;
+            }
             let Some((receiver, message)) = self.state.deliveries.take_next(now_ms) else { break };
+            last = Some(receiver.connection);
             self.state.now_ms = now_ms;
             self.state.stores.begin();
             if variant(&self.state, &receiver).is_none() || !self.send_message(&receiver, &message) {
@@ -168,7 +177,7 @@ impl Hub {
         let variant: Box<str> = variant(&self.state, receiver)?.into();
         let is_compressed = accepts_gzip && !self.state.shows_traffic;
         if receiver.kind == Kind::Config {
-            self.state.stores.write().configs.notified(receiver.connection, receiver.key.parts());
+            self.state.stores.write_quietly().configs.notified(receiver.connection, receiver.key.parts());
         }
         let entry = messages.0.entry((receiver.kind, receiver.key.clone(), variant, is_compressed));
         let message = match entry {
@@ -183,17 +192,18 @@ impl Hub {
 
     fn encode(&mut self, kind: Kind, key: KeyParts<'_>, variant: &str, may_compress: bool) -> Message {
         let request_id = self.totals.next_request_id();
-        let mut body = open(request_id);
-        let plain = match kind {
+        let mut body = std::mem::take(&mut self.state.body);
+        open(&mut body, request_id);
+        let request_type = match kind {
             Kind::Naming => {
                 body.extend_from_slice(b",\"serviceInfo\":");
                 let view = View { clusters: variant, ..View::default() };
                 let (stores, now_ms) = (&mut self.state.stores, self.state.now_ms);
                 if !stores.registry.write_cached_service_info(key, &view, now_ms, &mut body) {
-                    stores.write().registry.write_service_info(key, &view, now_ms, &mut body);
+                    stores.write_quietly().registry.write_pushed_service_info(key, &view, now_ms, &mut body);
                 }
                 close(&mut body, "naming");
-                payload::encode("NotifySubscriberRequest", &body)
+                "NotifySubscriberRequest"
             }
             Kind::Config | Kind::Value => {
                 let (_, group, data_id) = key;
@@ -207,13 +217,16 @@ impl Hub {
                     json_string(&mut body, variant);
                 }
                 close(&mut body, "config");
-                payload::encode("ConfigChangeNotifyRequest", &body)
+                "ConfigChangeNotifyRequest"
             }
         };
-        let is_compressed = may_compress && plain.len() >= limits::GZIP_BYTES_MIN;
-        let compressed = is_compressed.then(|| gzip::compress(&plain));
-        let encoded =
-            SharedMessage::new(compressed.as_deref().unwrap_or(&plain), is_compressed, &self.totals.output_bytes);
+        let plain = SharedMessage::payload(request_type, &body, &self.totals.output_bytes);
+        self.state.body = body;
+        let encoded = if may_compress && plain.message().len() >= limits::GZIP_BYTES_MIN {
+            SharedMessage::new(&gzip::compress(plain.message()), true, &self.totals.output_bytes)
+        } else {
+            plain
+        };
         Message { request_id, encoded }
     }
 }
@@ -230,12 +243,11 @@ fn variant<'a>(state: &'a State, receiver: &Receiver) -> Option<&'a str> {
 }
 
 /// Begin the JSON of a push. The Rust client requires the `headers` key (protocol/grpc.md section 1.2).
-fn open(request_id: u64) -> Vec<u8> {
-    let mut body = Vec::with_capacity(192);
+fn open(body: &mut Vec<u8>, request_id: u64) {
+    body.clear();
     body.extend_from_slice(b"{\"headers\":{},\"requestId\":\"");
     body.extend_from_slice(itoa::Buffer::new().format(request_id).as_bytes());
     body.push(b'"');
-    body
 }
 
 fn close(body: &mut Vec<u8>, module: &str) {

@@ -141,7 +141,8 @@ pub(crate) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
         Err(denied) => return Outcome::Denied(denied),
     };
     let connection = call.client.connection;
-    let configs = &state.stores.write().configs; // the counts must not change before the listeners are added
+    // The counts must not change before the listeners are added.
+    let configs = &state.stores.write_quietly().configs;
     if request.listen && state.budgets.is_within_reach(Budget::Listeners, configs.listener_count() + contexts.len()) {
         let is_new = |context: &&ListenContext<'_>| configs.listener_tenant(connection, context.key()).is_none();
         let added_count = contexts.iter().filter(is_new).count();
@@ -160,7 +161,7 @@ pub(crate) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
         let tenant = context.tenant.as_deref().unwrap_or("");
         let md5 = context.md5.as_deref().unwrap_or("");
         let changed = if request.listen && context.has_possible_size() {
-            state.stores.write().configs.listen(connection, &client, key, tenant, md5)
+            state.stores.write_quietly().configs.listen(connection, &client, key, tenant, md5)
         } else {
             state.stores.write().unlisten(call.client, key, state.now_ms);
             state.stores.configs.md5_for(key, || client) != md5

@@ -105,14 +105,12 @@ pub(crate) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
         if inputs.len() > limits::BATCH_INSTANCES_COUNT_MAX {
             return Err(InputError::TooLong { name: "instances", max: limits::BATCH_INSTANCES_COUNT_MAX }.into());
         }
-        let instances = inputs
-            .into_iter()
-            .map(|mut input| {
-                assign_id(state, &mut input, &service);
-                let style = input.grpc_id_style();
-                input.into_instance(&service, true, style)
-            })
-            .collect::<Result<Vec<_>, _>>()?;
+        let mut instances = Vec::with_capacity(inputs.len());
+        for mut input in inputs {
+            assign_id(state, &mut input, &service);
+            let style = input.grpc_id_style();
+            instances.push(input.into_instance(&service, true, style)?);
+        }
         if instances.is_empty() {
             // Clients send an empty batch after they removed its last instance. Then this connection publishes nothing
             // in the service any more.
@@ -204,7 +202,8 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     };
     let connection = call.client.connection;
     if request.subscribe {
-        let registry = &state.stores.write().registry; // the counts must not change before the subscription
+        let registry = &state.stores.write_quietly().registry; // the counts must not change before the subscription
+        let is_first = !registry.has_subscribed(); // Python then sets the timer for the pushes to all new subscribers
         let counts @ (_, total_count) = registry.subscription_counts(connection);
         if state.budgets.is_within_reach(Budget::Subscriptions, total_count + 1)
             && registry.subscription(connection, service.key()).is_none()
@@ -212,7 +211,8 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
         {
             return refuse(state, RESPONSE, refusal.into());
         }
-        state.stores.write().registry.subscribe(connection, service.key(), clusters);
+        let stores = if is_first { state.stores.write() } else { state.stores.write_quietly() };
+        stores.registry.subscribe(connection, service.key(), clusters);
     } else {
         state.stores.write().unsubscribe(call.client, service.key(), state.now_ms);
     }
