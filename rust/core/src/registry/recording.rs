@@ -10,6 +10,7 @@ use super::key::{KeyParts, ResourceKey};
 use super::model::Instance;
 use super::publication::Entry;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The changes of the running call of `recorded`.
 #[derive(Debug, Default)]
@@ -72,13 +73,26 @@ impl Registry {
         if self.recording.changes.len() > first {
             let origin = Origin::new(actor, is_replicated);
             self.history.has_lost |= actor.reason == Reason::MemberLost;
-            for Change { service, place, kind, holder } in self.recording.changes.split_off(first) {
-                if kind != Kind::Left || !self.is_registered_again(&service, &place) {
-                    self.history.events.add(&service, (place, kind), &origin, holder, now_ms);
-                }
-            }
+            let changes = self.recording.changes.split_off(first);
+            self.add_events(changes, &origin, now_ms);
         }
         result
+    }
+
+    /// Add the changes in runs of one service. A departure depends on the arrivals before it, so it begins a new run.
+    fn add_events(&mut self, changes: Vec<Change>, origin: &Arc<Origin>, now_ms: u64) {
+        let mut changes = changes.into_iter().peekable();
+        while let Some(first) = changes.peek() {
+            let (service, is_left) = (first.service.clone(), first.kind == Kind::Left);
+            let is_in_run = |change: &Change| change.service == service && (change.kind == Kind::Left) == is_left;
+            let run: Vec<_> = std::iter::from_fn(|| changes.next_if(is_in_run))
+                .filter(|change| !is_left || !self.is_registered_again(&service, &change.place))
+                .map(|change| (change.place, change.kind, change.holder))
+                .collect();
+            if !run.is_empty() {
+                self.history.events.add(&service, run, origin, now_ms);
+            }
+        }
     }
 
     /// Return whether the publisher of the last arrival still has an instance. A client that has connected again loses
@@ -152,7 +166,7 @@ impl Registry {
         for place in places.filter(was_lost).collect::<Vec<_>>() {
             let detail = self.owner_node_id(owner).unwrap_or_default();
             let origin = Origin::new(Actor { detail, ..Actor::new(Reason::MemberReturned) }, false);
-            self.history.events.add(&service, (place, Kind::Arrived), &origin, None, now_ms);
+            self.history.events.add(&service, [(place, Kind::Arrived, None)], &origin, now_ms);
         }
     }
 }

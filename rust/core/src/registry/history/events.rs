@@ -57,6 +57,16 @@ impl ServiceEvents {
         event.time_ms
     }
 
+    /// Remove the oldest event, and further ones before `end_serial` until `bytes` are free. Return the latest time.
+    fn remove_oldest(&mut self, bytes: usize, end_serial: u64) -> u64 {
+        let size_bytes_max = self.size_bytes.saturating_sub(bytes);
+        let mut removed_ms = self.remove(0);
+        while self.size_bytes > size_bytes_max && self.first_serial().is_some_and(|serial| serial < end_serial) {
+            removed_ms = removed_ms.max(self.remove(0));
+        }
+        removed_ms
+    }
+
     fn insert(&mut self, mut event: Event, holder: Option<u32>) {
         let position = self.events.partition_point(|other| other.serial < event.serial);
         if self.events.get(position).is_some_and(|other| other.serial == event.serial) {
@@ -126,26 +136,40 @@ pub(in super::super) struct Events {
 }
 
 impl Events {
-    /// Add an event. `holder`: the publisher, if the instance has arrived.
+    /// Add events of one service. Each has the publisher of its instance, if that has arrived.
     pub(in super::super) fn add(
         &mut self,
         key: &ResourceKey,
-        (place, kind): (Place, Kind),
+        events: impl IntoIterator<Item = (Place, Kind, Option<u32>)>,
         origin: &Arc<Origin>,
-        holder: Option<u32>,
         time_ms: u64,
     ) {
-        let (serial, origin) = (self.last_serial + 1, Arc::clone(origin));
+        let mut serial = self.last_serial;
         self.unsaved.insert(key.clone());
-        self.insert(key, Event { serial, time_ms, number: 0, kind, place: Arc::new(place), origin }, holder);
+        self.change(key, |service| {
+            for (place, kind, holder) in events {
+                serial += 1;
+                let (place, origin) = (Arc::new(place), Arc::clone(origin));
+                service.insert(Event { serial, time_ms, number: 0, kind, place, origin }, holder);
+            }
+        });
+        self.last_serial = serial;
+        self.make_room();
     }
 
     pub(super) fn insert(&mut self, key: &ResourceKey, event: Event, holder: Option<u32>) {
         self.last_serial = self.last_serial.max(event.serial);
         self.change(key, |service| service.insert(event, holder));
+        self.make_room();
+    }
+
+    /// Remove the oldest events until the rest fits. A run of one service needs only one lookup.
+    fn make_room(&mut self) {
         while self.size_bytes > EVENTS_BYTES_MAX {
             let Some(key) = self.oldest.values().next().cloned() else { break };
-            let removed_ms = self.change(&key, |service| service.remove(0));
+            let next_serial = self.oldest.keys().nth(1).copied().unwrap_or(u64::MAX);
+            let excess_bytes = self.size_bytes - EVENTS_BYTES_MAX;
+            let removed_ms = self.change(&key, |service| service.remove_oldest(excess_bytes, next_serial));
             self.complete_since_ms = self.complete_since_ms.max(removed_ms + 1);
         }
     }
