@@ -197,3 +197,18 @@ def test_layers_of_the_log_use_only_those_above_them() -> None:
         for path in [*folder.glob(f"{layer}.rs"), *folder.glob(f"{layer}/*.rs")]:
             used = set(re.findall(r"(?:crate::log|super::super)::(\w+)", path.read_text()))
             assert used <= set(layers[: number + 1]), path
+
+
+def test_files_of_the_registry_do_not_import_each_other_in_cycles() -> None:
+    """A file may name ``Registry`` and ``Distro``, the types of its folders, because it adds methods to them."""
+    folder = Path(__file__).parents[2] / "rust/core/src/registry"
+    needs: dict[Path, set[Path]] = {}
+    for path in {*folder.rglob("*.rs")} - {*folder.rglob("tests/*.rs")}:
+        source = path.read_text().partition("#[cfg(test)]\nmod tests")[0]
+        home = path.parent if path.stem == "mod" else path.with_suffix("")
+        needs[path] = set()
+        for steps, name in re.findall(r"(use |(?:super::)+)(?!super)([a-z_]+)::", source):
+            module = (home if steps == "use " else home.parents[steps.count("super") - 1]) / name
+            needs[path] |= {each for each in (module.with_suffix(".rs"), module / "mod.rs") if each.exists()}
+    assert sum(map(len, needs.values())) > 150, "the imports were read"
+    assert in_cycles(needs) == []

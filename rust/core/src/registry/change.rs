@@ -9,7 +9,7 @@ use super::distro::visible;
 use super::history::{Kind, Place, Reason};
 use super::key::KeyParts;
 use super::model::{ClusterName, PublisherRef};
-use super::overlay::{Overlay, Pairs, Presence, id_of, write_id};
+use super::overlay::{Overlay, OverlayField, Pairs, Presence, id_of, write_id};
 use super::publication;
 use super::service_metadata::{ClusterRecord, Selector, ServiceMetadata, ServiceRecord};
 use super::services::Service;
@@ -39,15 +39,6 @@ pub struct InstanceName {
     pub port: u16,
     /// Not blank.
     pub cluster_name: String,
-}
-
-/// An instance field that an operator can override.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum OverlayField {
-    /// Whether clients see the instance.
-    Enabled,
-    Weight,
 }
 
 /// A change of the metadata of a service, as commands in the log store it in JSON.

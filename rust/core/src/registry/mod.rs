@@ -46,7 +46,7 @@ mod watchers;
 
 pub use binary::{Content, SnapshotError};
 pub use catalog::ServiceSearch;
-pub use change::{Expiry, InstanceName, MetadataChange, MetadataChangeError, OverlayField, ServiceFields};
+pub use change::{Expiry, InstanceName, MetadataChange, MetadataChangeError, ServiceFields};
 pub use checks::CheckedInstance;
 pub use clients::{Published, Subscribed};
 pub use dns_names::DnsNameMatches;
@@ -61,7 +61,7 @@ pub use metadata::{
 };
 pub use missed_beats::{LateAddress, MissedBeats};
 pub use model::{CLUSTER_DEFAULT, ClusterName, Instance, Publisher};
-pub use overlay::Pairs;
+pub use overlay::{OverlayField, Pairs};
 pub use queries::Counts;
 pub use render::{Form, View};
 pub use sampling::SampledInstance;

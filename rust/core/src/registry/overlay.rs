@@ -2,13 +2,21 @@
 //! instance registers again. It is removed some time after the instance, and much later if no instance ever appears
 //! (protocol/semantics.md section 1, "Metadata overlay").
 
-use super::change::OverlayField;
 use super::metadata::Metadata;
 use super::model::Instance;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write;
+
+/// An instance field that an operator can override.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum OverlayField {
+    /// Whether clients see the instance.
+    Enabled,
+    Weight,
+}
 
 /// How long an overlay waits for an instance that is not registered yet.
 pub(super) const OVERLAY_WAITING_MS: u64 = 7 * 24 * 60 * 60 * 1000;
