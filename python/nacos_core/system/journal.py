@@ -1,8 +1,8 @@
 """A file of the data folder that keeps a store of this node over a restart, without ever making a client wait.
 
-Batches of changes are appended and not synced, and the file is rewritten when it has grown. A store must therefore
-accept a batch twice, and a power failure may lose the last ones. With data keys, each batch is encrypted and wrapped in
-another one.
+Batches of changes are appended and not synced, and the file is rewritten when half of it is obsolete. A store must
+therefore accept a batch twice, and a power failure may lose the last ones. With data keys, each batch is encrypted and
+wrapped in another one.
 """
 
 import logging
@@ -10,7 +10,7 @@ import struct
 import threading
 import zlib
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, ClassVar, Final
 
 import trio
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 JOURNAL_BYTES_MIN: Final = 4 * 1024 * 1024
 """Smaller files are not rewritten, however often their content has changed."""
 JOURNAL_RETRY_SECONDS: Final = 10.0
+_JOINED_BYTES_MAX: Final = 256 * 1024
 
 _logger = logging.getLogger(__name__)
 _header = struct.Struct("<II")
@@ -62,7 +63,7 @@ class Journal(ABC):
         """Batches that a thread is about to append to the file."""
         self._size_bytes = 0
         self._rewrite_bytes = 0
-        """Size at which the file is rewritten."""
+        """Size up to which the file is not rewritten."""
         self._key_ids: dict[str, frozenset[str | None]] = {}
         """The keys that each file needs; None stands for plain text."""
         if storage.keyring is not None:
@@ -71,6 +72,10 @@ class Journal(ABC):
     @abstractmethod
     def list_content(self) -> Iterator[bytes]:
         """Yield the whole store as batches. It may change between two of them."""
+
+    def estimate_content_bytes(self) -> int:
+        """Return about the size of ``list_content``, if it is known. A file that grows with its store then stays."""
+        return 0
 
     def list_endings(self) -> list[bytes]:
         """Return the batches that end each write."""
@@ -141,7 +146,7 @@ class Journal(ABC):
         """Write until cancelled."""
         while True:
             try:
-                if self._must_rewrite or self._size_bytes > self._rewrite_bytes:
+                if self._must_rewrite or self._is_mostly_obsolete():
                     await self._rewrite()
                 await self._append()
             except OSError as error:
@@ -156,6 +161,9 @@ class Journal(ABC):
             self._has_work = trio.Event()
             if not self._pending and not self._must_rewrite:
                 await self._has_work.wait()
+
+    def _is_mostly_obsolete(self) -> bool:
+        return self._size_bytes > self._rewrite_bytes and self._size_bytes > 2 * self.estimate_content_bytes()
 
     def close(self) -> None:
         """Write the last changes at a clean stop. The caller then cancels ``run``. Nothing is written afterwards."""
@@ -189,8 +197,8 @@ class Journal(ABC):
         with self._writing:
             if not self._is_closed:
                 self._in_flight = []
-                for batch in batches:
-                    self._storage.append(name, self._seal(name, batch))
+                for piece in _joined(self._seal(name, batch) for batch in batches):
+                    self._storage.append(name, piece)
 
     def _replace(self, name: str) -> None:
         """Put the rewritten file in place, in a thread: a busy disk would otherwise delay a member's heartbeats."""
@@ -218,6 +226,19 @@ class Journal(ABC):
 
 def _framed(batch: bytes) -> bytes:
     return _header.pack(len(batch), zlib.crc32(batch)) + batch
+
+
+def _joined(batches: Iterable[bytes]) -> Iterator[bytes]:
+    """Join small batches, which would each cost three system calls. Large ones are not copied."""
+    piece: list[bytes] = []
+    size_bytes = 0
+    for batch in batches:
+        if piece and size_bytes + len(batch) > _JOINED_BYTES_MAX:
+            yield b"".join(piece)
+            piece, size_bytes = [], 0
+        piece.append(batch)
+        size_bytes += len(batch)
+    yield b"".join(piece)
 
 
 def _batches(content: bytes) -> Iterator[bytes]:

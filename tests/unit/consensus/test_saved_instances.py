@@ -196,6 +196,25 @@ def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest
     run_in_virtual_time(main)
 
 
+def test_file_that_grows_by_new_records_is_not_rewritten(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("nacos_core.system.journal.JOURNAL_BYTES_MIN", 1_000)
+
+    async def main() -> None:
+        async with open_node(tmp_path) as node:
+            await trio.sleep(1)  # the file is rewritten at the start
+            client = Client(node)
+            with (tmp_path / INSTANCES_FILE).open("rb") as first_file:
+                for number in range(100):
+                    client.register(f"10.0.0.{number}")
+                    await trio.sleep(SAVED_INSTANCES_GATHER_SECONDS / 4)
+                await trio.sleep(1)
+                assert len(first_file.read()) > 10_000
+            size_bytes = len(node.hub.distro.load(b"", 1_000_000)[0])
+            assert 0.9 * size_bytes < node.hub.distro.records_bytes < size_bytes
+
+    run_in_virtual_time(main)
+
+
 def test_changes_in_many_batches_survive_a_crash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.consensus.distro.driver.SAVED_INSTANCES_BATCH_BYTES", 500)
     ips = sorted(f"10.0.0.{number}" for number in range(50))

@@ -79,6 +79,10 @@ class SavedInstances(Journal):
             is_done = not cursor
             yield batch
 
+    def estimate_content_bytes(self) -> int:
+        """See ``Journal.estimate_content_bytes``."""
+        return self._hub.distro.records_bytes
+
     def list_endings(self) -> list[bytes]:
         """See ``Journal.list_endings``."""
         return [] if self._member_clock is None else [b"%b%d" % (_TIME, self._member_clock())]
