@@ -34,6 +34,8 @@ def test_change_after_a_pause_is_pushed_at_once() -> None:
 def test_merge_time_follows_the_cost(count: int, size_bytes: int, seconds: float) -> None:
     schedule = PushSchedule(0.1)
     schedule.record_push(KEY, 0.0, subscribers_count=count, size_bytes=size_bytes)
+    assert schedule.next_deadline() == inf, "without a change, the end of the merge time wakes nobody"
+    schedule.record_change(KEY)
     assert schedule.next_deadline() == seconds
 
 

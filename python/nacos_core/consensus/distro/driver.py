@@ -111,8 +111,8 @@ class DistroDriver:
         self._tasks: Starter | None = None
         self._pending_loads: list[RequestPage] = []
         self._serving = trio.Event()
-        self._sleeps_until = float("inf")
-        self._timer_changed = trio.Event()
+        self._timer = trio.CancelScope()
+        """The current wait of ``_keep_time``. Moving its deadline costs less than waking the task."""
         self._is_muted = False
         self._sent_bytes: dict[str, int] = {}
         """By member. Responses to loading nodes are not included."""
@@ -223,7 +223,7 @@ class DistroDriver:
 
     def flush(self) -> None:
         """Send changes that clients may have made."""
-        if self._hub.distro.has_changes:
+        if not self._machine.has_gathered and self._hub.distro.has_changes:
             self._step(OwnChanges(), processes_events=False)
 
     def handle_load_request(self, peer: "Identity", request: Load) -> Page:
@@ -271,15 +271,12 @@ class DistroDriver:
 
     async def _keep_time(self) -> None:
         while True:
-            self._timer_changed = trio.Event()
-            self._sleeps_until = self._machine.deadline
-            with trio.move_on_at(self._sleeps_until):
-                await self._timer_changed.wait()
-                continue
+            with trio.move_on_at(self._machine.deadline) as self._timer:
+                await trio.sleep_forever()
             if not self.is_serving:
                 refused_ids = filter(self._is_refused, self._fixed_ids)
                 self._step(PeersStopped(frozenset(refused_ids) | self._replaced_ids()))
-            self._step(Tick())
+            self._step(OwnChanges() if trio.current_time() < self._machine.tick_at else Tick())
 
     def _restore(self, now_ms: int) -> None:
         if count := self._saved.load(now_ms):
@@ -312,8 +309,8 @@ class DistroDriver:
                     self._pending_loads.append(effect)
                 case _:
                     self._log_effect(effect)
-        if self._machine.deadline < self._sleeps_until:
-            self._timer_changed.set()
+        if (deadline := self._machine.deadline) < self._timer.deadline:
+            self._timer.deadline = deadline
         if has_changed and processes_events:
             self._process_events()
 

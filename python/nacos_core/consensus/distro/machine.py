@@ -115,8 +115,17 @@ class Machine:
         """When the next ``Tick`` is due; seconds on the clock of ``now``."""
         if self._is_stopping or not self.members.is_listed:
             return math.inf
-        flush_at = self._gathers_until if self._has_gathered else math.inf
-        return min(self._beat_at, self._verify_at, flush_at, self.loading.deadline)
+        return min(self.tick_at, self._gathers_until if self._has_gathered else math.inf)
+
+    @property
+    def tick_at(self) -> float:
+        """Before this time, ``OwnChanges`` does all that is due at the ``deadline``, and costs less than a ``Tick``."""
+        return min(self._beat_at, self._verify_at, self.loading.deadline)
+
+    @property
+    def has_gathered(self) -> bool:
+        """Whether own changes will be sent at the ``deadline``, so that further ones need no event."""
+        return self._has_gathered
 
     @property
     def is_serving(self) -> bool:
@@ -194,6 +203,9 @@ class Machine:
             case OwnChanges():
                 self._flush(now)
                 return
+            case Received(sender_id, Changes() as message) if self._is_settled(sender_id):
+                self._receive(sender_id, message, now)
+                return
             case Received(sender_id, message):
                 self._receive(sender_id, message, now)
             case Receiving(sender_id):
@@ -229,6 +241,11 @@ class Machine:
                 self._stop()
                 return
         self._update_state(now)
+
+    def _is_settled(self, sender_id: str) -> bool:
+        """Return whether changes from a member, its most frequent message, cannot affect the derived state."""
+        member = self.members.find(sender_id)
+        return member is not None and member.liveness is Liveness.UP and self.is_current and not self._postponed
 
     # --- time --------------------------------------------------------------------------------------------------------
 
@@ -495,6 +512,8 @@ class Machine:
             self._effects += [ListsChanged(), Save(batch)]
         if applied.ours and not is_response:
             self._send(sender_id, Changes(applied.ours, is_response=True))
+        if applied.older:
+            self._flush(self._now)  # reclaimed records count as older
 
     def _respond(self, message: DigestsWanted | VersionsWanted | RecordsWanted) -> Digests | Versions | RecordsSent:
         records, node_id, incarnation = self.records, self.node_id, self.incarnation

@@ -87,8 +87,11 @@ class Wire:
         self._scope = trio.CancelScope()
 
     def notify(self, message: msgspec.Struct) -> int:
-        """Queue a message and return its size in bytes; 0 if the queue is full or the connection has ended."""
-        return 0 if self._is_over else self._put(Notify(message))
+        """Send a message, if possible in this call. Return its size; 0 if the queue is full or the connection ended."""
+        if self._is_over or not self._outbox.put(data := encode(Notify(message))):
+            return 0
+        self._outbox.flush()
+        return len(data)
 
     def notify_now(self, messages: list[msgspec.Struct]) -> list[msgspec.Struct]:
         """Send messages in one write, if possible in this call. Return those that could not be queued."""

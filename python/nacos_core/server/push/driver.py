@@ -105,10 +105,10 @@ class Pushes:
             hub.configs.withhold_new_changes()
         self._observer: PushObserver | None = None
         self._watchers: dict[tuple[str, Key], dict[object, Watcher]] = {}
-        self._sleeps_until = inf
+        self._timer = trio.CancelScope()
+        """The current wait of ``run``. Moving its deadline costs less than waking the task."""
         self._has_new_deadlines = False
         """Whether the timer may have to wake earlier. Finding that out is too slow for every event."""
-        self._wake = trio.Event()
 
     # --- requests of clients and of the embedding program
 
@@ -231,11 +231,13 @@ class Pushes:
         # Do not push incomplete lists while instances are being loaded.
         if self._hub.naming.has_changes and self._is_serving():
             self._services_changed(trio.current_time())
-            self._has_new_deadlines = True
         if self._has_new_deadlines:
             self._has_new_deadlines = False
-            if self._next_deadline() < self._sleeps_until:
-                self._wake.set()
+            self._wake_by(self._next_deadline())
+
+    def _wake_by(self, deadline: float) -> None:
+        if deadline < self._timer.deadline:
+            self._timer.deadline = deadline
 
     def has_listeners(self) -> bool:
         """Return whether a client may wait to hear of the changes that were applied since ``process_events``."""
@@ -301,21 +303,26 @@ class Pushes:
         if not self._is_enabled():
             self._hub.naming.forget_new_subscribers()  # the response already contained the list
             return  # the registry collects changes until pushes are enabled again
-        pushed_count = 0
+        self._schedule.advance(now)
+        pushed_count, now_ms = 0, self._wall_clock()
         # The core knows only the subscribers over gRPC.
         for key in self._hub.naming.take_changed(only_subscribed=not (self._watchers or self._udp)):
             self._notify_watchers("service", key)
             if not self._schedule.record_change(key):
                 continue
             if pushed_count < SERVICES_AT_ONCE_COUNT:
-                self._push_service(key, now)
+                self._push_service(key, now, now_ms)
                 pushed_count += 1
             else:
                 self._schedule.postpone(key, now)
         for key in self._hub.naming.take_presence_changes():
             self._service_watches.notify_watchers(key, now)
+            self._has_new_deadlines = True
         if self._new_subscribers_at == inf and self._hub.connections.has_new_subscribers():
             self._new_subscribers_at = now + self._schedule.merge_seconds
+        if pushed_count:
+            self._await_acknowledgements(retries.SERVICES, now)
+        self._wake_by(min(self._schedule.next_deadline(), self._new_subscribers_at, self._retry_at))
 
     def _notify_listeners(self, key: Key, now: float, now_ms: int) -> None:
         """Notify the gRPC clients for which the content has changed."""
@@ -338,12 +345,12 @@ class Pushes:
         for request, listen_key in self._long_polls.take_changed(*key, has_changed):
             self._hub.connections.reply_long_poll(request.connection, request.call, [listen_key])
 
-    def _push_service(self, key: Key, now: float) -> None:
-        count, size_bytes = self._hub.connections.push_service(*key, self._wall_clock())
+    def _push_service(self, key: Key, now: float, now_ms: int) -> None:
+        count, size_bytes = self._hub.connections.push_service(*key, now_ms)
         self._schedule.record_push(key, now, subscribers_count=count, size_bytes=size_bytes)
-        self._await_acknowledgements(retries.SERVICES, now)
         for subscriber in self._udp.of(key, now):
             self._push_over_udp(key, subscriber, now)
+            self._has_new_deadlines = True
 
     def _push_over_udp(self, key: Key, subscriber: Subscriber, now: float) -> None:
         if self._udp_port is None or not self._may_read(subscriber.user, "naming", key):
@@ -362,7 +369,7 @@ class Pushes:
         self._udp.record_ack(address, stamp)
         if (subscription := self._udp_pacing.record_ack(address, stamp)) is not None:
             self._push_over_udp(*subscription, trio.current_time())
-            self._wake.set()
+            self._timer.cancel()
 
     def _may_read(self, user: str | None, kind: str, key: Key) -> bool:
         """Return whether a user may still read a key. The core checks this itself for gRPC connections."""
@@ -378,11 +385,8 @@ class Pushes:
     async def run(self, flush: Callable[[], None]) -> None:
         """Send notifications that become due, until cancelled. ``flush`` writes queued messages to the sockets."""
         while True:
-            self._wake = trio.Event()
-            self._sleeps_until = self._next_deadline()
-            with trio.move_on_at(self._sleeps_until):
-                await self._wake.wait()
-            self._sleeps_until = -inf
+            with trio.move_on_at(self._next_deadline()) as self._timer:
+                await trio.sleep_forever()
             self._send_due(trio.current_time())
             flush()
 
@@ -403,14 +407,15 @@ class Pushes:
         )
 
     def _send_due(self, now: float) -> None:
+        now_ms = self._wall_clock()
         for key in self._schedule.take_due(now):
-            self._push_service(key, now)
+            self._push_service(key, now, now_ms)
+            self._await_acknowledgements(retries.SERVICES, now)
         if self._new_subscribers_at <= now:
             self._new_subscribers_at = inf
-            self._hub.connections.push_to_new_subscribers(self._wall_clock())
+            self._hub.connections.push_to_new_subscribers(now_ms)
             self._await_acknowledgements(retries.SERVICES, now)
         if self._retry_at <= now:
-            now_ms = self._wall_clock()
             next_ms = self._hub.connections.retry_pushes(now_ms, services=retries.SERVICES, configs=retries.CONFIGS)
             self._retry_at = inf if next_ms is None else now + max((next_ms - now_ms) / 1000, _RETRY_SCAN_SECONDS)
         self._service_watches.send_due(now)

@@ -35,10 +35,13 @@ class PushSchedule:
 
     def __init__(self, merge_seconds: float | None) -> None:
         self._merge_seconds = merge_seconds
-        self._has_changed: dict[Key, bool] = {}
-        self._deadlines: list[tuple[float, Key, int]] = []
-        """End of each merge time, with its service and the subscribers that it counts for."""
+        self._ends_at: dict[Key, float] = {}
+        self._merges: list[tuple[float, Key, int]] = []
+        """A heap: end of each merge time, with its service and the subscribers that it counts for."""
         self._subscribers_count = 0
+        self._changed: set[Key] = set()
+        self._pushes: list[tuple[float, Key]] = []
+        """A heap: when each changed service is pushed. A merge time without a change needs no timer."""
 
     @property
     def merge_seconds(self) -> float:
@@ -47,39 +50,45 @@ class PushSchedule:
             return 0.0
         return max(self._merge_seconds, min(self._subscribers_count / NODE_PUSHES_PER_SECOND, NODE_MERGE_SECONDS_MAX))
 
+    def advance(self, now: float) -> None:
+        """End the merge times that are over. Call this before changes are recorded."""
+        while self._merges and self._merges[0][0] <= now:
+            _, key, counted = heapq.heappop(self._merges)
+            self._subscribers_count -= counted
+            self._ends_at.pop(key, None)
+
     def record_change(self, key: Key) -> bool:
         """Record a change of a service. Return True if it must be pushed now."""
-        if key not in self._has_changed:
-            return True
-        self._has_changed[key] = True
-        return False
+        if key in self._changed:
+            return False
+        if (ends_at := self._ends_at.get(key)) is not None:
+            self.postpone(key, ends_at)
+        return ends_at is None
 
-    def postpone(self, key: Key, now: float) -> None:
-        """Leave a push that ``record_change`` asked for to the next ``take_due``."""
-        self._has_changed[key] = True
-        heapq.heappush(self._deadlines, (now, key, 0))
+    def postpone(self, key: Key, until: float) -> None:
+        """Leave a push that ``record_change`` asked for to ``take_due``."""
+        self._changed.add(key)
+        heapq.heappush(self._pushes, (until, key))
 
     def record_push(self, key: Key, now: float, *, subscribers_count: int, size_bytes: int) -> None:
         """Begin the merge time after a push, whose messages have ``size_bytes`` in total."""
         if self._merge_seconds is None:
             return
         cost_seconds = max(subscribers_count / PUSHES_PER_SECOND_MAX, size_bytes / BYTES_PER_SECOND_MAX)
-        self._has_changed[key] = False
-        ends_at = now + max(self.merge_seconds, min(cost_seconds, MERGE_SECONDS_MAX))
+        self._ends_at[key] = ends_at = now + max(self.merge_seconds, min(cost_seconds, MERGE_SECONDS_MAX))
         counted = min(subscribers_count, _COUNTED_SUBSCRIBERS_MAX)
         self._subscribers_count += counted
-        heapq.heappush(self._deadlines, (ends_at, key, counted))
+        heapq.heappush(self._merges, (ends_at, key, counted))
 
     def take_due(self, now: float) -> list[Key]:
         """Return some services that changed within a merge time that has ended."""
         due: list[Key] = []
-        while self._deadlines and self._deadlines[0][0] <= now and len(due) < SERVICES_AT_ONCE_COUNT:
-            _, key, counted = heapq.heappop(self._deadlines)
-            self._subscribers_count -= counted
-            if self._has_changed.pop(key):
-                due.append(key)
+        self.advance(now)
+        while self._pushes and self._pushes[0][0] <= now and len(due) < SERVICES_AT_ONCE_COUNT:
+            due.append(heapq.heappop(self._pushes)[1])
+        self._changed.difference_update(due)
         return due
 
     def next_deadline(self) -> float:
         """Return the earliest time at which ``take_due`` may return something; infinite if there is none."""
-        return self._deadlines[0][0] if self._deadlines else inf
+        return self._pushes[0][0] if self._pushes else inf

@@ -55,7 +55,9 @@ class UdpSubscribers:
 
     def of(self, key: Key, now: float) -> list[Subscriber]:
         """Return the subscribers of a service."""
-        return [subscriber for subscriber, ends_at in self._by_service.get(key, {}).items() if ends_at > now]
+        if (subscribers := self._by_service.get(key)) is None:
+            return []
+        return [subscriber for subscriber, ends_at in subscribers.items() if ends_at > now]
 
     def expire(self, now: float) -> None:
         """Remove subscriptions that were not renewed."""
