@@ -4,10 +4,16 @@ A write wakes a member two to six times, and a pass of trio's scheduler costs as
 after a sync of the log, one task lingers: it waits for all these descriptors itself, and calls their handlers. It gives
 way as soon as another task can run. But it cannot see trio's other sockets and timers, and delays them by up to 4 ms.
 Therefore only a node that has the event loop to itself lingers.
+
+Thousands of clients wake a node thousands of times a second. So the task of their reactor stays: it waits for the
+descriptors itself until trio has any work. That delays nothing, because it also watches trio's own epoll descriptor
+and its next deadline.
 """
 
 from collections.abc import Callable
-from typing import Final
+from contextlib import suppress
+from math import ceil
+from typing import Any, Final
 
 import trio
 
@@ -20,6 +26,8 @@ _IDLE_MS: Final = 1
 """Lingering ends after this time without an event."""
 _TURN_SECONDS: Final = 0.002
 """After this time, trio runs once."""
+_STAY_SECONDS_MAX: Final = 60.0
+"""A wait without a deadline needs some timeout."""
 
 
 class _Reader:
@@ -30,15 +38,39 @@ class _Reader:
         self.scope = trio.CancelScope()
         self.error: Exception | None = None
 
+    def attempt(self) -> bool:
+        """Call the handler from any task. Return False if it has failed, which ends its own task."""
+        try:
+            self.handle()
+        except Exception as error:
+            self.error = error
+            self.scope.cancel()
+        return self.error is None
+
+
+class _Scheduler:
+    """Signs that trio has work. They are not public: with a version that lacks them, this raises AttributeError."""
+
+    def __init__(self) -> None:
+        task: Any = trio.lowlevel.current_task()
+        self.descriptor: int = task._runner.io_manager._epoll.fileno()
+        self.next_deadline: Callable[[], float] = task._runner.deadlines.next_deadline
+
 
 class _Lingering(trio.abc.Instrument):
     """Knows all readers, and the tasks that can run."""
 
-    def __init__(self, poll: Poller, readable_event: int) -> None:
+    def __init__(self, poll: Poller, readable_event: int, stay_poll: Poller) -> None:
         self._readers: dict[int, _Reader] = {}
         self._poll, self._readable_event = poll, readable_event
         self._wait = Spinner(self._poll.poll).wait if PLATFORM.processors_count() > 1 else self._poll.poll
         self._runnable: set[trio.lowlevel.Task] = set()
+        self._stay_poll = stay_poll
+        """Has trio's descriptor, and the readers that do not linger."""
+        self._scheduler: _Scheduler | None = None
+        with suppress(AttributeError):
+            self._scheduler = _Scheduler()
+            stay_poll.register(self._scheduler.descriptor, readable_event)
 
     def task_scheduled(self, task: trio.lowlevel.Task) -> None:
         self._runnable.add(task)
@@ -46,9 +78,11 @@ class _Lingering(trio.abc.Instrument):
     def before_task_step(self, task: trio.lowlevel.Task) -> None:
         self._runnable.discard(task)
 
-    async def serve(self, descriptor: int, handle: Callable[[], None], *, then_lingers: bool) -> None:
+    async def serve(self, descriptor: int, handle: Callable[[], None], *, then_lingers: bool, then_stays: bool) -> None:
         self._readers[descriptor] = reader = _Reader(handle)
-        self._poll.register(descriptor, self._readable_event)
+        polls = [self._poll] if then_lingers else [self._poll, self._stay_poll]
+        for poll in polls:
+            poll.register(descriptor, self._readable_event)
         try:
             with reader.scope:
                 while True:
@@ -58,10 +92,13 @@ class _Lingering(trio.abc.Instrument):
                     handle()
                     while then_lingers and self._linger():
                         await trio.lowlevel.checkpoint()
+                    if then_stays and self._scheduler is not None:
+                        self._stay(self._scheduler)
         finally:
             if self._readers.get(descriptor) is reader:  # a new connection may have got the number
                 del self._readers[descriptor]
-                self._poll.unregister(descriptor)
+                for poll in polls:
+                    poll.unregister(descriptor)
         assert reader.error is not None, "only an error ends the loop"
         raise reader.error
 
@@ -72,12 +109,7 @@ class _Lingering(trio.abc.Instrument):
             return False
         while events := self._wait(_IDLE_MS):
             for descriptor, _ in events:
-                reader = self._readers[descriptor]
-                try:
-                    reader.handle()
-                except Exception as error:
-                    reader.error = error
-                    reader.scope.cancel()
+                if not self._readers[descriptor].attempt():
                     return False
                 if runnable:
                     return True
@@ -85,28 +117,45 @@ class _Lingering(trio.abc.Instrument):
                 return True
         return False
 
+    def _stay(self, scheduler: _Scheduler) -> None:
+        """Call handlers until a task can run, a deadline is due, or another descriptor is ready."""
+        runnable, had_work = self._runnable, False
+        while not runnable and (seconds := scheduler.next_deadline() - trio.current_time()) > 0:
+            ready = dict(self._stay_poll.poll(ceil(min(seconds, _STAY_SECONDS_MAX) * 1000)))
+            # Trio waits for the other readers too, so its descriptor may be ready only until they have read.
+            has_work = ready.pop(scheduler.descriptor, None) is not None
+            if has_work and (had_work or not ready):
+                return
+            had_work = has_work
+            for descriptor in ready:
+                if not self._readers[descriptor].attempt() or runnable:
+                    return
+
 
 _lingering: Final = trio.lowlevel.RunVar[_Lingering | None]("lingering", default=None)
 
 
 def allow_lingering() -> None:
     """Declare that this event loop runs nothing but a node. Call it before the node starts."""
-    if (poller := PLATFORM.open_poller()) is not None:
-        lingering = _Lingering(*poller)
+    if (poller := PLATFORM.open_poller()) is not None and (second := PLATFORM.open_poller()) is not None:
+        lingering = _Lingering(*poller, second[0])
         trio.lowlevel.add_instrument(lingering)
         _lingering.set(lingering)
 
 
-async def serve_readable(descriptor: int, handle: Callable[[], None], *, then_lingers: bool = False) -> None:
+async def serve_readable(
+    descriptor: int, handle: Callable[[], None], *, then_lingers: bool = False, then_stays: bool = False
+) -> None:
     """Call ``handle`` whenever the descriptor is readable, until that raises an error, which is raised here.
 
     The handler may run in another task, and may find nothing to read.
 
     Args:
         then_lingers: more events usually follow within a millisecond.
+        then_stays: this descriptor has most events of the node.
     """
     if (lingering := _lingering.get()) is not None:
-        await lingering.serve(descriptor, handle, then_lingers=then_lingers)
+        await lingering.serve(descriptor, handle, then_lingers=then_lingers, then_stays=then_stays)
     while True:
         await trio.lowlevel.wait_readable(descriptor)
         handle()

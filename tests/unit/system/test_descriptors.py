@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from contextlib import suppress
+from functools import partial
 
 import pytest
 import trio
@@ -130,3 +131,47 @@ async def test_timers_run_during_endless_events(pipes):
     with trio.move_on_after(0.01) as timer:
         await log.serve(True)
     assert timer.cancelled_caught
+
+
+async def stay(clients, peer, main):
+    """Run `main` beside a task that stays after its first event."""
+    allow_lingering()
+    with trio.fail_after(PATIENCE_S):
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(partial(serve_readable, clients.reading, clients.handle, then_stays=True), name="pump")
+            nursery.start_soon(peer.serve, False, name="peer")
+            await trio.testing.wait_all_tasks_blocked()
+            clients.send()
+            await main()
+            nursery.cancel_scope.cancel()
+
+
+async def test_task_that_stays_calls_handlers_until_another_can_run(pipes):
+    """This also fails if a new version of trio hides the signs of its work."""
+    clients, peer = pipes
+    done = trio.Event()
+    clients.then, peer.then = peer.send, done.set
+    await stay(clients, peer, done.wait)
+    assert peer.readers == ["pump"]
+
+
+@pytest.mark.parametrize("is_busy", [False, True])
+async def test_task_that_stays_gives_way_to_descriptors_and_deadlines(pipes, is_busy):
+    clients, peer = pipes
+    other = Pipe()
+
+    def then():
+        if len(clients.readers) == 1:
+            other.send()
+        if is_busy:
+            clients.send()
+
+    async def main():
+        await trio.lowlevel.wait_readable(other.reading)
+        clients.send()
+        await trio.sleep(0.01)
+
+    clients.then = then
+    await stay(clients, peer, main)
+    os.close(other.reading)
+    os.close(other.writing)

@@ -40,4 +40,4 @@ async def run_pump(
         if reactor.more:
             reactor.wake()
 
-    await serve_readable(reactor.fileno(), handle)
+    await serve_readable(reactor.fileno(), handle, then_stays=True)
