@@ -277,44 +277,69 @@ scale: build
 load:
 	cargo run --locked --release --package nacos-load -- $(ARGS)
 
-.PHONY: release sdist wheel pure-wheel docs
+.PHONY: release release-all rust-targets check-packages sdist wheel pure-wheel test-arm64 docs
 STAGE := $(TARGET)/publish
 RELEASE_TOOLS := $(STAGE)/tools/bin
 # The oldest and the newest version of the classifiers in pyproject.toml.
 PYTHONS ?= $(shell sed -n 's/.*Python :: \(3\.[0-9]*\)".*/\1/p' pyproject.toml | sed -n '1p;$$p')
+# The systems of `make release-all`, as Rust names them.
+TARGETS ?= $(foreach processor,x86_64 aarch64,$(addprefix $(processor)-,unknown-linux-gnu unknown-linux-musl apple-darwin)) \
+	x86_64-pc-windows-gnu
 
 $(STAGE)/tools/installed: build_backend/requirements-release.txt requirements-dev.txt
 	$(PYTHON) -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --requirement $< $$(grep -E '^(maturin|hatchling)=' requirements-dev.txt)
 	@touch $@
 
-# From the last commit, so that no other file of the checkout gets into a package.
+# From the last commit, so that no other file of the checkout gets into a package. The wheels are built from the unpacked
+# result. `tar -m` gives its files new dates: Cargo would take old ones as compiled.
 sdist: $(STAGE)/tools/installed
 	@git diff --quiet HEAD || echo "make: the packages will not contain the changes that are not committed" >&2
 	rm -rf dist $(STAGE)/source
 	git archive --prefix=source/ --output $(STAGE)/source.tar HEAD
 	tar -xf $(STAGE)/source.tar -C $(STAGE)
 	$(RELEASE_TOOLS)/python -m build --sdist --outdir dist $(STAGE)/source
-
-# `tar -m` gives the files new dates: Cargo would take old ones as compiled.
-unpack_sdist = rm -rf $(STAGE)/source && mkdir $(STAGE)/source \
-	&& tar -xzmf dist/*.tar.gz --strip-components=1 -C $(STAGE)/source
+	rm -rf $(STAGE)/source && mkdir $(STAGE)/source
+	tar -xzmf dist/*.tar.gz --strip-components=1 -C $(STAGE)/source
 
 ## pure-wheel: build the sdist and the wheel for any platform, which has no Rust core, into dist/
 pure-wheel: sdist
-	$(unpack_sdist)
 	cd $(STAGE)/source && $(RELEASE_TOOLS)/python -m hatchling build --target wheel --directory $(CURDIR)/dist
 
-# Zig links against glibc 2.17, the oldest that Rust supports.
-wheel: sdist
-	$(unpack_sdist)
+# Zig links for each system without its SDK. glibc 2.17 is the oldest that Rust supports.
+wheel-%-linux-gnu: COMPATIBILITY := --compatibility manylinux2014
+wheel-%-linux-musl: COMPATIBILITY := --compatibility musllinux_1_2
+wheel-%: sdist
 	cd $(STAGE)/source && env -u VIRTUAL_ENV -u PYO3_PYTHON PATH="$(RELEASE_TOOLS):$$PATH" CARGO_TARGET_DIR=$(STAGE)/cargo \
-		maturin build --release --locked --zig --compatibility manylinux2014 --out $(CURDIR)/dist
+		maturin build --release --locked --zig --target $* $(COMPATIBILITY) --out $(CURDIR)/dist
+
+wheel: sdist
+	@$(OTHER_MAKE) --assume-old=sdist wheel-$$(rustc --print host-tuple)
+
+check-packages: $(STAGE)/tools/installed
+	$(RELEASE_TOOLS)/twine check --strict dist/*
+	$(RELEASE_TOOLS)/python build_backend/check_link.py dist/*-abi3-*.whl
+	$(RELEASE_TOOLS)/python build_backend/check_wheel.py dist --python $(PYTHONS) $(ARGS)
 
 ## release: build the sdist and both wheels of the last commit into dist/, and check them; publishes nothing
-release: pure-wheel wheel
-	$(RELEASE_TOOLS)/twine check --strict dist/*
-	$(RELEASE_TOOLS)/python build_backend/check_wheel.py dist/*.whl --python $(PYTHONS)
+release: pure-wheel wheel check-packages
+
+## release-all: the same with the wheels for all systems, or for those of TARGETS; needs `make rust-targets` once
+release-all: pure-wheel $(addprefix wheel-,$(TARGETS)) check-packages
+
+## rust-targets: install Rust's libraries for the systems of `release-all`; needs rustup
+rust-targets:
+	rustup target add $(TARGETS)
+
+## test-arm64: the arm64 wheel in dist/ under qemu, also in a cluster with this checkout; needs qemu-aarch64, micromamba
+ARM64_WHEEL = $(wildcard dist/*manylinux*_aarch64.whl)
+test-arm64:
+	@for tool in qemu-aarch64 micromamba; do command -v $$tool >/dev/null \
+		|| { echo "make: test-arm64 needs $$tool on PATH: install it (docs/development/releasing.md)" >&2; exit 1; }; done
+	@test -n "$(ARM64_WHEEL)" \
+		|| { echo "make: dist/ has no wheel for arm64: run make wheel-aarch64-unknown-linux-gnu" >&2; exit 1; }
+	@$(OTHER_MAKE) test-build .venv/.test-tools
+	PYTHONPATH=tests $(BIN)/python -m arm64.qemu $(TARGET)/arm64 $(ARM64_WHEEL) $(ARGS)
 
 ## docs: build the manual as a site with search into target/manual/site; fails for a broken link
 docs: .venv/.test-tools

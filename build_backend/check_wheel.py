@@ -1,7 +1,7 @@
 """Installs wheels into new environments, and uses them there: metadata, a node, the console, the client and TLS.
 
-The wheel for any platform is used against a node of the native wheel. This program needs only the standard library,
-and runs itself in each environment for the checks.
+Pip chooses the native wheel that fits this system. The wheel for any platform is used against a node of that one. This
+program needs only the standard library, and runs itself in each environment for the checks.
 """
 
 import argparse
@@ -13,6 +13,7 @@ import shutil
 import ssl
 import subprocess
 import sys
+import sysconfig
 import threading
 import tomllib
 import urllib.request
@@ -20,25 +21,31 @@ import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import metadata
+from itertools import product
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 ROOT = Path(__file__).resolve().parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 EXTRAS = sorted(PROJECT["optional-dependencies"].keys() - {"ldap"})  # python-ldap has no wheels
-COMMAND = Path(sys.executable).with_name("nacos-core")
+TESTS = ROOT / "tests" / "installed"
+IS_WINDOWS = sys.platform == "win32"
+COMMAND = Path(sysconfig.get_path("scripts"), "nacos-core.exe" if IS_WINDOWS else "nacos-core")
+PYTHON_IN_VENV = "Scripts/python.exe" if IS_WINDOWS else "bin/python"
 TIMEOUT_SECONDS = 120
 PURE_SUFFIX = "-py3-none-any.whl"
 ONLY_FOR_NODES = re.compile(r"(trio|bcrypt)\b(?!.*\bextra\b).*")
 """Dependencies of the native wheels that the wheel for any platform has only in extras."""
 ONLY_NATIVE = re.compile(
-    r"nacos_core(/_core\.abi3\.so|\.(dy)?libs/.*|/features/console/site/.*)|.*\.dist-info/sboms/.*"
+    r"nacos_core(/_core\.(abi3\.so|pyd)|\.(dy)?libs/.*|/features/console/site/.*)|.*\.dist-info/sboms/.*"
 )
 """The core, the libraries that maturin copies for it (`libgcc_s` with musl), the web console, and the crates."""
 
 
 def find_python(version: str, folder: Path) -> str:
-    """Return an interpreter of this version from PATH, or install one from conda-forge into the folder."""
+    """Return this interpreter if it has the version. Else take one from PATH, or install one into the folder."""
+    if version == sysconfig.get_python_version():
+        return sys.executable
     for place in os.get_exec_path():
         found = shutil.which(f"python{version}", path=place)
         if found and subprocess.call([found, "-c", "import ssl, ensurepip"], stderr=subprocess.DEVNULL) == 0:
@@ -82,35 +89,40 @@ def compare_wheels(native: Path, pure: Path) -> None:
         sys.exit(f"{native.name} and {pure.name} differ in {', '.join(different)}")
 
 
-def check_in_new_environments(native: Path, pure: Path | None, version: str) -> None:
+def check_in_new_environments(wheels: Path, version: str, *, runs_tests: bool) -> None:
     """Check the native wheel alone, then with its extras. Then check the wheel for any platform against it."""
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("NACOS_", "PYTHON"))}
-    with TemporaryDirectory() as name:
+    with TemporaryDirectory(ignore_cleanup_errors=True) as name:
         folder = Path(name)
 
-        def run(wheel: Path, *command: str | Path) -> None:
+        def run(*command: str | Path) -> None:
             if subprocess.call(command, cwd=folder, env=environment):
-                sys.exit(f"{wheel.name} fails with Python {version}: {' '.join(map(str, command))}")
+                sys.exit(f"failed with Python {version}: {' '.join(map(str, command))}")
+
+        def pip(python: Path, *arguments: str | Path) -> None:
+            run(python, "-m", "pip", "--quiet", "--disable-pip-version-check", *arguments)
 
         def check(wheel: Path, python: Path, extras: str, *options: str | Path) -> None:
-            run(wheel, python, "-m", "pip", "install", *quietly, "--no-compile", "--prefer-binary", f"{wheel}{extras}")
-            run(wheel, python, "-I", Path(__file__).resolve(), wheel, *options)
+            pip(python, "install", "--no-compile", "--prefer-binary", f"{wheel}{extras}")
+            run(python, "-I", Path(__file__).resolve(), wheel, *options)
 
-        base, quietly = find_python(version, folder / "python"), ("--quiet", "--disable-pip-version-check")
-        python = folder / "native" / "bin" / "python"
-        run(native, base, "-m", "venv", "native")
+        base, python = find_python(version, folder / "python"), folder / "native" / PYTHON_IN_VENV
+        run(base, "-m", "venv", "native")
+        sources = ("--no-index", "--only-binary", ":all:", "--find-links", wheels)
+        pip(python, "download", "--no-deps", *sources, "--dest", "chosen", PROJECT["name"])
+        (native,) = (folder / "chosen").iterdir()
+        if native.name.endswith(PURE_SUFFIX):
+            sys.exit(f"no native wheel in {wheels} fits this system: pip takes {native.name}")
         check(native, python, "", "--installed", "alone")
         check(native, python, f"[{','.join(EXTRAS)}]", "--installed", "with-extras")
-        print(f"{native.name} works with Python {version}")
-        if pure is None:
-            return
-        sources = ("--no-index", "--find-links", native.parent, "--find-links", pure.parent)
-        run(native, python, "-m", "pip", "download", *quietly, "--no-deps", *sources, "--dest", "chosen", "nacos-core")
-        if (chosen := os.listdir(folder / "chosen")) != [native.name]:
-            sys.exit(f"pip takes {chosen} instead of {native.name}")
-        run(pure, base, "-m", "venv", "pure")
-        check(pure, folder / "pure" / "bin" / "python", "", "--against", python.with_name(COMMAND.name))
-        print(f"{pure.name} works with Python {version}, and pip prefers the native wheel")
+        if runs_tests:
+            pip(python, "install", "--prefer-binary", "--requirement", TESTS / "requirements.txt")
+            run(python, "-m", "pytest", "-c", TESTS / "installed.ini", TESTS)
+        print(f"{native.name} works with Python {version}", flush=True)
+        for pure in wheels.glob(f"*{PURE_SUFFIX}"):
+            run(base, "-m", "venv", "pure")
+            check(pure, folder / "pure" / PYTHON_IN_VENV, "", "--against", python.with_name(COMMAND.name))
+            print(f"{pure.name} works with Python {version}, and pip prefers the native wheel", flush=True)
 
 
 def check_metadata(wheel: Path) -> None:
@@ -124,7 +136,7 @@ def check_metadata(wheel: Path) -> None:
     if not wheel.name.endswith(PURE_SUFFIX):
         assert (f">=3.{python.removeprefix('cp3')}", abi) == (package.metadata["Requires-Python"], "abi3")
         assert any(map(ONLY_FOR_NODES.fullmatch, package.requires or ())), "a native wheel installs all for nodes"
-        assert platform.startswith(("manylinux", "musllinux", "macosx")), "package indexes refuse other platforms"
+        assert platform.startswith(("manylinux", "musllinux", "macosx", "win")), "package indexes refuse others"
     assert package.metadata["License-Expression"] == PROJECT["license"]
     assert set(package.metadata.get_all("Provides-Extra", [])) == set(PROJECT["optional-dependencies"])
     assert {file.name for file in package.files or ()} >= {"py.typed", "_core.pyi", *PROJECT["license-files"]}
@@ -148,7 +160,8 @@ def start_node(*options: str, command: Path = COMMAND) -> Iterator[str]:
             node.terminate()
             node.wait()
             watchdog.cancel()
-    assert node.returncode == 0, f"the node has ended with code {node.returncode}"
+    is_killed = IS_WINDOWS  # by `terminate`; tests/installed presses Ctrl-C
+    assert is_killed or node.returncode == 0, f"the node has ended with code {node.returncode}"
 
 
 def check_node(url: str, ca_file: str | None = None) -> None:
@@ -189,27 +202,24 @@ def check_without_core(address: str) -> None:
 def main() -> None:
     """Check wheels with each version of Python, or check the installed one."""
     parser = argparse.ArgumentParser(description="Install wheels into new environments and use them.")
-    parser.add_argument("wheels", nargs="+", type=Path, help="a native wheel, and optionally that for any platform")
+    parser.add_argument("wheels", type=Path, help="the folder with the wheels; for an installed wheel, its file")
+    parser.add_argument("--test", action="store_true", help="also run the tests of tests/installed")
     choice = parser.add_mutually_exclusive_group(required=True)
     choice.add_argument("--python", nargs="+", metavar="VERSION", help="such as 3.11")
     choice.add_argument("--installed", choices=["alone", "with-extras"], help="check this environment")
     choice.add_argument("--against", type=Path, metavar="COMMAND", help="the same, with a node of this command")
     args = parser.parse_args()
     if args.python:
-        pure = next((each.resolve() for each in args.wheels if each.name.endswith(PURE_SUFFIX)), None)
-        others = [each.resolve() for each in args.wheels if each.resolve() != pure]
-        if len(others) != 1 or others[0].name.endswith(PURE_SUFFIX):
-            parser.error("give one native wheel, and at most one for any platform")
-        if pure is not None:
-            compare_wheels(others[0], pure)
+        for pure, native in product(args.wheels.glob(f"*{PURE_SUFFIX}"), args.wheels.glob("*-abi3-*.whl")):
+            compare_wheels(native, pure)
         for version in args.python:
-            check_in_new_environments(others[0], pure, version)
+            check_in_new_environments(args.wheels.resolve(), version, runs_tests=args.test)
     elif args.against:
-        check_metadata(args.wheels[0])
+        check_metadata(args.wheels)
         with start_node("--data", "data-for-pure", command=args.against) as address:
             check_without_core(address)
     elif args.installed == "alone":
-        check_metadata(args.wheels[0])
+        check_metadata(args.wheels)
         with start_node() as address:
             check_node(f"http://{address}")
     else:

@@ -10,59 +10,58 @@ defaults:
   run:
     shell: bash
 jobs:
-  sdist:
+  # As on the machine of a maintainer, so that the next jobs test the very files of a release.
+  packages:
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
-      - run: make pure-wheel # the source distribution, and the wheel for any platform
-      - uses: actions/upload-artifact@v4
-        with: { name: sdist, path: dist, if-no-files-found: error }
-
-  # From the source distribution, which contains the built console. Each job also checks the wheel for any platform.
-  wheel:
-    needs: sdist
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - { runner: ubuntu-24.04, target: x86_64-unknown-linux-gnu, manylinux: "2014" }
-          - { runner: ubuntu-24.04-arm, target: aarch64-unknown-linux-gnu, manylinux: "2014" }
-          - { runner: ubuntu-24.04, target: x86_64-unknown-linux-musl, manylinux: musllinux_1_2 }
-          - { runner: ubuntu-24.04-arm, target: aarch64-unknown-linux-musl, manylinux: musllinux_1_2 }
-          - { runner: macos-15, target: aarch64-apple-darwin }
-          - { runner: macos-15-intel, target: x86_64-apple-darwin }
-    name: wheel ${{ matrix.target }}
-    runs-on: ${{ matrix.runner }}
-    timeout-minutes: 45
-    steps:
-      - uses: actions/download-artifact@v5
-        with: { name: sdist, path: dist }
-      - run: tar -xzf dist/*.tar.gz --strip-components=1
       - uses: actions/setup-python@v6
         with:
           python-version: |
             3.11
             3.15
-      - uses: PyO3/maturin-action@v1
-        with:
-          maturin-version: v1.16.0
-          target: ${{ matrix.target }}
-          manylinux: ${{ matrix.manylinux }}
-          args: --release --locked --out dist
-      - name: Check the wheels
-        if: ${{ !endsWith(matrix.target, 'musl') }}
-        run: python build_backend/check_wheel.py dist/*.whl --python 3.11 3.15
-      - name: Check the wheels on Alpine
-        if: endsWith(matrix.target, 'musl')
-        run: |
-          for version in 3.11 3.15; do
-            docker run --rm --volume "$PWD:/source:ro" --workdir /source "python:$version-alpine" \
-              python build_backend/check_wheel.py dist/*.whl --python "$version"
-          done
+      - run: make rust-targets release-all
       - uses: actions/upload-artifact@v4
-        with: { name: "wheel-${{ matrix.target }}", path: dist/*-abi3-*.whl, if-no-files-found: error }
+        with: { name: packages, path: dist, if-no-files-found: error }
+
+  # Pip chooses the native wheel of each system. Each job also checks the wheel for any platform.
+  wheel:
+    needs: packages
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
+        python: ["3.11", "3.15"]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with: { persist-credentials: false }
+      - uses: actions/download-artifact@v5
+        with: { name: packages, path: dist }
+      - uses: actions/setup-python@v6
+        with: { python-version: "${{ matrix.python }}" }
+      - run: python build_backend/check_wheel.py dist --test --python ${{ matrix.python }}
+
+  musl-wheel:
+    needs: packages
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        python: ["3.11", "3.15"]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with: { persist-credentials: false }
+      - uses: actions/download-artifact@v5
+        with: { name: packages, path: dist }
+      - run: >-
+          docker run --rm --volume "$PWD:/source:ro" --workdir /source python:${{ matrix.python }}-alpine
+          python build_backend/check_wheel.py dist --test --python ${{ matrix.python }}
 
   image:
     strategy:
@@ -89,7 +88,7 @@ jobs:
 
   # The wheel for any platform on Windows, against a node of the Linux wheel in WSL.
   windows:
-    needs: wheel
+    needs: packages
     strategy:
       fail-fast: false
       matrix:
@@ -100,16 +99,14 @@ jobs:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - uses: actions/download-artifact@v5
-        with: { name: sdist, path: dist }
-      - uses: actions/download-artifact@v5
-        with: { name: wheel-x86_64-unknown-linux-gnu, path: dist }
+        with: { name: packages, path: dist }
       - uses: actions/setup-python@v6
         with: { python-version: "${{ matrix.python }}" }
       - uses: Vampire/setup-wsl@v6
         with: { distribution: Ubuntu-24.04, additional-packages: python3-venv }
       - name: Install the node
         shell: wsl-bash {0}
-        run: python3 -m venv /opt/node && /opt/node/bin/pip install dist/*-abi3-*.whl
+        run: python3 -m venv /opt/node && /opt/node/bin/pip install dist/*manylinux*_x86_64.whl
       - run: python -m pip install dist/*-py3-none-any.whl --requirement tests/windows/requirements.txt
       - name: Test the client and the commands
         env:

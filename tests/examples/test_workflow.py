@@ -67,5 +67,10 @@ def test_workflow_uses_the_versions_of_the_project() -> None:
     classifiers = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["classifiers"]
     oldest, *_, newest = re.findall(r"Python :: (3\.\d+)", " ".join(classifiers))
     assert set(re.findall(r"\b3\.\d+\b", text)) == {oldest, newest}
-    (maturin,) = re.findall(r"maturin-version: v(\S+)", text)
-    assert f"maturin=={maturin}" in (ROOT / "requirements-dev.txt").read_text().split()
+
+
+def test_workflow_builds_with_the_tools_of_the_makefile() -> None:
+    """So the versions of maturin and Zig are those of the project, and a maintainer gets the same wheels."""
+    steps = yaml.safe_load(WORKFLOW.read_text())["jobs"]["packages"]["steps"]
+    assert [step["run"] for step in steps if "run" in step] == ["make rust-targets release-all"]
+    assert "maturin" not in WORKFLOW.read_text()
