@@ -11,14 +11,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from arm64.qemu import PYTHON_VARIABLE
-from support.cluster_process import ClusterProcess, wait_ready
-from support.cluster_writers import Writers
+from support.cluster_process import ClusterProcess, is_running, wait_published, wait_ready
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-WRITES_COUNT = 30
-"""Before, during and after the absence of each member."""
+WRITES_COUNT = 5
+"""Through each running member, before each kill and after it. An emulated member cannot follow endless writes."""
 
 
 @pytest.fixture(scope="module")
@@ -31,24 +30,26 @@ def emulated() -> str:
     return python
 
 
-@pytest.mark.parametrize("emulated_count", [1, 2])
-def test_writes_survive_a_kill_of_each_member(emulated: str, emulated_count: int, tmp_path: Path) -> None:
-    """In the end, two members also return on the other processor with their data folders."""
+def write_more(cluster: ClusterProcess, written: dict[str, str]) -> None:
+    for node in filter(is_running, cluster.nodes * WRITES_COUNT):
+        data_id, content = f"key-{len(written)}", f"值 of {node.port}" * (1 + len(written))
+        wait_published(node, data_id, content)
+        written[data_id] = content
+
+
+def test_writes_survive_a_kill_of_each_member(emulated: str, tmp_path: Path) -> None:
+    """Each member returns on the other processor with its data folder, so each processor has the majority in turn."""
+    written: dict[str, str] = {}
     with ClusterProcess(tmp_path, "--log-level", "info") as cluster:
-        for node in cluster.nodes[:emulated_count]:
-            node.use(emulated)
+        first, second, third = cluster.nodes
+        first.use(emulated)
         cluster.start()
-        first, *_, last = cluster.nodes
-        restarts = [(node, None) for node in cluster.nodes] + [(first, sys.executable), (last, emulated)]
-        with Writers(cluster.nodes) as writers:
-            for node, other_interpreter in restarts:
-                writers.wait_acknowledged(WRITES_COUNT)
-                node.kill()
-                writers.wait_acknowledged(WRITES_COUNT)
-                if other_interpreter:
-                    node.use(other_interpreter)
-                node.launch()
-                wait_ready(node)
-            writers.wait_acknowledged(WRITES_COUNT)
-        assert writers.complaints(cluster.wait_same(writers.data_ids)) == []
+        for node, interpreter in ((second, emulated), (first, sys.executable), (third, emulated)):
+            write_more(cluster, written)
+            node.kill()
+            write_more(cluster, written)
+            node.use(interpreter)
+            node.launch()
+            wait_ready(node)
+            assert cluster.wait_same(list(written)) == list(written.values())
         assert [node.errors for node in cluster.nodes if "Traceback" in node.errors] == []
