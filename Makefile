@@ -283,8 +283,8 @@ RELEASE_TOOLS := $(STAGE)/tools/bin
 # The oldest and the newest version of the classifiers in pyproject.toml.
 PYTHONS ?= $(shell sed -n 's/.*Python :: \(3\.[0-9]*\)".*/\1/p' pyproject.toml | sed -n '1p;$$p')
 # The systems of `make release-all`, as Rust names them.
-TARGETS ?= $(foreach processor,x86_64 aarch64,$(addprefix $(processor)-,unknown-linux-gnu unknown-linux-musl apple-darwin)) \
-	x86_64-pc-windows-gnu
+TARGETS ?= x86_64-unknown-linux-gnu aarch64-unknown-linux-gnu x86_64-unknown-linux-musl aarch64-unknown-linux-musl \
+	x86_64-apple-darwin aarch64-apple-darwin x86_64-pc-windows-gnu
 
 $(STAGE)/tools/installed: build_backend/requirements-release.txt requirements-dev.txt
 	$(PYTHON) -m venv $(@D)

@@ -129,9 +129,12 @@ def test_no_loop_iterates_over_a_conditional_expression() -> None:
 
 
 def test_documented_make_targets_exist() -> None:
-    targets = set(re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
+    makefile = (ROOT / "Makefile").read_text()
+    systems = re.search(r"^TARGETS \?= ((?:.*\\\n)*.*)", makefile, re.MULTILINE)
+    assert systems is not None
+    targets = {*re.findall(r"^([\w-]+):", makefile, re.MULTILINE), *(f"wheel-{each}" for each in systems[1].split())}
     for page in written_in(".md"):
-        named = set(re.findall(r"`make ([a-z-]+)", page.read_text()))
+        named = set(re.findall(r"`make ([a-z][\w-]*)", page.read_text()))
         assert named <= targets, page
 
 
