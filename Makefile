@@ -283,8 +283,8 @@ RELEASE_TOOLS := $(STAGE)/tools/bin
 # The oldest and the newest version of the classifiers in pyproject.toml.
 PYTHONS ?= $(shell sed -n 's/.*Python :: \(3\.[0-9]*\)".*/\1/p' pyproject.toml | sed -n '1p;$$p')
 # The systems of `make release-all`, as Rust names them.
-TARGETS ?= x86_64-unknown-linux-gnu aarch64-unknown-linux-gnu x86_64-unknown-linux-musl aarch64-unknown-linux-musl \
-	x86_64-apple-darwin aarch64-apple-darwin x86_64-pc-windows-gnu
+TARGETS ?= x86_64-pc-windows-gnu x86_64-apple-darwin aarch64-apple-darwin \
+	x86_64-unknown-linux-gnu aarch64-unknown-linux-gnu x86_64-unknown-linux-musl aarch64-unknown-linux-musl
 
 $(STAGE)/tools/installed: build_backend/requirements-release.txt requirements-dev.txt
 	$(PYTHON) -m venv $(@D)
@@ -306,12 +306,17 @@ sdist: $(STAGE)/tools/installed
 pure-wheel: sdist
 	cd $(STAGE)/source && $(RELEASE_TOOLS)/python -m hatchling build --target wheel --directory $(CURDIR)/dist
 
-# Zig links for each system without its SDK. glibc 2.17 is the oldest that Rust supports.
-wheel-%-linux-gnu: COMPATIBILITY := --compatibility manylinux2014
-wheel-%-linux-musl: COMPATIBILITY := --compatibility musllinux_1_2
+# Zig links for Linux and macOS without their SDKs. glibc 2.17 is the oldest that Rust supports.
+wheel-%-linux-gnu: LINKING := --zig --compatibility manylinux2014
+wheel-%-linux-musl: LINKING := --zig --compatibility musllinux_1_2
+wheel-%-darwin: LINKING := --zig
+# MinGW links for Windows. With Zig, maturin would export `PyInit_nacos_core._core`, which does not exist.
+wheel-%-windows-gnu: COMPILER := x86_64-w64-mingw32-gcc
 wheel-%: sdist
+	@command -v $(or $(COMPILER),cc) >/dev/null \
+		|| { echo "make: $@ needs $(or $(COMPILER),cc) on PATH: install it (docs/development/releasing.md)" >&2; exit 1; }
 	cd $(STAGE)/source && env -u VIRTUAL_ENV -u PYO3_PYTHON PATH="$(RELEASE_TOOLS):$$PATH" CARGO_TARGET_DIR=$(STAGE)/cargo \
-		maturin build --release --locked --zig --target $* $(COMPATIBILITY) --out $(CURDIR)/dist
+		maturin build --release --locked --target $* $(LINKING) --out $(CURDIR)/dist
 
 wheel: sdist
 	@$(OTHER_MAKE) --assume-old=sdist wheel-$$(rustc --print host-tuple)
@@ -324,7 +329,7 @@ check-packages: $(STAGE)/tools/installed
 ## release: build the sdist and both wheels of the last commit into dist/, and check them; publishes nothing
 release: pure-wheel wheel check-packages
 
-## release-all: the same with the wheels for all systems, or for those of TARGETS; needs `make rust-targets` once
+## release-all: the same with the wheels for all systems, or for those of TARGETS; needs MinGW and `make rust-targets`
 release-all: pure-wheel $(addprefix wheel-,$(TARGETS)) check-packages
 
 ## rust-targets: install Rust's libraries for the systems of `release-all`; needs rustup

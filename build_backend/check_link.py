@@ -24,7 +24,7 @@ LIBRARIES = {
     "manylinux": re.compile(r"lib(c|m|dl|pthread|rt|util)\.so\.\d|ld-linux-.*"),
     "musllinux": re.compile(r"libc\.so|libc\.musl-.*"),
     "macosx": re.compile(r"/usr/lib/lib(System\.B|iconv\.2|charset\.1)\.dylib|@rpath/nacos_core\._core\.abi3\.so"),
-    "win": re.compile(r"(?i)(python3|kernel32|ntdll|advapi32|ws2_32|userenv|bcrypt(primitives)?|api-ms-win-.*)\.dll"),
+    "win": re.compile(r"(?i)(python3|kernel32|ntdll|msvcrt|advapi32|ws2_32|userenv|bcrypt\w*|api-ms-win-.*)\.dll"),
 }
 """The libraries that every installation of a system has. On macOS, the list of an extension starts with itself."""
 Version = tuple[int, ...]

@@ -22,6 +22,7 @@ jobs:
           python-version: |
             3.11
             3.15
+      - run: sudo apt-get update && sudo apt-get install --yes gcc-mingw-w64-x86-64-win32
       - run: make rust-targets release-all
       - uses: actions/upload-artifact@v4
         with: { name: packages, path: dist, if-no-files-found: error }

@@ -72,5 +72,5 @@ def test_workflow_uses_the_versions_of_the_project() -> None:
 def test_workflow_builds_with_the_tools_of_the_makefile() -> None:
     """So the versions of maturin and Zig are those of the project, and a maintainer gets the same wheels."""
     steps = yaml.safe_load(WORKFLOW.read_text())["jobs"]["packages"]["steps"]
-    assert [step["run"] for step in steps if "run" in step] == ["make rust-targets release-all"]
+    assert [step["run"] for step in steps if "run" in step][-1] == "make rust-targets release-all"
     assert "maturin" not in WORKFLOW.read_text()
