@@ -175,10 +175,7 @@ def _node(context: Context) -> Iterator[Family]:
     waited = context.hub.connections.lock_wait_seconds()
     text = "Time that threads have waited for each other. If it grows fast, more --threads will not help."
     yield single("thread_wait_seconds_total", "counter", text, waited)
-    text = (
-        "Resident memory as a share of the lowest limit: that of the container, the process or the machine. On macOS, "
-        "the peak so far."
-    )
+    text = "Resident memory as a share of the lowest limit: that of the container, the process or the machine."
     yield single("memory_share", "gauge", text, load["mem"])
     silence = context.hub.naming.missed_beats(context.wall_clock(), limits.SILENCE_WITHIN_MS, 0)
     figures: dict[str, int] = msgspec.json.decode(silence)
