@@ -4,11 +4,14 @@ import logging
 import os
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import field, fields
 from datetime import timedelta
 from enum import Enum
 from pathlib import Path
 from typing import Any, Final, Literal, TypeAlias, TypeVar
+
+import msgspec
+from msgspec.structs import replace
 
 from nacos_core.system.networks import parse_networks
 
@@ -44,8 +47,7 @@ class Strictness(Enum):
     """Refuse the content."""
 
 
-@dataclass(frozen=True, slots=True)
-class Option:
+class Option(msgspec.Struct, frozen=True):
     """One option of the command line, the environment and the file."""
 
     group: "Group"
@@ -74,8 +76,7 @@ class Option:
         return f"{self.meaning} ({self.default})" if self.default else self.meaning
 
 
-@dataclass(frozen=True, slots=True)
-class Group:
+class Group(msgspec.Struct, frozen=True):
     """A heading of the help and the manual."""
 
     title: str

@@ -73,8 +73,13 @@ def make_state_machine(
 def make_routes(features: Sequence[Feature], settings: Settings) -> Routes:
     """Return the endpoints of a node."""
     routes = _find_routes(tuple(each for each in features if each.is_served(settings)))
-    # With this setting the core needs all routes of applications from the start: they need no login.
-    return routes.copy(is_loaded=settings.auth == "console")
+    # With these settings the core must know all routes from the start: some need no login, or are retired.
+    answers_old = (
+        settings.api_compatibility_client,
+        settings.api_compatibility_admin,
+        settings.api_compatibility_console,
+    )
+    return routes.copy(is_loaded=settings.auth == "console" or not all(answers_old))
 
 
 _find_routes: Final = cache(Routes)

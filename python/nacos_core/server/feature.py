@@ -42,7 +42,7 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     endpoints: Sequence["ModuleType"] = ()
     """Modules with HTTP and gRPC endpoints. The methods of a path are shown in this order."""
     rare_endpoints: Sequence[str] = ()
-    """Full names of further modules, which most nodes never need. Only for gRPC and version 3 of the HTTP API.
+    """Full names of further modules, for people and tools. They share no path with those in ``endpoints``.
 
     A node imports those of all features at the first request that no other endpoint matches.
     """

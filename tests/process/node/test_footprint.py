@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from nacos_core.node.features import FEATURES
 from support.cluster_process import wait_until
 from support.node_process import COMMAND
 from support.patience import PATIENCE_S
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
 
 IDLE_BYTES_MAX = 48 * 1024 * 1024
 """For the extension of the tests, which is larger. `make compare` holds the optimized one to 45 MiB."""
+MODULES_COUNT_MAX = 400
 CONNECTION_BYTES_MAX = 25 * 1024
 OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 CONNECTIONS = 400
@@ -47,6 +49,14 @@ def test_startup_takes_less_than_three_times_its_imports(start_node: StartNode) 
         starts.append(processor_time_s(lambda number=number: start_node(name=f"node-{number}", command=COMMAND).kill()))
     print(f"{min(starts):.3f} s of processor time, imports alone {min(imports):.3f} s")
     assert min(starts) < 3 * min(imports)
+
+
+def test_start_imports_no_rare_endpoint_and_few_modules() -> None:
+    """An import in another module would load such endpoints without any other sign."""
+    program = "import sys, nacos_core.node; print(*sys.modules)"
+    loaded = set(subprocess.check_output([sys.executable, "-c", program], text=True).split())
+    assert loaded & {name for each in FEATURES for name in each.rare_endpoints} == set()
+    assert len([name for name in loaded if name.startswith("nacos_core.")]) <= MODULES_COUNT_MAX
 
 
 def test_idle_node_uses_little_memory(start_node: StartNode) -> None:

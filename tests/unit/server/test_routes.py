@@ -8,6 +8,7 @@ import pytest
 
 from nacos_core.node.features import FEATURES, ROUTES, make_routes
 from nacos_core.server import routes
+from nacos_core.server.endpoint import ADMIN, CONSOLE
 from nacos_core.server.routes import Routes
 from nacos_core.settings import Settings
 from support import stopped
@@ -15,11 +16,13 @@ from wire import phrases
 from wire.client import GrpcConnection, call_http
 
 
-def test_rare_endpoints_are_of_version_3_and_replace_no_others() -> None:
+def test_rare_endpoints_are_not_of_old_clients_and_replace_no_others() -> None:
     own = Routes(FEATURES)
     operations, grpc_endpoints, first = own.operations, own.grpc_endpoints, set(own)
     assert (own.load(None), own.load(None)) == (True, False)
-    assert {route.version for route in set(own) - first} == {3}
+    rare = set(own) - first
+    assert {route.audience for route in rare if route.version < 3} == {ADMIN, CONSOLE}, "no client, and no probe"
+    assert {route.path for route in rare} & {route.path for route in first} == set()
     assert set(own) == set(ROUTES)
     assert all(own.operations[key] is each for key, each in operations.items())
     assert all(own.grpc_endpoints[kind] is each for kind, each in grpc_endpoints.items())
@@ -29,8 +32,12 @@ def test_nodes_of_one_process_load_separately() -> None:
     assert [make_routes(FEATURES, Settings()).load(None) for _ in range(2)] == [True, True]
 
 
-def test_node_that_exempts_applications_from_logins_has_all_routes_from_the_start() -> None:
-    assert set(make_routes(FEATURES, Settings(auth="console"))) == set(ROUTES)
+@pytest.mark.parametrize(
+    "settings",
+    [Settings(auth="console"), Settings(api_compatibility_admin=False), Settings(api_compatibility_console=False)],
+)
+def test_node_that_exempts_or_retires_routes_has_all_from_the_start(settings: Settings) -> None:
+    assert set(make_routes(FEATURES, settings)) == set(ROUTES)
 
 
 @pytest.mark.parametrize(

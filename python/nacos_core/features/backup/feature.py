@@ -8,7 +8,6 @@ from typing import Final
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.backup import api
 from nacos_core.features.backup.copies import RESUME_COMMAND, find_paused
 from nacos_core.features.backup.tasks import Backups, make_backups
 from nacos_core.server.context import Context
@@ -67,4 +66,4 @@ def _measure(context: Context) -> Iterator[Family]:
         yield single("backup_age_seconds", "gauge", text, age_seconds)
 
 
-FEATURE: Final = Feature(endpoints=[api], open=_open, start=_start, metrics=_measure)
+FEATURE: Final = Feature(rare_endpoints=[f"{__package__}.api"], open=_open, start=_start, metrics=_measure)

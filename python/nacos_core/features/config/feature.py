@@ -12,12 +12,9 @@ from nacos_core.features.config.api import (
     clones,
     gray,
     grpc,
-    history,
     listeners,
     queries,
-    quotas,
     reports,
-    schemas,
     search,
 )
 from nacos_core.features.config.api.plain import take_plain_publications
@@ -43,6 +40,7 @@ from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
 from nacos_core.server.writes import Step, passes_every_batch, passes_no_batch
 
+_RARE_MODULES: Final = "history quotas schemas applies drift values"
 _CONSOLE_MODULES: Final = "console_search console_quotas console_history delivery contents console_gray import_preview"
 
 
@@ -120,14 +118,11 @@ FEATURE: Final = Feature(
         clones,
         archives,
         gray,
-        history,
         listeners,
-        quotas,
-        schemas,
         grpc,
         reports,
     ],
-    rare_endpoints=[f"{__package__}.api.{each}" for each in (*_CONSOLE_MODULES.split(), "applies", "drift", "values")],
+    rare_endpoints=[f"{__package__}.api.{each}" for each in f"{_RARE_MODULES} {_CONSOLE_MODULES}".split()],
     abilities={ABILITY: True},
     open=_open,
     steps=_steps,

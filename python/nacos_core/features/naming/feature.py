@@ -8,19 +8,11 @@ from typing import Final
 from nacos_core import _core
 from nacos_core.features.naming import commands, instance_log
 from nacos_core.features.naming.api import (
-    batches,
-    catalog,
-    clients,
-    clusters,
-    connected,
-    console,
-    explanations,
     instances,
     operations,
     persistent,
     registration,
     services,
-    subscribers,
     targets,
 )
 from nacos_core.features.naming.switches import ClusterSwitches
@@ -100,25 +92,12 @@ def _measure(context: Context) -> Iterator[Family]:
         yield single("health_failures_total", "counter", "Failed health checks since the start.", health.failures_count)
 
 
+_RARE_MODULES: Final = "console clusters batches catalog clients subscribers explanations connected history callers"
 FEATURE: Final = Feature(
     state=[lambda state: ClusterSwitches(state.hub)],
     commands=(*commands.COMMANDS, *instance_log.COMMANDS),
-    endpoints=[
-        console,
-        registration,
-        services,
-        clusters,
-        instances,
-        batches,
-        catalog,
-        clients,
-        subscribers,
-        operations,
-        targets,
-        explanations,
-        connected,
-    ],
-    rare_endpoints=["nacos_core.features.naming.api.history", "nacos_core.features.naming.api.callers"],
+    endpoints=[registration, services, instances, operations, targets],
+    rare_endpoints=[f"{__package__}.api.{each}" for each in _RARE_MODULES.split()],
     open=_open,
     start=_start,
     abandon=lambda context: context.own(HistoryKeeper).abandon(),
