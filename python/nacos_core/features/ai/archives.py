@@ -181,6 +181,7 @@ def pack(files: Mapping[str, bytes], folder: str = "", modes: Mapping[str, bool]
     with zipfile.ZipFile(packed, "w") as archive:
         for path, content in sorted(files.items()):
             entry = zipfile.ZipInfo(folder + path)
+            entry.create_system = _UNIX  # the default on Windows has no modes
             entry.external_attr = (stat.S_IFREG | (0o755 if is_executable(modes or {}, path, content) else 0o644)) << 16
             archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
     return packed.getvalue()
