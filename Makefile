@@ -110,6 +110,7 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 	exit $$status
 
 .PHONY: check test test-external test-nacos test-kubernetes test-durability test-windows test-upgrade
+.PHONY: test-windows-node test-windows-reactor windows-check
 .PHONY: test-ci test-all chaos previous-version macos-check rust-tests races fuzz python-tests
 
 ## check: linters, type checks and tests without servers
@@ -149,6 +150,19 @@ test-windows:
 	@$(OTHER_MAKE) test-build .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m windows.wine $(TARGET)/windows $(ARGS)
 
+## test-windows-node: the wheel for Windows in Wine 10; needs micromamba, MinGW, Java, Maven (docs/reference/windows.md)
+test-windows-node:
+	@for tool in micromamba x86_64-w64-mingw32-gcc; do command -v $$tool >/dev/null \
+		|| { echo "make: test-windows-node needs $$tool on PATH: install it (docs/reference/windows.md)" >&2; exit 1; }; done
+	@$(OTHER_MAKE) test-build .venv/.test-tools
+	PYTHONPATH=tests $(BIN)/python -m windows_node.run $(TARGET)/windows-node $(ARGS)
+
+## test-windows-reactor: the tests of the wire with an extension that handles sockets as on Windows
+test-windows-reactor: test-build .venv/.tests
+	@rm .venv/.quick # the next target installs the usual extension again
+	$(BIN)/maturin develop --profile quick --locked --features windows-reactor
+	$(PYTEST) $(PLAIN) tests/wire tests/unit/server $(ARGS)
+
 # The releases 0.1.0, 0.2.0 and 0.3.0. Without optimization each compiles in two minutes.
 RELEASE_0_1 := $(TARGET)/release-ec5e1eb
 RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
@@ -175,6 +189,7 @@ test-upgrade: test-build .venv/.tests previous-version
 ## test-all: linters and all tests; the slow ones cover old SDKs and releases, frameworks, packages, mutants, the whole API
 test-all: verify test-ci
 	@$(call test_both,--ignored mutants,-m slow)
+	$(OTHER_MAKE) test-windows-reactor
 
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
 chaos: test-build .venv/.test-tools
@@ -184,6 +199,11 @@ chaos: test-build .venv/.test-tools
 macos-check: # `true` stands for the C compiler of that system, whose output only the linker would read
 	CC_aarch64_apple_darwin=true AR_aarch64_apple_darwin=true PYO3_PYTHON=$(PYTHON) \
 		cargo check --profile quick --locked --workspace --target aarch64-apple-darwin
+
+## windows-check: the same for Windows; needs `rustup target add x86_64-pc-windows-msvc`
+windows-check: # the setting replaces the build script of ring, which needs Microsoft's tools; its name has ring's version
+	PYO3_NO_PYTHON=1 cargo check --profile quick --locked --package nacos-core-python --target x86_64-pc-windows-msvc \
+		--config 'target.x86_64-pc-windows-msvc.ring_core_0_17_14_.rustc-link-lib=[]'
 
 ## verify: linters, type checks and the rules for sources and pages; changes nothing
 verify: test-build .venv/.test-tools

@@ -95,7 +95,7 @@ class NodeProcess:
         self.lines: list[str] = []
         self.start_s = 0.0
         """Duration of the last start, until the node reported that it is ready."""
-        self._command = list(command)
+        self._command = list(command or (() if hasattr(os, "fork") else COMMAND))
         """Empty: fork a process that has imported the package, which saves most of a start."""
         self._process: subprocess.Popen[bytes] | ForkedProcess | None = None
 

@@ -36,11 +36,19 @@ def to_windows(path: Path) -> str:
 class Wine:
     """A Windows of its own in a folder."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, program: Path | str = "wine") -> None:
+        try:
+            locale.setlocale(locale.LC_CTYPE, LOCALE)
+        except locale.Error:  # Wine would allow only ASCII in file names
+            raise SystemExit(f"make: the locale {LOCALE} is not installed: generate it with locale-gen") from None
+        folder.mkdir(parents=True, exist_ok=True)
         self._folder = folder
         self._python = folder / "python" / "python.exe"
-        kept = {name: value for name, value in clean_environment().items() if not name.startswith(("PIP_", "VIRTUAL"))}
-        self._environment = kept | {
+        self.command = [str(program), str(self._python)]
+        self.packages = self._python.parent / "Lib" / "site-packages"
+        of_linux = ("PIP_", "VIRTUAL", "PYTHON")
+        kept = {name: value for name, value in clean_environment().items() if not name.startswith(of_linux)}
+        self.environment = kept | {
             "WINEPREFIX": str(folder / "wine"),
             "WINEDEBUG": "-all",
             # No .NET, browser, debugger or menus, and no WMI, which crashes the module ``platform``.
@@ -53,8 +61,8 @@ class Wine:
     def run_python(self, *arguments: str, **environment: str) -> int:
         """Run the interpreter. Its output passes through a pipe, because Wine cannot use all kinds of files for it."""
         with subprocess.Popen(
-            ["wine", str(self._python), *arguments],
-            env=self._environment | environment,
+            [*self.command, *arguments],
+            env=self.environment | environment,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -65,14 +73,9 @@ class Wine:
                 sys.stdout.flush()
         return process.returncode
 
-    def install(self) -> None:
-        """Install the interpreter and the test tools unless they are there, and the wheel of the working tree."""
-        built, downloads, stamp = (self._folder / name for name in ("built", "downloads", "installed"))
-        shutil.rmtree(built, ignore_errors=True)
-        build = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", str(built)]
-        subprocess.run(build, cwd=HERE.parents[1], check=True)
-        (wheel,) = built.iterdir()
-        tools = HERE / "requirements.txt"
+    def install(self, wheel: Path, tools: Path) -> None:
+        """Install the interpreter and the test tools unless they are there, and the wheel."""
+        downloads, stamp = self._folder / "downloads", self._folder / "installed"
         wanted = f"{PYTHON_VERSION}\n{tools.read_text()}{(HERE.parents[1] / 'pyproject.toml').read_text()}"
         if not stamp.exists() or stamp.read_text() != wanted:
             stamp.unlink(missing_ok=True)
@@ -96,14 +99,17 @@ class Wine:
             raise SystemExit(f"make: `python -m {arguments[0]}` has failed in Wine")
 
 
+def build_pure_wheel(built: Path) -> Path:
+    shutil.rmtree(built, ignore_errors=True)
+    build = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", str(built)]
+    subprocess.run(build, cwd=HERE.parents[1], check=True)
+    (wheel,) = built.iterdir()
+    return wheel
+
+
 def main(folder: str, *arguments: str) -> int:
-    try:
-        locale.setlocale(locale.LC_CTYPE, LOCALE)
-    except locale.Error:  # Wine would allow only ASCII in file names
-        raise SystemExit(f"make: the locale {LOCALE} is not installed: generate it with locale-gen") from None
-    Path(folder).mkdir(parents=True, exist_ok=True)
     wine = Wine(Path(folder).absolute())
-    wine.install()
+    wine.install(build_pure_wheel(Path(folder).absolute() / "built"), HERE / "requirements.txt")
     with tempfile.TemporaryDirectory() as data, create_node(Path(data)) as node:
         options = ["-c", to_windows(HERE / "windows.ini"), to_windows(HERE), *arguments]
         return wine.run_python("-m", "pytest", *options, **{NODE_VARIABLE: node.address})

@@ -1,0 +1,22 @@
+"""A pytest plugin that leaves out the tests whose method needs Unix."""
+
+import pytest
+
+EXPECT_PATHS_OF_UNIX = {
+    "test_all_mistakes_of_a_seed_folder_are_listed",
+    "test_missing_seed_folder_and_files_are_refused",
+    "test_mistake_in_a_seed_folder_is_refused_with_its_file",
+    "test_wrong_files_keep_their_last_data",
+}
+FORK = {
+    "test_forked_process_can_only_use_the_address",
+    "test_forked_process_does_not_keep_the_ports_of_a_killed_one",
+}
+NAMES = EXPECT_PATHS_OF_UNIX | FORK
+
+
+@pytest.hookimpl
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    left_out = {item for item in items if item.name.partition("[")[0] in NAMES}
+    config.hook.pytest_deselected(items=list(left_out))
+    items[:] = [item for item in items if item not in left_out]

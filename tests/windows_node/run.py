@@ -1,0 +1,90 @@
+"""Test the node for Windows in Wine 10: ``make test-windows-node``."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from support.node_process import NodeProcess
+from windows.wine import Wine, to_windows
+from windows_node.cross import build_wheel
+from windows_node.wine10 import find_wine
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+HERE = Path(__file__).parent
+TESTS = HERE.parent
+WINE_VARIABLE = "NACOS_TEST_WINE"
+"""For the tests on Linux: the command of Python in Wine and its environment, as JSON."""
+
+_OF_CHECKOUT = ["-c", to_windows(TESTS.parent / "pyproject.toml"), "-p", "windows_node.needs_unix"]
+_OF_CHECKOUT += ["-o", "addopts=--import-mode=importlib --strict-markers -p no:cacheprovider"]
+_OF_CHECKOUT += ["-m", "not (slow or external or upgrade)"]
+IN_WINE = {
+    "installed": ["-c", to_windows(TESTS / "installed" / "installed.ini"), to_windows(TESTS / "installed")],
+    "fixtures": [*_OF_CHECKOUT, to_windows(TESTS / "unit" / "testing")],
+    "wire": [*_OF_CHECKOUT, to_windows(TESTS / "wire")],
+}
+"""The arguments of pytest for each part that runs in Wine. The others use a node in Wine from Linux."""
+
+
+@contextmanager
+def start_wine(folder: Path) -> Iterator[Wine]:
+    """Keep Wine's services running. Started by a program of a test, they would keep that program's pipes open."""
+    loader, server = find_wine(folder / "debian")
+    wine = Wine(folder, loader)
+    Path(wine.environment["WINEPREFIX"]).mkdir(exist_ok=True)
+    quietly = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+    subprocess.run([server, "--persistent"], env=wine.environment, check=False, **quietly)  # it may be running
+    try:
+        subprocess.run([loader, "wineboot"], env=wine.environment, check=True, **quietly)
+        yield wine
+    finally:
+        subprocess.run([server, "--kill"], env=wine.environment, check=False)
+
+
+def run_part(wine: Wine, part: str, arguments: list[str]) -> int:
+    if part in IN_WINE:
+        return wine.run_python("-m", "pytest", *IN_WINE[part], *arguments, NACOS_TEST_SWEEPS="part")
+    pytest = [sys.executable, "-m", "pytest", *arguments]
+    if part == "linux":
+        described = json.dumps([wine.command, wine.environment])
+        return subprocess.call([*pytest, HERE], env=os.environ | {WINE_VARIABLE: described})
+    command = [*wine.command, "-m", "nacos_core"]
+    with (
+        tempfile.TemporaryDirectory() as data,
+        NodeProcess(Path(data), "--threads", "4", command=command, environment=wine.environment) as node,
+    ):
+        environment = os.environ | {"NACOS_TEST_SERVER": node.address, "CI": "true"}  # a missing tool is a failure
+        return subprocess.call([*pytest, f"{TESTS}/sdk/test_java.py::TestJava3"], env=environment)
+
+
+def main() -> int:
+    parts = [*IN_WINE, "linux", "java"]
+    parser = argparse.ArgumentParser(description=__doc__, epilog="Further options are for pytest.", allow_abbrev=False)
+    parser.add_argument("folder", type=Path, help="keeps the compiler, Wine and the interpreter")
+    parser.add_argument("--wheel", type=Path, help="test this wheel instead of the working tree")
+    parser.add_argument("--part", choices=parts, action="append", help="run only this part")
+    options, for_pytest = parser.parse_known_args()
+    folder = options.folder.absolute()
+    wheel = options.wheel or build_wheel(folder)
+    with start_wine(folder) as wine:
+        wine.install(wheel, HERE / "requirements.txt")
+        shutil.copy(HERE / "trio_in_wine.py", wine.packages)
+        (wine.packages / "trio_in_wine.pth").write_text("import trio_in_wine\n")
+        failed = [part for part in options.part or parts if run_part(wine, part, for_pytest)]
+    print(f"make: these parts have failed: {', '.join(failed)}" if failed else "All parts have passed.")
+    return int(bool(failed))
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())
