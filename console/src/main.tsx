@@ -6,6 +6,7 @@ import { address } from "./address";
 import { loadSession } from "./session";
 import { App } from "./shell/shell";
 import { type ApiError, useForce, useReview } from "./api/client";
+import { START } from "./views";
 import "./styles/base.css";
 import "./styles/components.css";
 import "./styles/shell.css";
@@ -26,5 +27,5 @@ useForce(async (refusal) => (await import("./views/values/force")).offerForce(re
 render(<Root />, document.getElementById("app") as HTMLElement);
 start();
 // The view is loaded beside the session, not after it.
-const path = address.peek().path;
-void (VIEWS.find((view) => view.path === path) ?? VIEWS[0])?.load().catch(() => undefined);
+const path = address.peek().path || START;
+void VIEWS.find((view) => view.path === path)?.load().catch(() => undefined);

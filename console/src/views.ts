@@ -38,6 +38,9 @@ export function defineView(view: View): View {
   return view;
 }
 
+/** The first page. The menu has it above all groups. */
+export const START = "overview";
+
 export const SECTIONS = {
   configs: ["Configuration", "配置管理"],
   services: ["Services", "服务管理"],

@@ -1,31 +1,46 @@
 """Take the screenshot of the web console that the README shows: ``make screenshot``."""
 
 import runpy
+from dataclasses import dataclass
 from pathlib import Path
 
 import nacos_core.testing
 
 FOLDER = Path(__file__).parents[1]
-CONFIGS = {
-    "orders.yaml": ("limits:\n  open-orders: 500\n", "Limits and features of the order service"),
-    "orders-database.properties": ("pool.size=20\n", "Connection pool"),
-    "payments/gateway.json": ('{"retries": 3}', "Payment providers"),
-    "payments/currencies.toml": ('default = "EUR"\n', "Currencies and their rounding"),
-    "payments/fraud-rules.yaml": ("threshold: 0.8\n", "Rules that need a second look"),
-    "shipping/carriers.xml": ("<carriers/>", "Carriers by country"),
-    "shipping/prices.yaml": ("parcel: 4.90\n", "Prices by weight"),
-    "web/banner.html": ("<p>Free delivery until Sunday</p>", "Text above the shop"),
-    "web/features.json": ('{"new-checkout": true}', "Feature switches"),
-}
+CHANGES = (
+    ("features.json", '{"new-checkout": true}', "Turn on the new checkout"),
+    ("shipping-prices.yaml", "parcel: 4.90\n", "Prices for January"),
+    ("payments.yaml", "retries: three\n", "Retry more often"),
+    ("orders.yaml", "pool: 2000\n", "Bigger connection pool"),
+)
+
+
+@dataclass
+class Payments:
+    retries: int
 
 
 def main() -> None:
+    """Stage an incident: one service is down, one is flapping, and one rejects its configuration."""
     browser = runpy.run_path(str(FOLDER.parent / "tests" / "console" / "browser.py"))
-    seeds = {"configs": {name: {"content": text, "description": about} for name, (text, about) in CONFIGS.items()}}
-    with nacos_core.testing.server(seeds=seeds) as server, browser["started_browser"]() as chromium:
+    seeds = {"configs": {"payments.yaml": "retries: 2\n"}}
+    with (
+        nacos_core.testing.server(seeds=seeds) as server,
+        nacos_core.connect(server.url) as client,
+        browser["started_browser"]() as chromium,
+    ):
+        client.config.live("payments.yaml", Payments)
+        for name, content, message in CHANGES:
+            client.config.publish(name, content, message=message)
+        client.naming.select_one("orders")  # subscribes to it
+        for service in ("search", "search", "search", "orders"):
+            with nacos_core.connect(server.url) as lost:
+                lost.naming.register(service, "10.0.0.7", 8080)
+        client.naming.register("search", "10.0.0.7", 8080)
         page = browser["new_context"](chromium).new_page()
         page.set_viewport_size({"width": 1280, "height": 660})
-        page.goto(f"{server.url}/nacos/ui/configs", wait_until="networkidle")
+        page.goto(f"{server.url}/nacos/ui/", wait_until="networkidle")
+        page.get_by_text("rejected it").wait_for()
         page.screenshot(path=FOLDER / "console.png")
 
 

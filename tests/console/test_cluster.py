@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
+from console.test_services import register
 from support.cluster_process import ClusterProcess, wait_for_log
 from support.patience import PATIENCE_S
 from wire.client import call_http
@@ -65,6 +66,23 @@ def test_header_shows_a_missing_member_in_both_languages(cluster: ClusterProcess
     assert accessibility_errors(page) == []
     page.get_by_role("button", name="切换到中文").click()
     expect(page.get_by_role("region", name="故障")).to_contain_text(f"成员 {lost.address} 没有响应")
+
+
+def test_missing_member_is_on_the_overview_and_the_service(cluster: ClusterProcess, open_view: OpenView) -> None:
+    leader, lost = cluster.leader(), cluster.followers()[0]
+    register(leader, "public", "orders", "10.0.0.1")
+    lost.kill()
+    page = open_view("", leader)
+    trouble = page.get_by_text(f"member {lost.address} does not answer")
+    expect(trouble).to_have_count(1, timeout=WITHIN_MS)
+    expect(page.get_by_role("region", name="Services in trouble")).to_contain_text(f"no report from {lost.address}")
+    expect(page.get_by_text("All is well")).to_have_count(0)
+    assert accessibility_errors(page) == []
+    trouble.click()
+    expect(page.get_by_role("region", name=lost.address, exact=True)).to_be_visible()
+    for tab in ("timeline", "map"):
+        page.goto(f"http://{leader.address}/nacos/ui/service?name=orders&tab={tab}")
+        expect(page.get_by_text(f"The part of {lost.address} is missing")).to_be_visible()
 
 
 def test_header_shows_commands_as_code_and_names_the_member(open_view: OpenView) -> None:

@@ -43,6 +43,8 @@ def test_user_starts_in_a_readable_namespace(guarded: NodeProcess, accounts: Acc
     accounts.add(user, **{namespace: "r"})
     page = open_view("", guarded)
     log_in(page, user, f"password of {user}")
+    page.get_by_role("navigation").get_by_role("link", name="Configurations").click()
+    expect(page.get_by_role("heading", name="Configurations")).to_be_visible()
     expect(page.get_by_role("link", name="tax.yaml")).to_be_visible()
     expect(page.get_by_role("banner")).to_contain_text(user)
 

@@ -87,7 +87,7 @@ def create_service_and_follow_its_link(page: Page, mount: str) -> None:
         check_icon(page)
     page.goto(f"{mount}/ui?namespace=dev")
     expect(page.get_by_role("heading", name="Configurations")).to_be_visible()
-    expect(page).to_have_url(f"{mount}/ui/?namespace=dev")
+    expect(page).to_have_url(f"{mount}/ui/configs?namespace=dev")
     check_icon(page)
 
 
@@ -109,7 +109,7 @@ def test_console_works_behind_nginx(proxy: str, page: Page, prefix: str) -> None
 def test_token_is_not_sent_to_the_node_under_another_prefix(proxy: str, page: Page) -> None:
     page.goto(f"{proxy}/registry/ui/")
     log_in(page, "nacos", ADMINISTRATOR_PASSWORD)
-    expect(page.get_by_role("heading", name="Configurations")).to_be_visible()
+    expect(page.get_by_role("heading", name="Overview")).to_be_visible()
     tokens: list[str | None] = []
     page.on(
         "request",
@@ -127,5 +127,5 @@ def test_console_works_under_a_context_path(tmp_path: Path, page: Page, context_
         root = f"http://{node.address}"
         for start in (f"{root}/nacos", f"{root}/", f"{root}/index.html", f"{mount}/index.html#/login", mount):
             page.goto(start)
-            expect(page.get_by_role("heading", name="Configurations")).to_be_visible()
+            expect(page.get_by_role("heading", name="Overview")).to_be_visible()
         create_service_and_follow_its_link(page, mount)

@@ -6,6 +6,10 @@ export const t = textsOf({
   badKey: ["Spring Boot needs a text as this key: put it in quotes", "Spring Boot 要求此处的键为字符串，请加引号"],
   badTab: ["Spring Boot allows no tab here: use spaces", "Spring Boot 不允许此处出现制表符，请改用空格"],
   cancel: ["Cancel", "取消"],
+  chunkFailed: [
+    "This part of the console could not be loaded. The server may have been updated: load the page again.",
+    "无法加载控制台的此部分。服务器可能已更新，请重新加载页面。",
+  ],
   close: ["Close", "关闭"],
   configsRefused: ["You may not read the configurations of {name}.", "您无权读取 {name} 中的配置。"],
   confirm: ["Continue", "继续"],
@@ -30,6 +34,7 @@ export const t = textsOf({
   noneReadable: ["There is nothing here that you may read", "这里没有您有权读取的内容"],
   now: ["now", "刚刚"],
   refused: ["Not changed: {count}", "未更改：{count}"],
+  reload: ["Load again", "重新加载"],
   retry: ["Try again", "重试"],
   rows: ["{count} found", "共 {count} 项"],
   selectAll: ["Select all loaded rows", "选择所有已加载的行"],

@@ -1,17 +1,17 @@
 /** The frame of all views: menu, header, and the current view. */
 
-import type { ComponentType } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { ALL_NAMESPACES, address, href, namespace, queryValue, setQuery } from "../address";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { ALL_NAMESPACES, address, href, namespace, queryValue, redirect, setQuery } from "../address";
 import { VIEWS } from "../all_views";
 import { Empty, Loading } from "../components/data";
 import { Overlays } from "../components/dialog";
 import { IconButton } from "../components/icon_button";
 import { Icon } from "../components/icons";
+import { Lazy } from "../components/lazy";
 import { isHelpOpen, ShortcutHelp, useShortcut } from "../components/shortcuts";
 import { isExpired, isLoggedIn, logOut, session } from "../session";
 import { language, setLanguage, translate } from "../texts";
-import { isAllowed, SECTIONS, type Section, type View } from "../views";
+import { isAllowed, SECTIONS, type Section, START, type View } from "../views";
 import { Brand } from "./brand";
 import { Login } from "./login";
 import { NamespaceChooser } from "./namespaces";
@@ -34,10 +34,14 @@ export function App() {
 function Shell() {
   const [isMenuOpen, setIsMenuOpen] = useState(false);
   const allowed = VIEWS.filter(isAllowed);
-  const path = address.value.path || allowed.find((each) => each.section)?.path;
+  const path = findPath(allowed);
   const view = allowed.find((each) => each.path === path);
   const username = session.value?.username ?? "";
 
+  // Name the view in the address, so that it stays when its query changes.
+  useLayoutEffect(() => {
+    if (path && !address.value.path) redirect(path, Object.fromEntries(address.value.query));
+  }, [address.value]);
   useEffect(() => setIsMenuOpen(false), [path]);
   useEffect(() => {
     document.title = view ? `${translate(view.title)} – nacos-core` : "nacos-core";
@@ -54,10 +58,10 @@ function Shell() {
         {t("skip")}
       </a>
       <aside class={isMenuOpen ? "menu open" : "menu"}>
-        <a class="home" href={href("")}>
+        <a class="home" href={href(START)}>
           <Brand />
         </a>
-        <Menu views={allowed} current={view?.section ? view.path : view?.parent} />
+        <Menu views={allowed} current={view?.parent ?? view?.path} />
         <small class="version">{session.value?.version}</small>
       </aside>
       {isMenuOpen && <div class="shade" onClick={() => setIsMenuOpen(false)} />}
@@ -86,12 +90,12 @@ function Shell() {
             <IconButton icon="logout" label={t("logOut", { name: username })} onClick={logOut} />
           </>
         )}
-        <Troubles />
+        {path !== START && <Troubles />}
       </header>
       <main id="content" tabIndex={-1}>
         {view ? (
           <Permitted view={view}>
-            <Content key={view.path} view={view} />
+            <Lazy key={view.path} load={view.load} props={{}} />
           </Permitted>
         ) : (
           <NoView isRefused={!path || VIEWS.some((each) => each.path === path && each.isOffered?.() !== false)} />
@@ -102,21 +106,29 @@ function Shell() {
   );
 }
 
+/** Without a path, a query belongs to the first list: former versions opened on it, and bookmarks have its filters. */
+function findPath(allowed: readonly View[]): string | undefined {
+  const { path, query } = address.value;
+  return path || (query.toString() ? allowed.find((each) => each.section)?.path : START);
+}
+
 function Menu({ views, current }: { views: readonly View[]; current: string | undefined }) {
+  const link = (view: View) => (
+    <a key={view.path} href={menuHref(view)} aria-current={view.path === current ? "page" : undefined}>
+      {view.icon && <Icon name={view.icon} />}
+      {translate(view.title)}
+    </a>
+  );
   return (
     <nav aria-label={t("navigation")}>
+      {views.filter((each) => each.path === START).map(link)}
       {(Object.keys(SECTIONS) as Section[]).map((section) => {
         const items = views.filter((each) => each.section === section);
         if (!items.length) return null;
         return (
           <section key={section}>
             <h2>{translate(SECTIONS[section])}</h2>
-            {items.map((each) => (
-              <a key={each.path} href={menuHref(each)} aria-current={each.path === current ? "page" : undefined}>
-                {each.icon && <Icon name={each.icon} />}
-                {translate(each.title)}
-              </a>
-            ))}
+            {items.map(link)}
           </section>
         );
       })}
@@ -129,38 +141,11 @@ function menuHref(view: View): string {
   return href(view.path, isAll && view.namespaces === "one" ? { namespace: undefined } : {});
 }
 
-const loaded = new Map<string, ComponentType>();
-
-function Content({ view }: { view: View }) {
-  const [Loaded, setLoaded] = useState<ComponentType | undefined>(() => loaded.get(view.path));
-  const [hasFailed, setHasFailed] = useState(false);
-  useEffect(() => {
-    if (Loaded) return;
-    view.load().then(
-      (module) => {
-        loaded.set(view.path, module.default);
-        setLoaded(() => module.default);
-      },
-      () => setHasFailed(true),
-    );
-  }, []);
-  if (hasFailed) {
-    return (
-      <Empty title={t("chunkFailed")}>
-        <button type="button" onClick={() => location.reload()}>
-          {t("reload")}
-        </button>
-      </Empty>
-    );
-  }
-  return Loaded ? <Loaded /> : <Loading />;
-}
-
 function NoView({ isRefused }: { isRefused: boolean }) {
   return (
     <Empty title={t(isRefused ? "refusedView" : "noView")}>
       <p>{t(isRefused ? "refusedViewText" : "noViewText")}</p>
-      <a href={href("")}>{t("toFirstView")}</a>
+      <a href={href(START)}>{t("toFirstView")}</a>
     </Empty>
   );
 }

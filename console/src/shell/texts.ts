@@ -2,10 +2,6 @@ import { textsOf } from "../texts";
 
 export const t = textsOf({
   allNamespaces: ["All namespaces", "所有命名空间"],
-  chunkFailed: [
-    "This part of the console could not be loaded. The server may have been updated: load the page again.",
-    "无法加载控制台的此部分。服务器可能已更新，请重新加载页面。",
-  ],
   failed: ["The sign-in has failed. Please try again.", "登录失败，请重试。"],
   focusSearch: ["Search", "搜索"],
   language: ["切换到中文", "Switch to English"],
@@ -26,7 +22,6 @@ export const t = textsOf({
   password: ["Password", "密码"],
   refusedView: ["You lack the permission for this page", "您没有访问此页面的权限"],
   refusedViewText: ["An administrator can grant it.", "请联系管理员授予权限。"],
-  reload: ["Load again", "重新加载"],
   searchNamespace: ["Search namespaces", "搜索命名空间"],
   shortcuts: ["Keyboard shortcuts", "键盘快捷键"],
   signIn: ["Sign in with your organization", "使用组织账号登录"],

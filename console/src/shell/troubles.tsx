@@ -1,4 +1,4 @@
-/** The troubles of the node and its cluster, below the header of every view. */
+/** The troubles of the node and its cluster, below the header of every view. The overview lists them itself. */
 
 import { api, type Data } from "../api/client";
 import { useData } from "../components/data";
@@ -7,7 +7,7 @@ import { WithCode } from "../components/with_code";
 import { language, translate } from "../texts";
 import { t } from "./texts";
 
-type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
+export type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
 
 /** Texts by kind. The English ones come from the node, so that they are the same everywhere. */
 const CHINESE: Record<string, string> = {
@@ -53,20 +53,28 @@ function describe({ kind, text, members, origin }: Trouble): string {
   return translate([text, origin ? `在 {origin} 上，${chinese}` : chinese], values);
 }
 
+export function TroubleText({ trouble }: { trouble: Trouble }) {
+  // Only the text of the node has figures, such as how far a clock is ahead.
+  return (
+    <span title={language.value === "zh" ? trouble.text : undefined}>
+      <WithCode text={describe(trouble)} />
+    </span>
+  );
+}
+
+export function useClusterTroubles() {
+  return useData((signal) => api.get("/nacos/v3/console/health/troubles", {}, signal), [], { refreshSeconds: 5 });
+}
+
 export function Troubles() {
-  const { data } = useData((signal) => api.get("/nacos/v3/console/health/troubles", {}, signal), [], {
-    refreshSeconds: 5,
-  });
+  const { data } = useClusterTroubles();
   if (!data?.length) return null;
   return (
     <section class="troubles" aria-label={t("troubles")} aria-live="polite" tabIndex={0}>
       {data.map((each) => (
         <p key={each.text}>
           <Icon name="warning" />
-          {/* Only the text of the node has figures, such as how far a clock is ahead. */}
-          <span title={language.value === "zh" ? each.text : undefined}>
-            <WithCode text={describe(each)} />
-          </span>
+          <TroubleText trouble={each} />
         </p>
       ))}
     </section>

@@ -41,9 +41,13 @@ export async function loadChanges(filters: Query<`${typeof CHANGE}/list`>, pages
   return { changes, hasMore: cursor !== null };
 }
 
+export function isApplied({ state }: Change): boolean {
+  return !UNAPPLIED.includes(state);
+}
+
 /** Return the request of a change that was not applied. Such a change has only the page on which it is decided. */
-export function findUnapplied({ state, requestId }: Change): number | null {
-  return UNAPPLIED.includes(state) ? requestId : null;
+export function findUnapplied(change: Change): number | null {
+  return isApplied(change) ? null : change.requestId;
 }
 
 export function hrefOf(change: Change): string {

@@ -4,12 +4,10 @@ import { useState } from "preact/hooks";
 import { ALL_NAMESPACES, address, href, namespace, queryValue } from "../../address";
 import { api } from "../../api/client";
 import { Empty, Show, useData } from "../../components/data";
-import { Time } from "../../components/time";
-import { namespaceName } from "../../session";
-import { CHANGE, type Change, countsOf, hrefOf, kindOf, loadChanges, namesOf } from "./changes";
+import { CHANGE, type Change, loadChanges } from "./changes";
 import { ChangeFilters, readFilters } from "./filters";
 import { Removed } from "./removed";
-import { Clients, Override, State } from "./tags";
+import { ChangeRows } from "./rows";
 import { t } from "./texts";
 import "./changes.css";
 
@@ -63,24 +61,7 @@ function Rows({ title, changes }: { title: string; changes: readonly Change[] })
   return (
     <section aria-label={title}>
       <h2>{title}</h2>
-      <ol class="change-rows">
-        {changes.map((each) => (
-          <li key={each.id}>
-            <span class="change-tags what">
-              <a href={hrefOf(each)}>{namesOf(each)}</a>
-              <State change={each} />
-              <Override change={each} />
-            </span>
-            <span class="why">{each.message}</span>
-            <Time ms={each.time} />
-            <span class="muted where">
-              {[each.changeId, each.namespaces.map(namespaceName).join(", "), kindOf(each), countsOf(each)].filter(Boolean).join(" · ")}
-            </span>
-            <span class="reach">{each.clients && <Clients clients={each.clients} />}</span>
-            <span class="muted who">{each.user}</span>
-          </li>
-        ))}
-      </ol>
+      <ChangeRows changes={changes} />
     </section>
   );
 }

@@ -96,7 +96,15 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
         rowName={addressOf}
         rowHref={(row) => href("service", { ...Object.fromEntries(address.value.query), instance: keyOf(row) })}
         {...(mayWrite && { selection })}
-        empty={instances.length ? <Empty title={t("noMatch")} /> : <Empty title={t("noInstances")} />}
+        empty={
+          <Empty title={t(instances.length ? "noMatch" : "noInstances")}>
+            {!instances.length && (
+              <button type="button" onClick={() => setQuery({ tab: "timeline" })}>
+                {t("toTimeline")}
+              </button>
+            )}
+          </Empty>
+        }
       />
       {opened && (
         <InstancePanel

@@ -1,15 +1,17 @@
-/** The page of one service: its instances, clusters and subscribers. It stays current. */
+/** The page of one service: its instances, timeline, map, clusters and subscribers. It stays current. */
 
 import { useRef, useState } from "preact/hooks";
 import { namespace, open, queryValue } from "../../address";
-import { api } from "../../api/client";
+import { ApiError, api } from "../../api/client";
 import { checked } from "../../api/shapes";
 import { ActionButton, CopyButton } from "../../components/buttons";
 import { Show, useData } from "../../components/data";
 import { confirm, toast } from "../../components/dialog";
 import { Icon } from "../../components/icons";
+import { Lazy } from "../../components/lazy";
 import { currentTab, Tabs } from "../../components/tabs";
 import { may } from "../../session";
+import { Timeline } from "../timeline/timeline";
 import { ClusterTable } from "./clusters";
 import { ServiceForm, type ServiceDetail } from "./form";
 import { isServing, ServingTag } from "./health";
@@ -21,6 +23,9 @@ import { areInstances, type Instance, type ServiceKey } from "./types";
 
 const DETAIL_SECONDS = 10;
 const INSTANCES_SECONDS = 3;
+const SERVICE_ABSENT = 21008;
+
+const loadMap = () => import("../map/map");
 
 export default function ServicePage() {
   const key = {
@@ -28,53 +33,52 @@ export default function ServicePage() {
     groupName: queryValue("group", "DEFAULT_GROUP"),
     serviceName: queryValue("name"),
   };
-  const inputs = Object.values(key);
-  const service = useData((signal) => api.get("/nacos/v3/console/ns/service", key, signal), inputs, {
-    refreshSeconds: DETAIL_SECONDS,
-  });
-  const instances = useInstances(key);
+  return <Page key={Object.values(key).join("\n")} serviceKey={key} />;
+}
+
+function Page({ serviceKey }: { serviceKey: ServiceKey }) {
+  const service = useData((signal) => loadService(serviceKey, signal), [], { refreshSeconds: DETAIL_SECONDS });
+  const instances = useInstances(serviceKey);
+  const reload = () => {
+    service.reload();
+    instances.reload();
+  };
   return (
     <Show of={service}>
-      {(detail) => (
-        <Show of={instances}>
-          {(all) => (
-            <Service
-              key={inputs.join("\n")}
-              service={detail}
-              serviceKey={key}
-              instances={all}
-              reload={() => {
-                service.reload();
-                instances.reload();
-              }}
-            />
-          )}
-        </Show>
-      )}
+      {(detail) => <Show of={instances}>{(all) => <Service service={detail} serviceKey={serviceKey} instances={all} reload={reload} />}</Show>}
     </Show>
   );
 }
 
+/** Return null if the service does not exist. It may still have a history and callers. */
+async function loadService(key: ServiceKey, signal: AbortSignal): Promise<ServiceDetail | null> {
+  try {
+    return await api.get("/nacos/v3/console/ns/service", key, signal);
+  } catch (error) {
+    if (error instanceof ApiError && error.code === SERVICE_ABSENT) return null;
+    throw error;
+  }
+}
+
 /** Load all instances, and again only if they have changed: there may be thousands. */
 function useInstances(key: ServiceKey) {
-  const name = Object.values(key).join("\n");
-  const known = useRef<{ name: string; digest: string; instances: Instance[] } | undefined>(undefined);
+  const known = useRef<{ digest: string; instances: Instance[] } | undefined>(undefined);
   return useData(
     async (signal) => {
-      const before = known.current?.name === name ? known.current : undefined;
+      const before = known.current;
       const found = await api.get("/nacos/v3/console/ns/instance/all", { ...key, digest: before?.digest ?? "" }, signal);
       if (before && !found.instances) return before.instances;
       const instances = checked(areInstances, found.instances ?? []);
-      known.current = { name, digest: found.digest, instances };
+      known.current = { digest: found.digest, instances };
       return instances;
     },
-    [name],
+    [],
     { refreshSeconds: INSTANCES_SECONDS },
   );
 }
 
 interface ServiceProps {
-  service: ServiceDetail;
+  service: ServiceDetail | null;
   serviceKey: ServiceKey;
   instances: readonly Instance[];
   reload: () => void;
@@ -85,19 +89,22 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
   const servingCount = instances.filter(isServing).length;
   const online = instances.filter((each) => each.enabled); // clients never get the others
   const healthyCount = online.filter((each) => each.healthy).length;
-  const threshold = service.protectThreshold;
+  const threshold = service?.protectThreshold ?? 0;
   const isProtected = threshold > 0 && healthyCount < online.length && healthyCount / online.length <= threshold;
   const mayWrite = may("w", "naming");
+  const { serviceName, groupName } = serviceKey;
   const tabs = [
-    { name: "instances", text: t("instances"), count: instances.length },
-    { name: "clusters", text: t("clusters"), count: Object.keys(service.clusterMap).length },
+    ...(service ? [{ name: "instances", text: t("instances"), count: instances.length }] : []),
+    { name: "timeline", text: t("timeline") },
+    { name: "map", text: t("map") },
+    ...(service ? [{ name: "clusters", text: t("clusters"), count: Object.keys(service.clusterMap).length }] : []),
     { name: "subscribers", text: t("subscribers") },
   ];
   const tab = currentTab(tabs);
 
   const remove = async () => {
     const question = {
-      title: t("removeService", { name: service.serviceName }),
+      title: t("removeService", { name: serviceName }),
       namespace: serviceKey.namespaceId,
       text: t("removeServiceText"),
       action: t("remove"),
@@ -105,19 +112,19 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
     };
     if (!(await confirm(question))) return;
     await api.delete("/nacos/v3/console/ns/service", serviceKey);
-    toast(t("removed", { name: service.serviceName }));
+    toast(t("removed", { name: serviceName }));
     open("services");
   };
 
   return (
-    <div class="view">
+    <div class="view service">
       <header>
-        <h1>{service.serviceName}</h1>
-        <CopyButton text={service.serviceName} />
-        <span class="muted">{service.groupName}</span>
-        <ServingTag count={instances.length} servingCount={servingCount} />
+        <h1>{serviceName}</h1>
+        <CopyButton text={serviceName} />
+        <span class="muted">{groupName}</span>
+        {service ? <ServingTag count={instances.length} servingCount={servingCount} /> : <span class="tag warn">{t("absent")}</span>}
         <span class="space" />
-        {mayWrite && (
+        {mayWrite && service && (
           <>
             {!instances.length && <ActionButton text={t("remove")} icon="trash" onClick={remove} />}
             <button type="button" onClick={() => setShown("settings")}>
@@ -134,10 +141,12 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
       {isProtected && <p class="notice">{t("protectedNow", { percent: Math.round(threshold * 100) })}</p>}
       <Tabs label={t("parts")} tabs={tabs} />
       {tab === "instances" && <InstanceTable serviceKey={serviceKey} instances={instances} reload={reload} />}
-      {tab === "clusters" && <ClusterTable service={service} serviceKey={serviceKey} instances={instances} reload={reload} />}
+      {tab === "timeline" && <Timeline serviceKey={serviceKey} instances={instances} />}
+      {tab === "map" && <Lazy load={loadMap} props={{ serviceKey }} />}
+      {tab === "clusters" && service && <ClusterTable service={service} serviceKey={serviceKey} instances={instances} reload={reload} />}
       {tab === "subscribers" && <SubscriberTable serviceKey={serviceKey} />}
-      {shown === "settings" && <ServiceForm service={service} onClose={() => setShown(undefined)} onSaved={reload} />}
-      {shown === "register" && (
+      {shown === "settings" && service && <ServiceForm service={service} onClose={() => setShown(undefined)} onSaved={reload} />}
+      {shown === "register" && service && (
         <RegisterForm
           serviceKey={serviceKey}
           isEphemeral={service.ephemeral}

@@ -1,6 +1,7 @@
 import { textsOf } from "../../texts";
 
 export const t = textsOf({
+  absent: ["Does not exist", "不存在"],
   address: ["Address", "地址"],
   allServices: ["All services", "所有服务"],
   allStates: ["All states", "所有状态"],
@@ -37,6 +38,7 @@ export const t = textsOf({
     "{name} 没有其他可用实例，对该服务的调用将会失败。",
   ],
   left: ["has left the cluster", "已离开集群"],
+  map: ["Map", "调用关系"],
   member: ["Node", "节点"],
   metadata: ["Metadata", "元数据"],
   metadataHelp: [
@@ -114,6 +116,8 @@ export const t = textsOf({
     "0 to 1. If the share of healthy instances is not above it, clients get the unhealthy ones as well.",
     "0 到 1。健康实例的比例不高于此值时，客户端也会收到不健康的实例。",
   ],
+  timeline: ["Timeline", "时间线"],
+  toTimeline: ["See what happened to them", "查看实例的历史"],
   turnedOff: ["{name} {is|are} offline", "{name} 已下线"],
   turnedOn: ["{name} {is|are} online", "{name} 已上线"],
   turnOff: ["Take offline", "下线"],

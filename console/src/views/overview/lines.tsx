@@ -1,0 +1,128 @@
+/** The lines of the overview. Each leads to its cause. */
+
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { href } from "../../address";
+import type { Data } from "../../api/client";
+import { Time } from "../../components/time";
+import { namespaceName, readsAll } from "../../session";
+import { type Trouble, TroubleText } from "../../shell/troubles";
+import { type Change, hrefOf, namesOf } from "../changes/changes";
+import { State } from "../changes/tags";
+import { translateReason } from "../rollouts/reasons";
+import { describeReason } from "../timeline/words";
+import { t } from "./texts";
+
+type Service = Data<"/nacos/v3/console/ns/attention">["services"][number];
+type Config = Data<"/nacos/v3/console/cs/config/delivery/list">["items"][number];
+type Request = Data<"/nacos/v3/console/review/request/list">["pageItems"][number];
+
+/** A long part must not push the others off the screen. */
+const FIRST_COUNT = 5;
+
+export function Lines({ children }: { children: readonly ComponentChildren[] }) {
+  const [isOpen, setIsOpen] = useState(false);
+  if (!children.length) return null;
+  return (
+    <>
+      <ul class="overview-lines">{isOpen ? children : children.slice(0, FIRST_COUNT)}</ul>
+      {children.length > FIRST_COUNT && (
+        <button type="button" aria-expanded={isOpen} onClick={() => setIsOpen(!isOpen)}>
+          {isOpen ? t("showFewer") : t("showAll", { count: children.length })}
+        </button>
+      )}
+    </>
+  );
+}
+
+interface LineProps {
+  name: string;
+  link: string;
+  tag: ComponentChildren;
+  namespaces: readonly string[];
+  group?: string;
+  facts: readonly (string | null)[];
+  timeMs: number | null;
+}
+
+function Line({ name, link, tag, namespaces, group, facts, timeMs }: LineProps) {
+  const place = [namespaces.map(namespaceName).join(", "), group !== "DEFAULT_GROUP" && group];
+  return (
+    <li>
+      <span class="what">
+        <a href={link}>{name}</a>
+        {tag}
+        <span class="muted">{place.filter(Boolean).join(" · ")}</span>
+      </span>
+      <span class="facts">{facts.filter(Boolean).join(" · ")}</span>
+      {timeMs ? <Time ms={timeMs} /> : null}
+    </li>
+  );
+}
+
+export function TroubleLine({ trouble }: { trouble: Trouble }) {
+  const text = <TroubleText trouble={trouble} />;
+  return <li class="of-cluster">{readsAll() ? <a href={href("cluster")}>{text}</a> : text}</li>;
+}
+
+export function ServiceLine({ service }: { service: Service }) {
+  const { namespaceId, groupName, serviceName, healthyCount, instancesCount, departuresCount } = service;
+  const isDown = service.state === "down";
+  return (
+    <Line
+      name={serviceName}
+      link={href("service", { namespace: namespaceId, group: groupName, name: serviceName, tab: "timeline" })}
+      tag={<span class={isDown ? "tag bad" : "tag warn"}>{t(isDown ? "down" : "flapping")}</span>}
+      namespaces={[namespaceId]}
+      group={groupName}
+      facts={[
+        t(!instancesCount ? "noInstances" : isDown ? "noneServing" : "healthyOf", { healthy: healthyCount, count: instancesCount }),
+        isDown ? null : t("departures", { count: departuresCount }),
+        describeReason(service.reason),
+      ]}
+      timeMs={service.time}
+    />
+  );
+}
+
+export function RejectionLine({ config }: { config: Config }) {
+  const { namespaceId, groupName, dataId, rejectedCount, appliedCount } = config;
+  return (
+    <Line
+      name={dataId}
+      link={href("cause", { namespace: namespaceId, group: groupName, name: dataId })}
+      tag={<span class="tag bad">{t("rejected")}</span>}
+      namespaces={[namespaceId]}
+      group={groupName}
+      facts={[t("rejectedBy", { count: rejectedCount }), appliedCount ? t("appliedBy", { count: appliedCount }) : null]}
+      timeMs={null}
+    />
+  );
+}
+
+export function RequestLine({ request }: { request: Request }) {
+  const { firstDataId: name, changesCount } = request;
+  return (
+    <Line
+      name={changesCount > 1 ? t("andMore", { name, count: changesCount - 1 }) : name}
+      link={href("review", { id: request.id })}
+      tag={<span class="tag warn">{t(request.isStale ? "toRenew" : "toReview")}</span>}
+      namespaces={request.namespaces}
+      facts={[request.author, request.message]}
+      timeMs={request.modifyTime}
+    />
+  );
+}
+
+export function RolloutLine({ change }: { change: Change }) {
+  return (
+    <Line
+      name={namesOf(change)}
+      link={hrefOf(change)}
+      tag={<State change={change} />}
+      namespaces={change.namespaces}
+      facts={[change.user, translateReason(change.reason) || change.message]}
+      timeMs={change.time}
+    />
+  );
+}

@@ -1,0 +1,72 @@
+import { textsOf } from "../../texts";
+
+export const t = textsOf({
+  allChanges: ["Show all", "查看全部"],
+  allWell: [
+    "All is well. No service is down, no configuration is rejected, and nothing waits for you.",
+    "一切正常：没有不可用的服务，没有被拒绝的配置，也没有待您处理的事项。",
+  ],
+  andMore: ["{name} and {count} more", "{name} 及另外 {count} 项"],
+  appliedBy: ["{count} applied it", "{count} 个已应用"],
+  behindProxy: [
+    "If this is the address of a proxy, use that of the node. Clients also need its gRPC port: the HTTP port + 1000.",
+    "如果这是代理的地址，请改用节点自身的地址。客户端还需要访问其 gRPC 端口，即 HTTP 端口 + 1000。",
+  ],
+  cluster: ["Troubles of the cluster", "集群故障"],
+  connect: ["Connect your first application", "接入第一个应用"],
+  connectText: [
+    "No application has registered a service or listens to a configuration. Give any Nacos client the address `{address}`.",
+    "还没有应用注册服务或监听配置。任何 Nacos 客户端都可以使用地址 `{address}`。",
+  ],
+  departures: ["{count} {departure|departures} in 10 minutes", "10 分钟内掉线 {count} 次"],
+  down: ["Down", "不可用"],
+  everywhere: ["All namespaces", "所有命名空间"],
+  examples: ["Examples", "示例"],
+  flapping: ["Flapping", "反复掉线"],
+  healthyOf: ["{healthy} of {count} healthy", "{healthy}/{count} 健康"],
+  latest: ["Latest changes", "最近的变更"],
+  missingMembers: ["This may be incomplete: no report from {members}.", "结果可能不完整：未收到 {members} 的数据。"],
+  noChanges: ["No recent changes were found.", "没有找到最近的变更。"],
+  noInstances: ["No instances", "无实例"],
+  noneServing: ["0 of {count} serving", "0/{count} 可用"],
+  noRights: [
+    "You have no permission in any namespace yet. An administrator can grant one.",
+    "您还没有任何命名空间的权限。请联系管理员授予权限。",
+  ],
+  ports: [
+    "Clients also connect to port {port}, for gRPC. On another machine, use a name or address that reaches this node from there.",
+    "客户端还会连接 gRPC 端口 {port}。在其他机器上，请使用能从那里访问本节点的域名或地址。",
+  ],
+  python: ["Python", "Python"],
+  rejected: ["Rejected", "被拒绝"],
+  rejectedBy: ["{count} {client|clients} rejected it", "{count} 个客户端已拒绝"],
+  rejections: ["Rejected configurations", "被拒绝的配置"],
+  rest: ["{count} more {is|are} not listed.", "另有 {count} 项未列出。"],
+  services: ["Services in trouble", "异常的服务"],
+  showAll: ["Show all {count}", "显示全部 {count} 项"],
+  showFewer: ["Show fewer", "收起"],
+  silentMembers: [
+    "This may be incomplete: {count} {member does|members do} not report.",
+    "结果可能不完整：{count} 个节点未响应。",
+  ],
+  spring: ["Spring Boot", "Spring Boot"],
+  starters: [
+    "It needs the starters `spring-cloud-starter-alibaba-nacos-discovery` and `spring-cloud-starter-alibaba-nacos-config`.",
+    "需要依赖 `spring-cloud-starter-alibaba-nacos-discovery` 和 `spring-cloud-starter-alibaba-nacos-config`。",
+  ],
+  title: ["Overview", "概览"],
+  tooMany: ["There are too many to list them all.", "数量过多，无法全部列出。"],
+  toRenew: ["Outdated: renew it", "已过期，请更新"],
+  toReview: ["Review it", "待您审核"],
+  unchecked: ["This could not be checked: {parts}", "无法检查：{parts}"],
+  waiting: ["Waiting for you", "待您处理"],
+  wellForUser: [
+    "All is well in what you may read, and nothing waits for you.",
+    "您有权读取的内容一切正常，也没有待您处理的事项。",
+  ],
+  wellForViewer: [
+    "Nothing waits for you. As a viewer, you may not see whether clients reject a configuration.",
+    "没有待您处理的事项。作为查看者，您无权查看客户端是否拒绝了配置。",
+  ],
+  whereReadable: ["All namespaces that you may read", "您有权读取的所有命名空间"],
+});

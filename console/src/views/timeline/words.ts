@@ -1,0 +1,65 @@
+/** Events of instances, and their words. */
+
+import type { Data } from "../../api/client";
+import { language } from "../../texts";
+import { t } from "./texts";
+
+export type History = Data<"/nacos/v3/console/ns/history">;
+export type InstanceEvent = History["events"][number];
+
+type Name = Parameters<typeof t>[0];
+
+const KINDS: Record<string, Name> = {
+  arrived: "arrived",
+  left: "left",
+  unhealthy: "unhealthy",
+  healthy: "healthy",
+  disabled: "offline",
+  enabled: "online",
+};
+
+const REASONS: Record<string, Name> = {
+  "registered": "registered",
+  "deregistered": "deregistered",
+  "connection-closed": "connectionClosed",
+  "connection-silent": "connectionSilent",
+  "connection-dropped": "connectionDropped",
+  "not-returned": "notReturned",
+  "heartbeats-missed": "heartbeatsMissed",
+  "heartbeat": "heartbeat",
+  "check-failed": "checkFailed",
+  "check-passed": "checkPassed",
+  "operator": "operator",
+  "drained": "drained",
+  "member-lost": "memberLost",
+  "member-returned": "memberReturned",
+};
+
+const INTENDED = ["deregistered", "operator", "drained"];
+
+/** A member of a later version may send other kinds and reasons. They are shown as they are. */
+function describe(names: Record<string, Name>, code: string): string {
+  const name = names[code];
+  return name ? t(name) : code;
+}
+
+export function describeKind(kind: string): string {
+  return describe(KINDS, kind);
+}
+
+export function describeReason(reason: string, detail = ""): string {
+  const text = describe(REASONS, reason);
+  return detail ? `${text} (${detail})` : text;
+}
+
+/** Return whether an instance was lost although neither its client nor a person wanted that. */
+export function isFailure({ kind, reason }: InstanceEvent): boolean {
+  return (kind === "left" || kind === "unhealthy") && !INTENDED.includes(reason);
+}
+
+/** Return a time with seconds, and with its day unless that is today. */
+export function formatMoment(ms: number): string {
+  const date = new Date(ms);
+  const day = date.toDateString() === new Date().toDateString() ? {} : ({ month: "short", day: "numeric" } as const);
+  return date.toLocaleString(language.value, { ...day, hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" });
+}
