@@ -45,6 +45,7 @@ __all__ = [
     "FuzzyWatched",
     "GrayView",
     "GrpcRequest",
+    "History",
     "HistoryEvent",
     "HttpRequest",
     "Hub",
