@@ -780,6 +780,11 @@ class Connections:
 
         A subscriber that has not acknowledged the last list gets the newest one once it has.
         """
+    def watch_receipts(self, service: tuple[str, str, str]) -> int:
+        """Track the acknowledgements of a service from now on. Return an id below those of all later pushes."""
+    def unwatch_receipts(self, service: tuple[str, str, str]) -> None: ...
+    def receipts_after(self, service: tuple[str, str, str], request_id: int) -> list[int]:
+        """Return the connections, also closed ones, that have acknowledged a push with a higher id."""
     def has_new_subscribers(self) -> bool:
         """Return whether there are subscriptions that have had no push yet."""
     def push_to_new_subscribers(self, now_ms: int) -> None: ...
@@ -999,6 +1004,21 @@ class Naming:
         """Return a JSON array of all instances with their metadata, including disabled ones, and without protection."""
     def registered_instances(self, service: tuple[str, str, str], ip: str, port: int) -> bytes:
         """Return a JSON array of the instances at one address as registered, without changes by operators."""
+    def set_drained(
+        self, service: tuple[str, str, str], address: tuple[str, int], is_drained: bool, user: str, now_ms: int
+    ) -> bool:
+        """Drain the ephemeral instances of an address that this node owns, or end that. Return whether any changed."""
+    def plan_drained(
+        self, service: tuple[str, str, str], address: tuple[str, int], is_drained: bool, user: str
+    ) -> bytes | None:
+        """Return the registration that does the same for a persistent instance; None if there is nothing to change."""
+    def drain_state(self, service: tuple[str, str, str], address: tuple[str, int]) -> tuple[list[str], bool, bool]:
+        """Return the clusters in which an address is registered, whether clients get it, and whether it is drained."""
+    def subscriptions(self, service: tuple[str, str, str]) -> list[tuple[int, str, str, int, str, str, str]]:
+        """Return the rows of `subscribers`, each with its connection in front."""
+    @staticmethod
+    def in_clusters(cluster: str, clusters: str) -> bool:
+        """Return whether a cluster passes the filter of a subscriber."""
     def overrides(
         self, service: tuple[str, str, str], instance: tuple[str, int, str]
     ) -> tuple[bool | None, float | None, dict[str, str]]:
@@ -1396,7 +1416,7 @@ class Distro:
         `alone`: no other node will ever compare its records with these, so no digests are computed.
         `move_grace_ms`: how long `expect_move` keeps instances.
         """
-    def expect_move(self, connection: int) -> None:
+    def expect_move(self, connection: int, now_ms: int) -> None:
         """Keep the instances of a client that was asked to connect to another node.
 
         After it has disconnected, they stay until it has registered again or the grace period ends.

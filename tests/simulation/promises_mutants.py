@@ -68,7 +68,8 @@ def restore_any_saved_instances(patch: pytest.MonkeyPatch) -> None:
 
 
 def expect_no_moves_after_refusals(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, standing.MemberHealth._set_refusal, "self._hub.distro.expect_move(connection)", "pass")
+    call = "self._hub.distro.expect_move(connection, self._wall_clock())"
+    rewrite(patch, standing.MemberHealth._set_refusal, call, "pass")
 
 
 # --- clients and readiness --------------------------------------------------------------------------------------------

@@ -284,19 +284,29 @@ class Admin:
         return unified(before, after, before_name, after_name)
 
     async def request(
-        self, method: str, path: str, parameters: Mapping[str, str], headers: Mapping[str, str] | None = None
+        self,
+        method: str,
+        path: str,
+        parameters: Mapping[str, str],
+        headers: Mapping[str, str] | None = None,
+        *,
+        read_seconds: float | None = None,
     ) -> Any:
         """Send a request that has no method of its own, and return the data of the response.
+
+        Args:
+            read_seconds: time for the response, if the server needs longer than the usual timeout.
 
         Raises:
             NotFound: the server does not have this path or the requested object.
             OutcomeUnknown: a change was sent but not confirmed.
             Unreachable, ServerRefused.
         """
+        http_timeout = None if read_seconds is None else httpx.Timeout(self._timeout.connect, read=read_seconds)
         try:
             if method in ("POST", "PUT") and await self._takes_form(path, parameters):
-                return await self._send(method, path, form=parameters, headers=headers)
-            return await self._send(method, path, query=parameters, headers=headers)
+                return await self._send(method, path, form=parameters, headers=headers, http_timeout=http_timeout)
+            return await self._send(method, path, query=parameters, headers=headers, http_timeout=http_timeout)
         except _NoSuchPath as error:
             raise NoSuchRoute(str(error), partial(self._explain_absence, path, error)) from None
 

@@ -180,6 +180,7 @@ class Node:
             cluster=self._cluster,
             distro=self._distro,
             pushes=self._pushes,
+            wall_clock=wall_clock,
             process_events=self._process_events,
             on_redirect=hooks.on_redirect,
             find_staying=hooks.find_staying,

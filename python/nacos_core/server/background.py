@@ -12,6 +12,8 @@ if TYPE_CHECKING:
 BUSY: Final = "too many long requests are running, try again later"
 BACKGROUND_COUNT_MAX: Final = 64
 """Long requests that run in parallel, such as searches, exports and imports."""
+WAITING_COUNT_MAX: Final = 4096
+"""Tasks that mostly wait, such as drains. They do not take the places of long requests."""
 BACKGROUND_TURN_SECONDS: Final = 0.001
 """How long a long request may run before other tasks of the node run."""
 BACKGROUND_THREADS_COUNT: Final = 2
@@ -44,24 +46,29 @@ class Background:
         self._run_in_thread = run_in_thread
         self.process_events = process_events
         self.pause = pause
-        self._count = 0
+        self._counts = {False: 0, True: 0}
+        """Running tasks, by ``is_waiting``."""
         self._slice_lock = trio.Lock()
         self._threads = trio.CapacityLimiter(BACKGROUND_THREADS_COUNT)
         self._small_turn, self._large_turn = trio.Lock(), trio.Lock()
         self.archive = trio.Lock()
         """Held while an archive is in memory. Its unpacked size may be a thousand times the size of the request."""
 
-    def start(self, work: Callable[[], Awaitable[None]]) -> bool:
-        """Start ``work`` in the background. Return False if too many tasks are running. ``work`` must not raise."""
-        if self._count >= BACKGROUND_COUNT_MAX:
+    def start(self, work: Callable[[], Awaitable[None]], *, is_waiting: bool = False) -> bool:
+        """Start ``work`` in the background. Return False if too many tasks are running. ``work`` must not raise.
+
+        Args:
+            is_waiting: the task mostly waits, so many more of its kind may run.
+        """
+        if self._counts[is_waiting] >= (WAITING_COUNT_MAX if is_waiting else BACKGROUND_COUNT_MAX):
             return False
-        self._count += 1
+        self._counts[is_waiting] += 1
 
         async def run() -> None:
             try:
                 await work()
             finally:
-                self._count -= 1
+                self._counts[is_waiting] -= 1
             self.process_events()
 
         self._nursery.start_soon(run)

@@ -98,8 +98,8 @@ class Call(msgspec.Struct, eq=False):
         """Record an operation that needs no command in the audit log."""
         self.context.note(self.request, action, object, detail)
 
-    def start(self, work: Callable[[], Awaitable[object]]) -> Deferred:
-        """Do work that takes long in the background, and answer with its return value."""
+    def start(self, work: Callable[[], Awaitable[object]], *, is_waiting: bool = False) -> Deferred:
+        """Do work that takes long in the background, and answer with its return value. See ``Background.start``."""
 
         async def run() -> None:
             try:
@@ -112,7 +112,7 @@ class Call(msgspec.Struct, eq=False):
                 self.fail(RequestError(500, SERVER_ERROR, INTERNAL_ERROR))
 
         self.started_at = trio.current_time()
-        if not self.context.background.start(run):
+        if not self.context.background.start(run, is_waiting=is_waiting):
             self.fail(RequestError(503, SERVER_ERROR, BUSY))
         return DEFERRED
 

@@ -202,6 +202,9 @@ pub const INSTANCE_EVENTS_COUNT_MAX: u32 = 40;
 pub const EVENT_TEXT_BYTES_MAX: usize = 256;
 /// Memory for past subscriptions and listeners on one node.
 pub const SIGHTINGS_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// Milliseconds after the request to move in which a new registration of a drained instance counts as that of the same
+/// process. The Java client needs up to 3 s. A new process that starts within this time would stay offline.
+pub const DRAINED_MOVE_MS: u64 = 5_000;
 /// Maximum number of removals that are remembered. Above it, the oldest is dropped. If its instance reappears, the
 /// comparison of digests finds the difference.
 pub const DISTRO_REMOVALS_COUNT_MAX: usize = 500_000;

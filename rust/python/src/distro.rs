@@ -125,8 +125,8 @@ impl Distro {
         Ok(())
     }
 
-    fn expect_move(&self, connection: u64) {
-        self.lock().registry_mut().distro_expect_move(connection);
+    fn expect_move(&self, connection: u64, now_ms: u64) {
+        self.lock().registry_mut().distro_expect_move(connection, now_ms);
     }
 
     fn end_moves(&self, now_ms: u64) -> usize {

@@ -7,6 +7,7 @@ mod clients;
 mod configs;
 mod connections;
 mod distro;
+mod drain;
 mod errors;
 mod events;
 mod finished;

@@ -82,6 +82,11 @@ def test_documented_requests_never_break_a_node(fuzzed: NodeProcess, part: int) 
     document = httpx.get(f"{url}/api-docs", timeout=PATIENCE_S).json()
     listen = document["paths"]["/nacos/v1/cs/configs/listener"]["post"]
     listen["parameters"] = [each for each in listen["parameters"] if each["name"].lower() != LONG_POLL]
+    for api_name in ("admin", "client"):  # a drain may wait for longer than the fuzzer
+        drain = document["paths"][f"/nacos/v3/{api_name}/ns/instance/drain"]["post"]
+        drain["parameters"] = [each for each in drain["parameters"] if not each["name"].endswith("Seconds")]
+        for body in drain.get("requestBody", {}).get("content", {}).values():
+            body["schema"].get("properties", {}).pop("cacheSeconds", None)
     paths = sorted({path for _, path in api.ROUTES})[part::PARTS_COUNT]
     document["paths"] = {path: document["paths"][path] for path in paths}
     assert fuzz(with_parameter_values(document), fuzzed) == sum(path in paths for _, path in api.ROUTES)

@@ -41,6 +41,8 @@ export const ACTIONS: Record<string, Name> = {
   "history.trim": "historyTrim",
   "instance.register": "instanceRegister",
   "instance.deregister": "instanceDeregister",
+  "instance.drain": "instanceDrain",
+  "instance.undrain": "instanceUndrain",
   [METADATA]: "metadataChange",
   "namespace.create": "namespaceCreate",
   "namespace.update": "namespaceUpdate",

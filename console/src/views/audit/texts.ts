@@ -29,6 +29,8 @@ export const t = textsOf({
   grayRemove: ["End gray release", "结束灰度"],
   historyTrim: ["Shorten history", "清理历史"],
   instanceDeregister: ["Remove instance", "删除实例"],
+  instanceDrain: ["Drain instance", "实例摘流"],
+  instanceUndrain: ["Undo drain", "撤销摘流"],
   instanceHealth: ["Set health", "设置健康状态"],
   instanceRegister: ["Register instance", "注册实例"],
   instancesMerge: ["Add metadata", "添加元数据"],

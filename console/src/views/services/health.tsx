@@ -10,8 +10,8 @@ export function isServing({ enabled, healthy, weight }: State): boolean {
 }
 
 /** The state of an instance: the first reason why it gets no requests, if there is one. */
-export function StateTag({ instance }: { instance: State }) {
-  if (!instance.enabled) return <span class="tag bad">{t("off")}</span>;
+export function StateTag({ instance }: { instance: State & Pick<Instance, "metadata"> }) {
+  if (!instance.enabled) return <span class="tag bad">{t(instance.metadata["preserved.drained"] ? "drained" : "off")}</span>;
   if (!instance.healthy) return <span class="tag bad">{t("unhealthy")}</span>;
   if (!isServing(instance)) return <span class="tag bad">{t("weightless")}</span>;
   return <span class="tag good">{t("serving")}</span>;

@@ -61,6 +61,7 @@ export const t = textsOf({
   ],
   noSubscribers: ["No client subscribes to this service", "没有客户端订阅此服务"],
   notServing: ["Not serving", "不可用"],
+  drained: ["Drained", "已摘流"],
   off: ["Offline", "已下线"],
   on: ["Online", "上线"],
   parts: ["Parts of the service", "服务内容"],

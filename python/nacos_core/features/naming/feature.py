@@ -8,6 +8,7 @@ from typing import Final
 from nacos_core import _core
 from nacos_core.features.naming import commands, instance_log
 from nacos_core.features.naming.api import (
+    drain,
     instances,
     operations,
     persistent,
@@ -37,6 +38,7 @@ def _open(host: Host) -> None:
     host.handle(_core.PersistentInstance, partial(persistent.handle, context))
     host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
+    context.cluster_query.answer("drain", partial(drain.answer_member, context))
     if host.settings.health_check_networks:
         from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
 
@@ -96,7 +98,7 @@ _RARE_MODULES: Final = "console clusters batches catalog clients subscribers exp
 FEATURE: Final = Feature(
     state=[lambda state: ClusterSwitches(state.hub)],
     commands=(*commands.COMMANDS, *instance_log.COMMANDS),
-    endpoints=[registration, services, instances, operations, targets],
+    endpoints=[registration, services, instances, operations, targets, drain],
     rare_endpoints=[f"{__package__}.api.{each}" for each in _RARE_MODULES.split()],
     open=_open,
     start=_start,

@@ -141,6 +141,26 @@ class Pushes:
         """Return the UDP subscribers of a service."""
         return self._udp.of(key, trio.current_time())
 
+    def udp_list_time(self, key: Key, subscriber: Subscriber) -> float:
+        """Return the time of the newest list that a UDP subscriber is known to have."""
+        return self._udp.list_time(key, subscriber)
+
+    @property
+    def is_enabled(self) -> bool:
+        """Return whether changes of services are pushed."""
+        return self._is_enabled()
+
+    def push_again(self, key: Key) -> bool:
+        """Push a service to all its subscribers, as if it had changed. Return False if pushes are off."""
+        if not self._is_enabled():
+            return False
+        self._schedule.advance(now := trio.current_time())
+        if self._schedule.record_change(key):
+            self._push_service(key, now, self._wall_clock())
+            self._await_acknowledgements(retries.SERVICES, now)
+        self._has_new_deadlines = True
+        return True
+
     @property
     def long_polls(self) -> LongPolls:
         """Return the waiting long polls, for queries about clients."""
@@ -361,11 +381,12 @@ class Pushes:
         service = self._hub.naming.service_info(*key, subscriber.clusters, False, self._wall_clock(), version_1=True)
         stamp, datagram = self._udp_port.push(subscriber.address, service)
         if datagram:
-            self._udp.record_sent(subscriber.address, stamp, datagram, now)
+            self._udp.record_sent(subscriber.address, stamp, datagram, now, (key, subscriber))
             self._udp_pacing.record_sent((key, subscriber), stamp, now)
 
     def record_udp_ack(self, address: Address, stamp: int) -> None:
         """Record that a 1.x client has acknowledged a datagram."""
+        self._udp.record_receipt(address, stamp)
         self._udp.record_ack(address, stamp)
         if (subscription := self._udp_pacing.record_ack(address, stamp)) is not None:
             self._push_over_udp(*subscription, trio.current_time())

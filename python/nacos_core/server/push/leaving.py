@@ -16,7 +16,7 @@ class _Reset(msgspec.Struct, omit_defaults=True, rename="camel"):
     """Port as text, because clients expect a string."""
 
 
-def ask_to_reconnect(hub: "Hub", clients: Iterable[tuple[int, str]], address: str) -> None:
+def ask_to_reconnect(hub: "Hub", clients: Iterable[tuple[int, str]], address: str, now_ms: int) -> None:
     """Ask clients to reconnect. Their instances stay listed meanwhile.
 
     Args:
@@ -26,5 +26,5 @@ def ask_to_reconnect(hub: "Hub", clients: Iterable[tuple[int, str]], address: st
     ip, _, port = address.rpartition(":")
     for connection, connection_id in clients:
         fields = msgspec.json.encode(_Reset(connection_id, ip or None, port or None))
-        hub.distro.expect_move(connection)
+        hub.distro.expect_move(connection, now_ms)
         hub.connections.push(connection, "ConnectResetRequest", "internal", fields)

@@ -90,6 +90,7 @@ class MemberHealth:
         cluster: "ClusterDriver | None",
         distro: "DistroDriver",
         pushes: "Pushes",
+        wall_clock: Callable[[], int],
         process_events: Callable[[], None],
         on_redirect: Callable[[int], None],
         find_staying: Callable[[], set[int]],
@@ -99,6 +100,7 @@ class MemberHealth:
         self._cluster = cluster
         self._distro = distro
         self._pushes = pushes
+        self._wall_clock = wall_clock
         self._process_events = process_events
         self.sources: list[Callable[[], Iterable[Trouble]]] = [] if cluster is None else [cluster.troubles]
         """Each returns the current troubles of one part of the node."""
@@ -221,7 +223,7 @@ class MemberHealth:
         """Ask clients to move to another server. See ``ask_to_reconnect``."""
         for client in clients:
             self._on_redirect(client[0])
-            ask_to_reconnect(self._hub, [client], address)
+            ask_to_reconnect(self._hub, [client], address, self._wall_clock())
 
     def refresh(self) -> None:
         """Decide again whether to serve. Call this when a trouble that stops serving begins or ends."""
@@ -277,7 +279,7 @@ class MemberHealth:
                 _logger.warning("refusing clients: %s", refusal)
                 # A client leaves after its first refused request, which may precede the request to move.
                 for connection, _ in self._hub.connections.clients():
-                    self._hub.distro.expect_move(connection)
+                    self._hub.distro.expect_move(connection, self._wall_clock())
             else:
                 _logger.info("serving clients again")
         self._refusal = refusal

@@ -250,7 +250,7 @@ class Process:
         """Ask the clients with connections to move to another node."""
         self._timeline.note(self.node_id, "redirects its clients")
         for connection, on_redirect in list(self.connections.items()):
-            self.hub.distro.expect_move(connection)
+            self.hub.distro.expect_move(connection, self.wall_clock())
             on_redirect()
 
     def expire(self) -> None:

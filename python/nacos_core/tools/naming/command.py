@@ -11,7 +11,7 @@ from nacos_core.client.errors import ClientError, NoSuchRoute
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.naming.model import Instance
-from nacos_core.tools.naming import past
+from nacos_core.tools.naming import drain, past
 from nacos_core.tools.naming.addresses import format_address, parse_address
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.parser import Parser
@@ -38,7 +38,7 @@ def build_parser() -> Parser:
     )
     common = remote.common_options()
     commands = parser.add_subparsers(
-        dest="command", required=True, metavar="register|deregister|list|subscribe|watch|history|callers"
+        dest="command", required=True, metavar="register|deregister|list|subscribe|watch|history|callers|drain"
     )
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
@@ -70,6 +70,7 @@ def build_parser() -> Parser:
     )
     watch.add_argument("service", metavar="SERVICE", nargs="?", default="*", help=named)
     past.add_parsers(command)
+    drain.add_parser(commands)
     return parser
 
 
@@ -84,6 +85,7 @@ def main(arguments: list[str]) -> int:
         "watch": _watch,
         "history": past.show_history,
         "callers": past.show_callers,
+        "drain": drain.run,
     }[args.command]
     is_endless = args.command in ("register", "subscribe", "watch")
     return remote.run(f"naming {args.command}", partial(handler, args), is_endless=is_endless)

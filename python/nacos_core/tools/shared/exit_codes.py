@@ -17,7 +17,8 @@ MEANINGS: Final = {
     REFUSED: "refused, not found or failed; `doctor` has found a problem, or `config delivery` a rejection",
     USAGE: "invalid arguments or options",
     UNREACHABLE: "no server answers",
-    UNKNOWN: "the request was sent, but its outcome is unknown; the answer lacks the part of a member",
+    UNKNOWN: "the request was sent, but its outcome is unknown; the answer lacks the part of a member; "
+    "`naming drain` is not confirmed",
     NOT_AS_PLANNED: "`config plan --exit-code` has found differences; `value extract` has left passwords in contents; "
     "a change that the command waited for was taken back, aborted, rejected or withdrawn",
     NEEDS_PERSON: "a change that the command waited for needs a person: it has no evidence, is a draft or is outdated",

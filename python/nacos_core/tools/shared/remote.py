@@ -58,6 +58,7 @@ EPILOG: Final = (
 
 SUBMITTED: Final = 20202
 """The server has stored the change for review."""
+_TIMEOUT_HELP: Final = "timeout of one request"
 _WATCHING_COMMANDS: Final = ("watch", "subscribe")
 """They need gRPC. Over HTTP they would print the first state and then miss all changes."""
 
@@ -67,9 +68,11 @@ def default_namespace() -> str:
     return os.environ.get("NACOS_CORE_NAMESPACE") or DEFAULT_NAMESPACE
 
 
-def common_options(group: str = DEFAULT_GROUP) -> Parser:
+def common_options(
+    group: str = DEFAULT_GROUP, *, timeout_seconds: float = 5.0, timeout_help: str = _TIMEOUT_HELP
+) -> Parser:
     """Return the options of commands for configurations and services. ``group`` is the default; empty: all groups."""
-    common = Parser(add_help=False, parents=[server_options()])
+    common = Parser(add_help=False, parents=[server_options(timeout_seconds, timeout_help)])
     add = common.add_argument
     add("--namespace", default=default_namespace(), help="namespace id (%(default)s)")
     add("--group", default=group, help=f"group name ({group or 'all'})")
@@ -77,7 +80,7 @@ def common_options(group: str = DEFAULT_GROUP) -> Parser:
     return common
 
 
-def server_options(timeout_seconds: float = 5.0) -> Parser:
+def server_options(timeout_seconds: float = 5.0, timeout_help: str = _TIMEOUT_HELP) -> Parser:
     """Return the options that every command has."""
     common = Parser(add_help=False)
     common.set_defaults(complete=credentials.complete, headers=None)
@@ -104,7 +107,7 @@ def server_options(timeout_seconds: float = 5.0) -> Parser:
         metavar="SECONDS",
         type=number(0.001, 86_400),
         default=timeout_seconds,
-        help="timeout of one request (%(default)s)",
+        help=f"{timeout_help} (%(default)s)",
     )
     return common
 

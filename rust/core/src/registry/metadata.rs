@@ -13,6 +13,10 @@ pub const DELETE_TIMEOUT_KEY: &str = "preserved.ip.delete.timeout";
 pub const ID_GENERATOR_KEY: &str = "preserved.instance.id.generator";
 /// `true` keeps an instance that sends no heartbeats. In the metadata of a service it applies to all its instances.
 pub const CLIENT_BEAT_KEY: &str = "enableClientBeat";
+/// Marks a disabled instance as drained. The other keys of a drain begin with this one.
+pub const DRAINED_KEY: &str = "preserved.drained";
+/// The user who drained an instance, if one is known.
+pub const DRAINED_BY_KEY: &str = "preserved.drained.by";
 
 /// Text pairs, sorted by key and without duplicate keys: metadata with equal pairs is equal, whatever order the client
 /// sent.

@@ -15,6 +15,7 @@ mod deadlines;
 mod digest;
 pub mod distro;
 mod dns_names;
+mod drain;
 mod error;
 mod expiry;
 mod fuzzy;
@@ -50,6 +51,7 @@ pub use change::{Expiry, InstanceName, MetadataChange, MetadataChangeError, Serv
 pub use checks::CheckedInstance;
 pub use clients::{Published, Subscribed};
 pub use dns_names::DnsNameMatches;
+pub use drain::{Drain, DrainState};
 pub use error::RegistryError;
 pub use fuzzy::{Difference, FuzzyPattern, TooManyPatterns};
 pub(crate) use fuzzy::{ScannedPart, Watches};
@@ -65,6 +67,7 @@ pub use overlay::{OverlayField, Pairs};
 pub use queries::Counts;
 pub use render::{Form, View};
 pub use sampling::SampledInstance;
+pub use select::in_clusters;
 pub use service_metadata::{ClusterRecord, HealthChecker, Selector};
 pub use snapshot_metadata::DecodedMetadata;
 
@@ -81,7 +84,7 @@ use publishers::Publishers;
 use recording::Recording;
 use responsible::Responsible;
 use services::Services;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use subscribers::Subscribers;
 use watchers::Watchers;
 
@@ -105,6 +108,8 @@ pub struct Registry {
     idle: Deadlines,
     /// Services with metadata from operators.
     services_with_metadata: BTreeMap<ResourceKey, u32>,
+    /// Service and link of the publications with drained instances.
+    drained: BTreeSet<(u32, u32)>,
     /// Number of metadata changes in the log.
     metadata_revision: u64,
     instance_count: usize,
@@ -146,6 +151,7 @@ impl Registry {
             beats: Deadlines::default(),
             idle: Deadlines::default(),
             services_with_metadata: BTreeMap::new(),
+            drained: BTreeSet::new(),
             metadata_revision: 0,
             instance_count: 0,
             client_timing: ClientTiming::default(),

@@ -1,6 +1,6 @@
 //! Instances and their publishers.
 
-use super::metadata::Metadata;
+use super::metadata::{DRAINED_BY_KEY, DRAINED_KEY, Metadata};
 use std::fmt;
 
 /// The cluster of instances that do not name one (protocol/semantics.md section 1).
@@ -71,6 +71,16 @@ impl Instance {
             metadata: Metadata::default(),
             instance_id: None,
         }
+    }
+
+    /// Return whether this registration was taken offline before its process stops.
+    pub fn is_drained(&self) -> bool {
+        !self.enabled && self.metadata.get(DRAINED_KEY).is_some()
+    }
+
+    /// Return the user who drained this registration, which may be empty, or `None` if it is not drained.
+    pub fn drained_by(&self) -> Option<&str> {
+        self.is_drained().then(|| self.metadata.get(DRAINED_BY_KEY).unwrap_or_default())
     }
 }
 

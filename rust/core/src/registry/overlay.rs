@@ -112,7 +112,7 @@ impl Overlay {
     /// Return the instance with the overridden fields.
     pub(super) fn overlaid(&self, instance: &Instance) -> Instance {
         let mut shown = instance.clone();
-        shown.enabled = self.enabled.unwrap_or(shown.enabled);
+        shown.enabled = self.enabled.unwrap_or(shown.enabled) && !instance.is_drained();
         shown.weight = self.weight().unwrap_or(shown.weight);
         if let Cow::Owned(metadata) = self.overlaid_metadata(instance) {
             shown.metadata = metadata;

@@ -10,7 +10,6 @@ use super::key::{KeyParts, ResourceKey};
 use super::model::Instance;
 use super::publication::Entry;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 /// The changes of the running call of `recorded`.
 #[derive(Debug, Default)]
@@ -28,6 +27,8 @@ struct Change {
     kind: Kind,
     /// The publisher of an instance that has arrived.
     holder: Option<u32>,
+    /// The user of a drain. It is the reason, whoever has delivered the drained instance.
+    drained_by: Option<Box<str>>,
 }
 
 impl Registry {
@@ -71,26 +72,31 @@ impl Registry {
         let result = run(self);
         self.recording.is_on = was_on;
         if self.recording.changes.len() > first {
-            let origin = Origin::new(actor, is_replicated);
             self.history.has_lost |= actor.reason == Reason::MemberLost;
             let changes = self.recording.changes.split_off(first);
-            self.add_events(changes, &origin, now_ms);
+            self.add_events(changes, actor, is_replicated, now_ms);
         }
         result
     }
 
     /// Add the changes in runs of one service. A departure depends on the arrivals before it, so it begins a new run.
-    fn add_events(&mut self, changes: Vec<Change>, origin: &Arc<Origin>, now_ms: u64) {
+    fn add_events(&mut self, changes: Vec<Change>, actor: Actor<'_>, is_replicated: bool, now_ms: u64) {
+        let origin = Origin::new(actor, is_replicated);
         let mut changes = changes.into_iter().peekable();
         while let Some(first) = changes.peek() {
             let (service, is_left) = (first.service.clone(), first.kind == Kind::Left);
-            let is_in_run = |change: &Change| change.service == service && (change.kind == Kind::Left) == is_left;
+            let drained_by = first.drained_by.clone();
+            let is_in_run = |change: &Change| {
+                change.service == service && (change.kind == Kind::Left) == is_left && change.drained_by == drained_by
+            };
             let run: Vec<_> = std::iter::from_fn(|| changes.next_if(is_in_run))
                 .filter(|change| !is_left || !self.is_registered_again(&service, &change.place))
                 .map(|change| (change.place, change.kind, change.holder))
                 .collect();
             if !run.is_empty() {
-                self.history.events.add(&service, run, origin, now_ms);
+                let drain = drained_by.as_deref().map(|detail| Actor { detail, ..Actor::new(Reason::Drained) });
+                let drain = drain.map(|actor| Origin::new(actor, is_replicated));
+                self.history.events.add(&service, run, drain.as_ref().unwrap_or(&origin), now_ms);
             }
         }
     }
@@ -117,7 +123,9 @@ impl Registry {
         let (service, publisher) = (&self.services.get(publication.subject).key, publication.owner);
         let mut note = |instance: &Instance, kind: Kind| {
             let holder = (kind == Kind::Arrived).then_some(publisher);
-            self.recording.changes.push(Change { service: service.clone(), place: Place::of(instance), kind, holder });
+            let drained_by = instance.drained_by().filter(|_| kind == Kind::Disabled).map(Box::from);
+            let (service, place) = (service.clone(), Place::of(instance));
+            self.recording.changes.push(Change { service, place, kind, holder, drained_by });
         };
         // A hidden instance has a newer registration on another node, which records what happens to it.
         let shown = visible(&self.publications, self.distro.as_deref(), link);
@@ -130,7 +138,8 @@ impl Registry {
             if instance.healthy != old.is_none_or(|old| old.healthy) {
                 note(instance, if instance.healthy { Kind::Healthy } else { Kind::Unhealthy });
             }
-            if instance.enabled != old.is_none_or(|old| old.enabled) {
+            let is_newly_drained = instance.is_drained() && !old.is_some_and(Instance::is_drained);
+            if is_newly_drained || instance.enabled != old.is_none_or(|old| old.enabled) {
                 note(instance, if instance.enabled { Kind::Enabled } else { Kind::Disabled });
             }
         }
@@ -148,7 +157,13 @@ impl Registry {
 
     pub(super) fn note_change(&mut self, service: KeyParts<'_>, place: Place, kind: Kind) {
         if self.recording.is_on {
-            self.recording.changes.push(Change { service: ResourceKey::new(service), place, kind, holder: None });
+            self.recording.changes.push(Change {
+                service: ResourceKey::new(service),
+                place,
+                kind,
+                holder: None,
+                drained_by: None,
+            });
         }
     }
 

@@ -37,7 +37,7 @@ pub(super) fn select<'a>(
 }
 
 /// Return whether the comma-separated `filter` contains the cluster. A blank filter matches all clusters.
-fn in_clusters(cluster: &str, filter: &str) -> bool {
+pub fn in_clusters(cluster: &str, filter: &str) -> bool {
     filter.trim().is_empty() || filter.split(',').any(|name| name.trim() == cluster)
 }
 

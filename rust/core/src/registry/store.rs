@@ -22,13 +22,14 @@ impl Registry {
         &mut self,
         publisher: &Publisher,
         key: KeyParts<'_>,
-        instances: Vec<Instance>,
+        mut instances: Vec<Instance>,
         now_ms: u64,
     ) -> Result<(), RegistryError> {
         let ephemeral = publisher.is_ephemeral();
         if ephemeral {
             self.check_kind(key, ephemeral, now_ms)?;
         }
+        self.keep_drained(publisher, key, &mut instances, now_ms);
         let link = self.set_publication(publisher, key, instances, Cause::Registered, now_ms);
         if matches!(publisher, Publisher::Address { ephemeral: true, .. }) {
             self.schedule_beat(link, now_ms);
@@ -63,6 +64,7 @@ impl Registry {
         let held_count = &mut self.publishers.get_mut(owner).instance_count;
         *held_count = *held_count + added_count as u32 - removed_count as u32;
         publication.entries = entries;
+        self.index_drained(service, link);
         self.finish_change(link, before, cause, now_ms);
         link
     }
@@ -235,6 +237,7 @@ impl Registry {
         self.remember_presence(self.publications.get(link).subject);
         let before = self.begin_change(link);
         let removed = self.publications.remove(link);
+        self.drained.remove(&(removed.subject, link));
         let removed_count = removed.value.entries.as_slice().len();
         self.instance_count -= removed_count;
         self.publishers.get_mut(removed.owner).instance_count -= removed_count as u32;

@@ -99,6 +99,7 @@ struct ConfigListener<'a> {
 /// A subscriber of one service.
 #[derive(Debug)]
 pub struct Subscriber<'a> {
+    pub connection: ConnectionId,
     pub client_id: &'a str,
     pub ip: &'a str,
     pub port: u16,
@@ -301,6 +302,7 @@ impl Hub {
         let rows = subscribers.filter_map(|(connection, clusters)| {
             let client = self.client_of(connection)?;
             Some(Subscriber {
+                connection,
                 client_id: &client.connection_id,
                 ip: client.client_ip(),
                 port: client.remote_port,

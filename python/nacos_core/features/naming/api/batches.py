@@ -3,10 +3,12 @@
 from typing import TYPE_CHECKING, Final
 
 import msgspec
+import trio
 
 from nacos_core.common.names import Key
 from nacos_core.common.partial_writes import explain_stop, is_error
 from nacos_core.errors import NacosCoreError
+from nacos_core.features.naming.api.drain import end_drain
 from nacos_core.features.naming.api.instances import build_update, find_registered, read_instances
 from nacos_core.features.naming.api.parameters import (
     INSTANCE_METADATA,
@@ -143,6 +145,10 @@ async def change_selected(call: Call, asked: Selected) -> str:
             commands.append(ChangeMetadata(*asked.service, encode_change(change, VALIDATION)))
         addresses.extend([f"{name.cluster_name}/{name.ip}:{name.port}"] * (len(commands) - len(addresses)))
 
+    if asked.operation == "enable":
+        for listed in asked.instances:
+            await end_drain(call, asked.service, listed.ip, listed.port)
+            await trio.lowlevel.checkpoint()
     await call.context.background.for_each(asked.instances, add)
     context, by = call.context, read_operator(call)
     joined: Sequence[Command] = commands

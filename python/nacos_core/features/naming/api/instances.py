@@ -5,6 +5,7 @@ from typing import Literal
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.features.naming.api.drain import end_drain, is_drained
 from nacos_core.features.naming.api.parameters import (
     CHECK_RUNNING,
     CLUSTER,
@@ -214,6 +215,16 @@ def _find(call: Call, key: Key, name: InstanceName) -> dict[str, object]:
 
 
 def _update(call: Call, asked: ChangedInstance, name: InstanceName) -> Deferred:
+    async def update_after_drain() -> Deferred:
+        await end_drain(call, asked.service, name.ip, name.port)
+        return _override(call, asked, name)
+
+    if asked.enabled and is_drained(call, asked.service, name.ip, name.port):
+        return call.start(update_after_drain)
+    return _override(call, asked, name)
+
+
+def _override(call: Call, asked: ChangedInstance, name: InstanceName) -> Deferred:
     registered = find_registered(call, asked.service, name.ip, name.port)
     own = [each for each in registered if each.cluster == name.cluster_name]
     change = build_update(call, name, own, asked.enabled, asked.weight, asked.metadata)

@@ -49,10 +49,21 @@ impl Registry {
     }
 
     /// Keep the instances of a connection if it closes soon, because its client was asked to connect to another node.
-    pub fn distro_expect_move(&mut self, connection: u64) {
+    pub fn distro_expect_move(&mut self, connection: u64, now_ms: u64) {
         let Some(distro) = self.distro.as_deref_mut().filter(|distro| distro.moves.grace_ms > 0) else { return };
         distro.moves.redirected.insert(connection, None);
+        for link in self.links_of_connection(connection) {
+            self.move_drained(link, now_ms);
+        }
         self.begin_move(connection);
+    }
+
+    /// Return whether the client of a publication is on its way to another node.
+    pub(in super::super) fn is_moving(&self, link: u32) -> bool {
+        let Some(distro) = self.distro.as_deref() else { return false };
+        let publisher = &self.publishers.get(self.publications.get(link).owner).publisher;
+        distro.moves.kept.contains_key(&link)
+            || matches!(publisher, Publisher::Connection(id) if distro.moves.redirected.contains_key(id))
     }
 
     /// Forget that the publications of a connection were hidden earlier: only a later registration ends this move.

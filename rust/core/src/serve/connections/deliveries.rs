@@ -9,6 +9,7 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
+use super::receipts::Receipts;
 use crate::grpc::SharedMessage;
 use crate::registry::ResourceKey;
 use crate::registry::links::is_sparse;
@@ -99,6 +100,7 @@ pub(crate) struct Deliveries {
     queue: VecDeque<Receiver>,
     /// For each kind: outcomes that were not taken yet, and the number of deliveries in the stage `Sent`.
     counts: [(PushCounts, usize); 2],
+    pub receipts: Receipts,
 }
 
 impl Deliveries {
@@ -167,6 +169,9 @@ impl Deliveries {
         }
         if !succeeded {
             return true;
+        }
+        if receiver.kind == Kind::Naming {
+            self.receipts.record(&receiver.key, connection, request_id);
         }
         if delivery.next.is_some() {
             (delivery.stage, delivery.failures_count) = (Stage::Queued, 0);

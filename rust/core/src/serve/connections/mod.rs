@@ -10,6 +10,7 @@ mod leaving;
 mod limits_tests;
 pub(super) mod load;
 pub(super) mod push;
+mod receipts;
 mod replies;
 mod timeouts;
 pub(super) mod traffic;

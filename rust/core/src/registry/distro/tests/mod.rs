@@ -2,6 +2,7 @@
 
 mod awareness;
 mod conflicts;
+mod drain;
 mod invalid_input;
 mod invariants;
 mod moves;

@@ -11,7 +11,7 @@ fn redirected() -> (Registry, Registry) {
     a.distro_set_move_grace(GRACE_MS);
     register(&mut a, 1, "10.0.0.1", NOW_MS);
     replicate(&mut a, &mut b, NOW_MS);
-    a.distro_expect_move(1);
+    a.distro_expect_move(1, NOW_MS);
     a.distro_end_moves(NOW_MS);
     (a, b)
 }
@@ -70,7 +70,7 @@ fn client_that_returns_to_the_same_node_is_listed_once() {
     a.close_connection(1, NOW_MS + 1);
     register(&mut a, 2, "10.0.0.1", NOW_MS + 2);
     assert_eq!(listed_ips(&mut a), ["10.0.0.1"]);
-    a.distro_expect_move(2);
+    a.distro_expect_move(2, NOW_MS);
     register(&mut a, 3, "10.0.0.1", NOW_MS + 4);
     a.close_connection(2, NOW_MS + 5);
     assert_eq!((listed_ips(&mut a), connections_count(&a)), (vec!["10.0.0.1".to_owned()], 1));
@@ -94,7 +94,7 @@ fn client_that_moves_twice_stays_listed() {
     a.close_connection(1, NOW_MS + 1);
     register(&mut b, 1, "10.0.0.1", NOW_MS + 2);
     replicate(&mut b, &mut a, NOW_MS + 2);
-    b.distro_expect_move(1);
+    b.distro_expect_move(1, NOW_MS);
     b.close_connection(1, NOW_MS + 4);
     for seconds in 0..10 {
         let now_ms = NOW_MS + 5 + seconds * 1_000;
@@ -128,7 +128,7 @@ fn standalone_node_keeps_nothing() {
     let mut alone = Registry::new([7; 16]);
     alone.distro_open_standalone("a", 1).unwrap();
     register(&mut alone, 1, "10.0.0.1", NOW_MS);
-    alone.distro_expect_move(1);
+    alone.distro_expect_move(1, NOW_MS);
     alone.close_connection(1, NOW_MS + 1);
     assert!(listed_ips(&mut alone).is_empty());
 }

@@ -1,0 +1,167 @@
+"""Coordinates a drain: the member that received the request asks all members until they confirm it."""
+
+from collections import Counter
+from math import inf
+from typing import Final
+
+import msgspec
+import trio
+
+from nacos_core.common.names import Key
+from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.features.naming.commands import RegisterPersistent
+from nacos_core.features.naming.drain_report import NAMED_COUNT_MAX, DrainReport
+from nacos_core.features.naming.tasks.drain_member import Answer, Question, drains_of, identify
+from nacos_core.server.authorization import author_of
+from nacos_core.server.call import Call
+from nacos_core.server.response_styles import RequestError
+from nacos_core.server.responses import CONFLICT, NOT_FOUND
+
+_STEP_SECONDS: Final = 0.1
+_STEP_SECONDS_MAX: Final = 1.0
+"""Questions become rarer while a drain waits, because each one scans all subscribers of the service."""
+_UNDO_SECONDS: Final = 5.0
+
+_EMPTY_LIST: Final = (
+    "some subscribers now have no instance to call; clients with push-empty protection ignore such a list and keep "
+    "calling this one"
+)
+_PROTECTED: Final = "the service has reached its protection threshold, so clients also get its unhealthy instances"
+
+
+class Drain:
+    """The work for one request to drain an address, or to undo that."""
+
+    def __init__(self, call: Call, service: Key, ip: str, port: int) -> None:
+        self._call, self._context = call, call.context
+        self._place = service, (ip, port)
+        self._name = f"{ip}:{port}"
+        user = author_of(call.context, call.request, call.request.parameters.get("srcUser")) or ""
+        self._question = Question("drain", *self._place, user, call.context.name_action())
+        self._answers: dict[str, Answer] = {}
+        """By the address of the member, like ``_missing``."""
+        self._missing: dict[str, str] = {}
+
+    async def run(self, timeout_seconds: float, cache_seconds: float) -> DrainReport:
+        """Take the instance offline, wait until all subscribers have acknowledged that, then wait for their caches."""
+        drains = drains_of(self._context)
+        drains.coordinated[self._question.drain] = self._question
+        try:
+            report = await self._wait(timeout_seconds, cache_seconds)
+        finally:
+            drains.coordinated.pop(self._question.drain, None)
+        if report.problems:
+            report.detail = f"it is not known to be safe to stop {self._name}: {'; '.join(report.problems)}"
+        else:
+            report.detail = f"{self._name} is offline; subscribers that acknowledged it: {report.acknowledged_count}"
+        return report
+
+    async def _wait(self, timeout_seconds: float, cache_seconds: float) -> DrainReport:
+        """After a timeout this still waits for the caches: a hook stops the process whatever the answer is."""
+        question, started_at = self._question, trio.current_time()
+        await self._begin("instance.drain")
+        report, safe_at = self._summarize(), inf
+        while True:
+            now = trio.current_time()
+            safe_at = inf if report.problems else min(safe_at, now + cache_seconds)
+            if now >= safe_at:
+                return report
+            if now >= started_at + timeout_seconds + cache_seconds:
+                report.problems = report.problems or ["the acknowledgements came too late to wait for the caches"]
+                return report
+            pause = min(max(_STEP_SECONDS, (now - started_at) / 10), _STEP_SECONDS_MAX)
+            await trio.sleep(pause if report.problems else _STEP_SECONDS)
+            if reason := self._find_end():
+                return DrainReport(problems=[reason])
+            clusters, is_listed, _ = self._context.hub.naming.drain_state(*self._place)
+            if report.problems or is_listed:
+                await self._ask()
+                report = self._summarize()
+            # Up to now, a new registration came from the process that waits for this drain. After a gap it may not.
+            if not clusters and not (report.problems and any(each.is_registered for each in self._answers.values())):
+                question.action = "watch"
+
+    def _find_end(self) -> str:
+        """Return why the drain must end early; empty if it goes on."""
+        context, request = self._context, self._call.request
+        if not context.hub.connections.is_awaited(request.connection, request.call):
+            return "the client has closed its side of the connection"
+        if self._question.drain not in drains_of(context).coordinated:
+            return "the drain was undone"
+        if self._question.action == "watch" and context.hub.naming.drain_state(*self._place)[1]:
+            return "it left and was registered again, perhaps by a new process, and that registration is online"
+        return ""
+
+    async def undo(self) -> str:
+        """End the drain of the instance, also one that is still running. Return the state of the instance."""
+        self._question.action = "undo"
+        await self._begin("instance.undrain")
+        with trio.move_on_after(_UNDO_SECONDS):
+            while any(each.is_drained or each.has_changed for each in self._answers.values()):
+                await trio.sleep(_STEP_SECONDS)
+                await self._ask()
+        _, is_listed, is_drained = self._context.hub.naming.drain_state(*self._place)
+        if is_drained:
+            text = "; ".join([f"{self._name} is still drained", *self._describe_missing()])
+            raise RequestError(409, CONFLICT, text)
+        return f"{self._name} is online" if is_listed else f"{self._name} is not drained, but it is disabled"
+
+    async def _begin(self, action: str) -> None:
+        """Ask for the first time, and write the audit log. Raise an error if no member knows the address."""
+        context, (namespace, group, name) = self._context, self._place[0]
+        await self._ask()
+        if not any(each.is_registered for each in self._answers.values()):
+            text = f"{self._name} is not registered in service {group}@@{name} of namespace {namespace}"
+            raise RequestError(404, NOT_FOUND, "; ".join([text, *self._describe_missing()]))
+        if context.auditor is not None and context.authenticator is not None:  # also for a hook without a login
+            context.auditor.note(self._call.request, action, f"{namespace}:{group}:naming/{name}", self._name)
+        if any(each.has_changed for each in self._answers.values()):
+            await self._ask()
+
+    async def _ask(self) -> None:
+        """Send the question to all members. A persistent instance is changed through the log before."""
+        context, question = self._context, self._question
+        if question.action != "watch":
+            instance = context.hub.naming.plan_drained(*self._place, question.action == "drain", question.user)
+            if instance is not None:
+                await context.writes.apply(RegisterPersistent(*question.service, instance), self._call.request)
+                question.round += 1
+        query = ClientQuery("clients", ("drain", msgspec.json.encode(question).decode()))
+        rows = {context.cluster.node_id: await context.cluster_query.own(query)}
+        rows |= await context.cluster_query.remote_by_member(query)
+        self._answers, self._missing = {}, {}
+        members = {context.cluster.node_id: ""} | {each.node_id: each.address for each in context.cluster.members()}
+        for node_id, address in members.items():
+            if rows.get(node_id):
+                self._answers[address] = msgspec.json.decode(rows[node_id][0][0], type=Answer)
+            else:
+                self._missing[address] = "has an older version" if node_id in rows else "does not answer"
+        question.round += any(each.has_changed for each in self._answers.values())
+
+    def _summarize(self) -> DrainReport:
+        """Return the state of the drain after the last answers."""
+        answers = self._answers.values()
+        report = DrainReport(problems=self._describe_missing(), missing_members=list(self._missing))
+        arrived = Counter(client for each in answers for client in each.arrived)
+        for member, answer in self._answers.items():
+            left = []
+            for subscriber in answer.left:
+                arrived[identify(subscriber)] -= 1
+                if arrived[identify(subscriber)] < 0:
+                    left.append(subscriber)
+            report.acknowledged_count += answer.acknowledged_count
+            report.waiting_count += answer.waiting_count + len(left)
+            report.waiting += (msgspec.structs.replace(each, member=member) for each in (*answer.waiting, *left))
+            if answer.obstacle:
+                report.problems.append(f"member {member} {answer.obstacle}")
+            elif answer.is_listed or answer.has_changed:
+                report.problems.append(f"member {member} still lists it")
+        del report.waiting[NAMED_COUNT_MAX:]
+        if report.waiting_count:
+            report.problems.append(f"subscribers that have not acknowledged: {report.waiting_count}")
+        report.warnings += [_EMPTY_LIST] if any(each.has_empty_list for each in answers) else []
+        report.warnings += [_PROTECTED] if any(each.is_protected for each in answers) else []
+        return report
+
+    def _describe_missing(self) -> list[str]:
+        return [f"member {address} {why}" for address, why in self._missing.items()]
