@@ -266,6 +266,9 @@ class Client:
         errors = (self._folder / "stderr").read_text(errors="replace")[-3000:]
         return f"{self.kind.name}, exit code {self._process.poll()}, standard error ends: {errors!r}"
 
+    def send_signal(self, number: int) -> None:
+        self._process.send_signal(number)
+
     def kill(self) -> None:
         """Kill the program with SIGKILL, so that it cannot deregister anything."""
         self._process.kill()

@@ -39,11 +39,11 @@ def build_spring(line: str, program: str = "Application") -> list[str]:
     return ["java", *SMALL_JVM, "-classpath", class_path, f"application.{program}"]
 
 
-def build_spring_pool() -> list[str]:
-    """Build the program with Spring Boot Actuator; return its command line."""
-    choice, sources = ["--activate-profiles", "boot3,actuator"], [SPRING / "pool" / "Pool.java"]
-    class_path = compile_sources(choice, [SPRING / "pom.xml"], sources, SPRING / "target" / "actuator", release=17)
-    return ["java", *SMALL_JVM, "-classpath", class_path, "pool.Pool"]
+def build_spring_with(profile: str, program: str) -> list[str]:
+    """Build a program such as `pool.Pool`, which needs the libraries of another profile; return its command line."""
+    choice, sources = ["--activate-profiles", f"boot3,{profile}"], [SPRING / f"{program.replace('.', '/')}.java"]
+    class_path = compile_sources(choice, [SPRING / "pom.xml"], sources, SPRING / "target" / profile, release=17)
+    return ["java", *SMALL_JVM, "-classpath", class_path, program]
 
 
 def build_framework(module: str, program: str) -> list[str]:

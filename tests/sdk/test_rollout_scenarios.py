@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from harness import ClientKind
-from java_build import TOOLCHAIN, build_spring_pool
+from java_build import TOOLCHAIN, build_spring_with
 from nacos_core.features.rollouts.survey import position_of
 from spring_application import SpringApplication
 from support.cluster_process import ClusterProcess, ask, wait_until
@@ -30,7 +30,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 APPLICATIONS = Path(__file__).parents[1] / "support" / "pool_applications.py"
-SPRING = ClientKind(name="spring-actuator", toolchain=TOOLCHAIN, build=build_spring_pool)
+SPRING = ClientKind(
+    name="spring-actuator", toolchain=TOOLCHAIN, build=lambda: build_spring_with("actuator", "pool.Pool")
+)
 GROUP = "DEFAULT_GROUP"
 HOUR = 3600
 _numbers = itertools.count(1)

@@ -7,6 +7,9 @@
   <artifactId>spring</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
+  <properties>
+    <web>web</web>
+  </properties>
   <profiles>
     <profile>
       <id>boot3</id>
@@ -40,6 +43,20 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- An addition to boot3, for the program in gateway/. -->
+    <profile>
+      <id>gateway</id>
+      <properties>
+        <line>gateway</line>
+        <web>webflux</web>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.springframework.cloud</groupId>
+          <artifactId>spring-cloud-starter-gateway-server-webflux</artifactId>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
   <dependencyManagement>
     <dependencies>
@@ -69,7 +86,7 @@
   <dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
+      <artifactId>spring-boot-starter-${web}</artifactId>
     </dependency>
     <dependency>
       <groupId>org.springframework.cloud</groupId>
