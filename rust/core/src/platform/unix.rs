@@ -36,6 +36,10 @@ pub(crate) const EXHAUSTED_CODES: &[i32] = &[
     Errno::NFILE.raw_os_error(),
 ];
 
+/// How a file system such as SMB refuses to flush the drive, which the syncs of the standard library ask for on macOS.
+const FLUSH_UNSUPPORTED: &[Errno] = if cfg!(target_vendor = "apple") { &APPLE_UNSUPPORTED } else { &[] };
+const APPLE_UNSUPPORTED: [Errno; 4] = [Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOTTY, Errno::INVAL];
+
 pub(super) fn descriptor_of(source: &impl AsRawFd) -> Descriptor {
     source.as_raw_fd()
 }
@@ -94,7 +98,7 @@ impl Folder {
 
     /// Make the names in the folder durable.
     pub fn sync(&self) -> io::Result<()> {
-        self.0.sync_all()
+        or_plain_sync(&self.0, self.0.sync_all(), FLUSH_UNSUPPORTED)
     }
 
     pub fn free_bytes(&self) -> Option<u64> {
@@ -137,4 +141,32 @@ pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result
 
 pub(crate) fn write_at(file: &File, bytes: &[u8], offset: u64) -> io::Result<()> {
     file.write_all_at(bytes, offset)
+}
+
+/// Make the content and the length of a file durable.
+pub(crate) fn sync_data(file: &File) -> io::Result<()> {
+    or_plain_sync(file, file.sync_data(), FLUSH_UNSUPPORTED)
+}
+
+/// Follow an unsupported sync with a plain one. Any other failure stands: a second sync could hide lost data.
+fn or_plain_sync(file: &File, result: io::Result<()>, unsupported: &[Errno]) -> io::Result<()> {
+    match result {
+        Err(error) if Errno::from_io_error(&error).is_some_and(|code| unsupported.contains(&code)) => {
+            Ok(rustix::fs::fsync(file)?)
+        }
+        other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_unsupported_flush_falls_back_to_a_plain_sync() {
+        let file = File::open(std::env::temp_dir()).expect("the folder exists");
+        let after = |code: Errno| or_plain_sync(&file, Err(code.into()), &APPLE_UNSUPPORTED);
+        assert!(after(Errno::NOTSUP).is_ok());
+        assert_eq!(after(Errno::IO).map_err(|error| error.raw_os_error()), Err(Some(Errno::IO.raw_os_error())));
+    }
 }

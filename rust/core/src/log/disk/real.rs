@@ -134,6 +134,6 @@ impl DiskFile for RealFile {
 
     fn sync(&self) -> io::Result<()> {
         // `sync_data` covers the data and the length, which are needed to read the file. Timestamps may be outdated.
-        if self.syncs { self.file.sync_data() } else { Ok(()) }
+        if self.syncs { platform::sync_data(&self.file) } else { Ok(()) }
     }
 }
