@@ -173,7 +173,8 @@ def explained(heading: str) -> list[str]:
 def test_runtime_dependencies_are_explained() -> None:
     project = read_toml("pyproject.toml")["project"]
     assert explained("Python") == sorted(python_packages(project["dependencies"]))
-    assert explained("Extras") == sorted(python_packages(chain(*project["optional-dependencies"].values())))
+    of_extras = set(python_packages(chain(*project["optional-dependencies"].values())))
+    assert explained("Extras") == sorted(of_extras - set(explained("Python")))  # some repeat those of a node
     assert explained("Rust") == sorted(crates("dependencies", "core", "python", "load"))
 
 
