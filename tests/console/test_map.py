@@ -34,7 +34,9 @@ def test_map_is_followed_by_keyboard(node: NodeProcess, open_view: OpenView) -> 
             shop.start("gateway", ip, calls=["orders"])
         shop.start("checkout", "10.75.0.4", calls=["orders"]).close()
         page = open_view(shop.page_of("orders", "map"))
-        expect(side(page, "Callers")).to_have_text(["gateway 2 subscribers", "checkout last seen: now"])
+        expect(side(page, "Callers")).to_have_text(
+            ["gateway 2 subscribers", re.compile(r"checkout last seen: .*\d\d:\d\d:\d\d")]
+        )
         expect(side(page, "It calls")).to_have_text(["payments 1 subscriber"])
         expect(page.locator(".edge")).to_have_class(["edge", "edge past", "edge"])
         expect(page.get_by_text("A subscription is not a call")).to_be_visible()

@@ -162,6 +162,7 @@ def test_delay_is_in_words_and_to_scale(node: NodeProcess, open_view: OpenView) 
         pytest.param([(301, *CLOSED)], id="late"),
         pytest.param([(8, "disabled", "drained"), (20, *CLOSED)], id="drained"),
         pytest.param([(8, "left", "operator")], id="removed"),
+        pytest.param([(8, "left", "member-lost")], id="member"),
         pytest.param([(1, "left", "deregistered"), (2, "arrived", "registered")], id="refreshed"),
         pytest.param([it for at in (-60, -30, 8) for it in ((at, *CLOSED), (at + 1, *ARRIVAL[1:]))], id="flapping"),
     ],

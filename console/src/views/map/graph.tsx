@@ -3,9 +3,9 @@
 import { useId, useMemo } from "preact/hooks";
 import { href } from "../../address";
 import type { Data } from "../../api/client";
-import { Time } from "../../components/time";
 import { namespaceName, readsAll } from "../../session";
 import type { ServiceKey } from "../services/types";
+import { formatMoment } from "../timeline/words";
 import { arrange, type Box, type Sizes } from "./layout";
 import { t } from "./texts";
 
@@ -76,7 +76,7 @@ function NeighbourBox({ row, centre }: { row: Neighbour; centre: ServiceKey }) {
     <>
       <b>{name}</b>{" "}
       <small>
-        {subscribersCount ? t("subscribers", { count: subscribersCount }) : [t("lastSeen"), <Time ms={lastSeenTime} />]}
+        {subscribersCount ? t("subscribers", { count: subscribersCount }) : [t("lastSeen"), formatMoment(lastSeenTime)]}
         {facts}
       </small>
     </>

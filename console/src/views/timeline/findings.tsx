@@ -14,6 +14,8 @@ export const SOON_MS = 300_000;
 const RETURN_MS = 10_000;
 /** An instance with so many losses just before a change was already flapping. */
 const FLAPPING_COUNT = 2;
+/** The cluster has lost these instances, whatever their configurations say. */
+const REASONS_OF_CLUSTER = ["member-lost", "not-returned"];
 const ZOOM_MARGIN_MS = 15_000;
 
 export interface Finding {
@@ -28,6 +30,7 @@ function findLosses({ events }: Lane): InstanceEvent[] {
   return events.filter((event, index) => {
     const [before, next] = [events[index - 1], events[index + 1]];
     if (before?.kind === "disabled") return false; // it was taken offline in order to be stopped
+    if (REASONS_OF_CLUSTER.includes(event.reason)) return false;
     if (event.reason === "deregistered") return !next || next.time - event.time > RETURN_MS;
     // An unhealthy instance that is then removed was lost only once.
     return isFailure(event) && !(event.kind === "left" && before?.kind === "unhealthy");
@@ -57,7 +60,7 @@ export function findLossesAfter(changes: readonly TimedChange[], lanes: readonly
 
 export function formatDelay({ after }: Finding, timeMs: number): string {
   const seconds = Math.round((timeMs - after.fromMs) / 1000);
-  if (seconds >= 60) return formatDuration(seconds);
+  if (seconds * 1000 > SOON_MS) return formatDuration(seconds);
   return seconds ? t("seconds", { count: seconds }) : t("underSecond");
 }
 
@@ -78,7 +81,7 @@ export function FindingNotice({ finding }: { finding: Finding }) {
   return (
     <div class={hasFailed ? "notice finding bad" : "notice finding"}>
       <div>
-        <strong>{t(hasFailed ? "failedAfter" : "leftAfter", values)}</strong>
+        <strong>{t(losses.every(isFailure) ? "failedAfter" : "leftAfter", values)}</strong>
         <p>
           <a href={hrefOf(change)}>{change.changeId}</a>
           {[formatMoment(after.fromMs), change.user, change.message].map((each) => each && ` · ${each}`)} <State change={change} />
