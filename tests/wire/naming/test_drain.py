@@ -122,6 +122,19 @@ def test_silent_subscriber_is_named_unless_its_filter_excludes_the_instance(site
     assert (report["acknowledgedCount"], waiting(report), site.listed()) == (1, [("silent", "connected")], [])
 
 
+def test_spring_subscriber_is_named_by_its_service_and_its_cache_is_mentioned(site: Site) -> None:
+    site.register(), site.register(81)
+    with GrpcConnection(site.node.grpc_port) as spring:
+        spring.set_up(version="Nacos-Java-Client:v3.1.0")
+        spring.acknowledges = False
+        spring.call("InstanceRequest", phrases.register("gateway"))
+        spring.call("SubscribeServiceRequest", phrases.subscribe("orders"))
+        report = site.send(status=409, timeoutSeconds=1)
+        assert [each["service"][2] for each in report["waiting"]] == ["gateway"]
+        assert ["--wait-for-caches" in each for each in report["warnings"]] == [True]
+        assert site.send(status=409, timeoutSeconds=1, cacheSeconds=1)["warnings"] == []
+
+
 def test_acknowledgement_of_an_older_list_does_not_count(site: Site) -> None:
     site.register()
     slow = site.subscribe(acknowledges=False)

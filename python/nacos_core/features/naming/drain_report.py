@@ -4,6 +4,8 @@ from typing import Final, Literal
 
 import msgspec
 
+from nacos_core.common.names import Key
+
 TIMEOUT_SECONDS_DEFAULT: Final = 15
 """Clients of 1.x that miss a datagram poll again within 10 s."""
 WAIT_SECONDS_MAX: Final = 600
@@ -20,6 +22,8 @@ class WaitingSubscriber(msgspec.Struct, frozen=True, rename="camel"):
     member: str
     state: Literal["connected", "disconnected", "udp"]
     """``disconnected``: its connection closed first, and it has not subscribed again at any member."""
+    service: Key | None = None
+    """Namespace, group and name of the first service that it has registered, if the user may read that."""
 
 
 class DrainReport(msgspec.Struct, rename="camel"):

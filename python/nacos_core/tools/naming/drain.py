@@ -7,7 +7,12 @@ import msgspec
 
 from nacos_core.client.errors import ServerRefused
 from nacos_core.common.names import namespace_of
-from nacos_core.features.naming.drain_report import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX, DrainReport
+from nacos_core.features.naming.drain_report import (
+    TIMEOUT_SECONDS_DEFAULT,
+    WAIT_SECONDS_MAX,
+    DrainReport,
+    WaitingSubscriber,
+)
 from nacos_core.tools.naming.addresses import format_address, parse_address
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.remote import DONE, UNKNOWN, print_json, print_line, print_message, print_table
@@ -76,5 +81,9 @@ def _print_report(report: DrainReport) -> None:
         print_line(report.detail)
         print_line("callers that poll without a subscription cannot be seen")
     if report.waiting:
-        rows = [(format_address(it.ip, it.port), it.app_name, it.agent, it.member, it.state) for it in report.waiting]
+        rows = [(format_address(it.ip, it.port), _name(it), it.agent, it.member, it.state) for it in report.waiting]
         print_table(("SUBSCRIBER", "APPLICATION", "CLIENT", "MEMBER", "STATE"), rows)
+
+
+def _name(subscriber: WaitingSubscriber) -> str:
+    return subscriber.service[2] if subscriber.service and subscriber.app_name == "unknown" else subscriber.app_name

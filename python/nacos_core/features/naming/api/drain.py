@@ -2,6 +2,8 @@
 
 from typing import TYPE_CHECKING, Final
 
+from msgspec.structs import replace
+
 from nacos_core.common.names import Key
 from nacos_core.errors import Denied
 from nacos_core.features.naming.api.parameters import IP, PORT, SERVICE, may_read_services, number
@@ -48,6 +50,10 @@ def drain_instance(call: Call, asked: TimedDrain) -> Deferred:
         report = await drain.run(timeout_seconds, cache_seconds)
         if _lacks_login(call) or not may_read_services(call, *asked.service):
             report.waiting = []
+        report.waiting = [
+            replace(each, service=None) if each.service and not may_read_services(call, *each.service) else each
+            for each in report.waiting
+        ]
         return Reply(409, JSON, failure(CONFLICT, report)) if report.problems else report
 
     return call.start(run, is_waiting=True)

@@ -26,6 +26,10 @@ _EMPTY_LIST: Final = (
     "some subscribers now have no instance to call; clients with push-empty protection ignore such a list and keep "
     "calling this one"
 )
+_CACHES: Final = (
+    "Java clients subscribe, and Spring's load balancer keeps calling the instance for up to 35 s by default: wait for "
+    "it with --wait-for-caches (cacheSeconds)"
+)
 _PROTECTED: Final = "the service has reached its protection threshold, so clients also get its unhealthy instances"
 
 
@@ -50,6 +54,8 @@ class Drain:
             report = await self._wait(timeout_seconds, cache_seconds)
         finally:
             drains.coordinated.pop(self._question.drain, None)
+        if not cache_seconds and any(each.has_java for each in self._answers.values()):
+            report.warnings.append(_CACHES)
         if report.problems:
             report.detail = f"it is not known to be safe to stop {self._name}: {'; '.join(report.problems)}"
         else:

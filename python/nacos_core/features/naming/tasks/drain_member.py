@@ -49,6 +49,8 @@ class Answer(msgspec.Struct):
     """``identify`` of the subscribers that came during the drain and have acknowledged."""
     has_empty_list: bool = False
     is_protected: bool = False
+    has_java: bool = False
+    """A subscriber is a Java client, whose load balancer probably has a cache."""
 
 
 class _List(msgspec.Struct, rename="camel"):
@@ -109,10 +111,13 @@ class _Survey:
         hub, filters, waiting = self._context.hub, set(), {}
         subscriptions = [row for row in hub.naming.subscriptions(self._service) if self._concerns(row[-1])]
         acknowledged = set(hub.connections.receipts_after(self._service, self._request_id) if answer.is_pushed else ())
+        services = dict(hub.history.registering_subscribers(self._service))
         for connection, client_id, ip, port, agent, application, clusters in subscriptions:
             filters.add(clusters)
+            answer.has_java |= agent.startswith("Nacos-Java-Client")
             if connection not in acknowledged:
-                waiting[connection] = client_id, WaitingSubscriber(ip, port, application, agent, "", "connected")
+                subscriber = WaitingSubscriber(ip, port, application, agent, "", "connected", services.get(client_id))
+                waiting[connection] = client_id, subscriber
             elif connection not in self._first:
                 self._arrived[connection] = ip, application, agent
         for connection in self._waiting.keys() - waiting.keys() - acknowledged:
