@@ -198,7 +198,14 @@ def test_image_contains_every_extra_of_a_server() -> None:
     """Nobody can add one later: the image has no pip."""
     extras = tomllib.loads((DEPLOY.parent / "pyproject.toml").read_text())["project"]["optional-dependencies"]
     (installed,) = re.findall(r"'\.\[(.*)]'", (DEPLOY / "container" / "Dockerfile").read_text())
-    assert extras.keys() - set(installed.split(",")) == {"yaml", "testing", "migrate", "pydantic", "requests"}
+    always_installed = {"yaml", "node"}
+    assert extras.keys() - set(installed.split(",")) == {
+        *always_installed,
+        "testing",
+        "migrate",
+        "pydantic",
+        "requests",
+    }
 
 
 def test_compose_cluster_returns_after_a_reboot() -> None:

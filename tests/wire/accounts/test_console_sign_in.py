@@ -39,6 +39,8 @@ def test_only_routes_of_applications_need_no_login(node: NodeThread) -> None:
     for method, path in GUARDED:
         names = api.parameters(method, path).items()
         query = {name: VALUES.get(name, "a") for name, is_required in names if is_required or name in KEYS}
+        if path.endswith("/instance/drain"):
+            query["ip"] = "127.0.0.1"  # without a login, only its own address
         answer = ask_http(connection, method, path.replace("{", "").replace("}", ""), query)
         assert (answer.status != 403) == is_for_applications((method, path)), (method, path, answer)
     connection.close()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
@@ -178,7 +179,9 @@ def test_node_serves_while_it_loads_the_registry(embedded: Registry, monkeypatch
         return import_module(name)
 
     def count_connections() -> int:
-        return len(embedded.do("GET", "/admin/ns/client/list"))
+        """The metrics need none of the modules that are loading."""
+        metrics = call_http(embedded.port, "GET", "/nacos/actuator/prometheus").text
+        return int(float(re.findall(r"^\w+_grpc_clients (\S+)$", metrics, re.MULTILINE)[0]))
 
     monkeypatch.setattr(routes, "import_module", load)
     endpoint = {"agentName": "a", "type": "registerEndpoint", "endpoint": {"address": "::1", "port": 1, "version": "1"}}

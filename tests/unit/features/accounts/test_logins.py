@@ -51,7 +51,7 @@ def hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[Hashing]:
     made = Hashing()
     monkeypatch.setattr(logins, "verify_password", made.verify)
     monkeypatch.setattr(os, "cpu_count", lambda: 64)
-    monkeypatch.setattr(logins, "usable_processors", lambda: PROCESSORS)
+    monkeypatch.setattr(logins.PLATFORM, "processors_count", lambda: PROCESSORS)
     monkeypatch.setattr(logins, "memory_bytes_max", lambda: 64 << 30)
     yield made
     made.release.release(1000)
@@ -84,7 +84,7 @@ async def test_logins_use_half_of_the_processors_and_a_short_queue(hashing: Hash
 async def test_logins_follow_the_processors_and_the_memory_of_the_container(
     hashing: Hashing, monkeypatch: pytest.MonkeyPatch, processors: int, mebibytes: int, count: int
 ) -> None:
-    monkeypatch.setattr(logins, "usable_processors", lambda: processors)
+    monkeypatch.setattr(logins.PLATFORM, "processors_count", lambda: processors)
     monkeypatch.setattr(logins, "memory_bytes_max", lambda: mebibytes << 20)
     accounts = Accounts(_core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True))
     accounts.set_administrator(Administrator("nacos", "hash", b"key"))
