@@ -44,9 +44,9 @@ class Journal(ABC):
 
     file_name: ClassVar[str]
     subject: ClassVar[str]
-    """What the file holds, for messages."""
+    """The name of its content in messages."""
     loss: ClassVar[str]
-    """What it means that the file cannot be written."""
+    """The consequence of a failed write, for the log."""
 
     def __init__(self, *, storage: "Storage", run_in_thread: "ThreadRunner", gather_seconds: float = 0.0) -> None:
         self._storage = storage

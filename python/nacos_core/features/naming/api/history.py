@@ -1,4 +1,4 @@
-"""Endpoints for the questions what has happened to instances, and which services need attention."""
+"""Endpoints for the history of instances, and for the services that need attention."""
 
 from collections import Counter
 from typing import Final, Literal

@@ -24,7 +24,7 @@ HISTORY_SAVE_SECONDS: Final = 1.0
 LOGGED_DEPARTURES_COUNT_MAX: Final = 60
 """Lines in the log per minute. Further departures are counted."""
 SIGHTINGS_SECONDS: Final = 600.0
-"""The pause between two rounds that note what all clients use, in case the node is killed."""
+"""The pause between two rounds that note the subscriptions of all clients, in case the node is killed."""
 _SIGHTED_CLIENTS_COUNT: Final = 50
 """Clients per second in such a round."""
 _MINUTE_SECONDS: Final = 60.0
