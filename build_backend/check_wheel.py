@@ -69,7 +69,7 @@ def read_wheel(wheel: Path) -> dict[str, object]:
                 found["description"] = message.get_payload().strip()
                 for field in message:
                     values = [each for each in message.get_all(field) if not ONLY_FOR_NODES.fullmatch(each)]
-                    found[field] = sorted(sorted(re.split(r"[\s,;]+", each)) for each in values)
+                    found[field] = sorted(sorted(re.findall(r"[^\s,;()]+", each)) for each in values)
             case "entry_points.txt":
                 found[name] = content.replace(b" ", b"").split()
             case "RECORD" | "WHEEL":
@@ -133,9 +133,12 @@ def check_metadata(wheel: Path) -> None:
     _, version, python, abi, platform = wheel.stem.split("-")
     assert Path(nacos_core.__file__).is_relative_to(sys.prefix), nacos_core.__file__
     assert nacos_core.__version__ == package.version == version
-    if not wheel.name.endswith(PURE_SUFFIX):
+    for_nodes = list(filter(ONLY_FOR_NODES.fullmatch, package.requires or ()))
+    if wheel.name.endswith(PURE_SUFFIX):
+        assert not for_nodes, f"the wheel for any platform must not need {for_nodes}"
+    else:
         assert (f">=3.{python.removeprefix('cp3')}", abi) == (package.metadata["Requires-Python"], "abi3")
-        assert any(map(ONLY_FOR_NODES.fullmatch, package.requires or ())), "a native wheel installs all for nodes"
+        assert for_nodes, "a native wheel installs all for nodes"
         assert platform.startswith(("manylinux", "musllinux", "macosx", "win")), "package indexes refuse others"
     assert package.metadata["License-Expression"] == PROJECT["license"]
     assert set(package.metadata.get_all("Provides-Extra", [])) == set(PROJECT["optional-dependencies"])
