@@ -324,7 +324,7 @@ sdist: $(STAGE)/tools/installed
 
 ## pure-wheel: build the sdist and the wheel for any platform, which has no Rust core, into dist/
 pure-wheel: sdist
-	rm $(STAGE)/source/PKG-INFO # with it, hatchling would skip build_backend/pure_wheel.py
+	rm -f $(STAGE)/source/PKG-INFO # with it, hatchling would skip build_backend/pure_wheel.py
 	cd $(STAGE)/source && $(RELEASE_TOOLS)/python -m hatchling build --target wheel --directory $(CURDIR)/dist
 
 # Zig links for Linux and macOS without their SDKs. glibc 2.17 is the oldest that Rust supports.
