@@ -248,6 +248,12 @@ def parse_context_path(value: object) -> str:
     return "".join(f"/{name}" for name in names)
 
 
+def parse_site(value: object) -> str:
+    if not isinstance(value, str) or not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}", value):
+        raise ValueError("must be a name of up to 63 letters, digits and . _ -, such as frankfurt")
+    return value
+
+
 def parse_interval(value: object) -> timedelta:
     found = re.fullmatch(r"(\d{1,6})([smhd])", value) if isinstance(value, str) else None
     if found is None or int(found[1]) == 0:

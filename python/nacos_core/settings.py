@@ -203,6 +203,19 @@ class Settings:
     join: str | None = _CLUSTER.option(
         None, options.parse_text, "HOST:PORT", "join an existing cluster through this member", is_common=True
     )
+    site: str | None = _CLUSTER.option(
+        None,
+        options.parse_site,
+        "NAME",
+        "name of the data centre of this member",
+        more="See [sites.md](sites.md)",
+    )
+    standby: bool = _CLUSTER.option(
+        False, options.parse_switch, "", "join as a member of a new site, which follows without a vote"
+    )
+    standby_lag_seconds: int = _CLUSTER.option(
+        10, number(1, 86_400), "SECONDS", "lag of the standby site from which it is a trouble"
+    )
     advertise: str | None = _CLUSTER.option(
         None,
         options.parse_text,

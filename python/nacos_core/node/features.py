@@ -24,6 +24,7 @@ from nacos_core.features.naming import feature as naming
 from nacos_core.features.replicas import feature as replicas
 from nacos_core.features.review import feature as review
 from nacos_core.features.rollouts import feature as rollouts
+from nacos_core.features.sites import feature as sites
 from nacos_core.features.telemetry import feature as telemetry
 from nacos_core.features.values import feature as values
 from nacos_core.features.webhooks import feature as webhooks
@@ -38,6 +39,7 @@ FEATURES: Final = (
     console.FEATURE,
     members.FEATURE,
     replicas.FEATURE,
+    sites.FEATURE,
     memory.FEATURE,
     clocks.FEATURE,
     change_log.FEATURE,

@@ -38,9 +38,10 @@ def found_cluster(
     if cluster is not None and (cluster.listed or cluster.join):
         return
     node_id = identity.node_id
-    member = (
-        Member(node_id, address, 0) if cluster is None else Member(node_id, cluster.own.name, cluster.own.peer_port)
-    )
+    if cluster is None:
+        member = Member(node_id, address, 0)
+    else:
+        member = Member(node_id, cluster.own.name, cluster.own.peer_port, site=cluster.site)
     bootstrap(log, Configuration.make(random_bytes(8).hex(), [member], VERSION))
 
 
@@ -64,6 +65,17 @@ def check_member_id(
         raise FolderDamaged(
             f"{storage.place / IDENTITY_FILE} names node {identity.node_id}, but the log belongs to node {own.node_id}"
         )
+
+
+def check_site(identity: "Identity", cluster: "ClusterSettings", configuration: Configuration | None) -> None:
+    """Raise StartError if the settings would move a member into another site. Its log decides the site."""
+    if configuration is None or not cluster.site or configuration.find(identity.node_id) is None:
+        return
+    remedy = "To move it, run `nacos-core cluster remove`, and start it with an empty data folder"
+    if (known := configuration.site_of(identity.node_id)) not in ("", cluster.site):
+        raise StartError(f"this member is in the site {known}, not in {cluster.site!r}: correct --site. {remedy}")
+    if not known and cluster.is_standby and len(configuration.members) > 1:
+        raise StartError(f"this node is a member with a vote, and --standby is for new members. {remedy}")
 
 
 def check_incarnation(storage: "Storage", identity: "Identity", replica: "Replica") -> None:

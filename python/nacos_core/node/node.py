@@ -24,19 +24,21 @@ from nacos_core.consensus.membership.settings import (
 from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.replica import Replica
+from nacos_core.consensus.raft.troubles import describe_replacement
 from nacos_core.errors import StartError, StoreDamaged
 from nacos_core.node import healing, operations
 from nacos_core.node.data_counts import summarize_data
 from nacos_core.node.declarations import Hooks, create_one, open_features
 from nacos_core.node.embedded import ConfigService, LockService, Naming
 from nacos_core.node.features import make_routes, make_state_machine
-from nacos_core.node.founding import check_incarnation, check_member_id, check_single_node_id, found_cluster
+from nacos_core.node.founding import check_incarnation, check_member_id, check_single_node_id, check_site, found_cluster
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.scrubbing import Scrubber
 from nacos_core.node.stopping import drain, hand_over_leadership
 from nacos_core.replication.fatal_entries import load_fatal_entries
 from nacos_core.replication.log_time import LogClock, LogTime
 from nacos_core.replication.state_machine import StateMachine
+from nacos_core.replication.versions import VersionState
 from nacos_core.server.background import Background
 from nacos_core.server.clients.queries import ClusterQuery
 from nacos_core.server.compatibility import Compatibility
@@ -161,6 +163,7 @@ class Node:
             check_single_node_id(self._storage, self.identity, configuration)
         else:
             check_member_id(self._storage, self.identity, self._cluster_settings.own.name, configuration)
+            check_site(self.identity, self._cluster_settings, configuration)
         self._pushes = Pushes(
             hub=self._hub,
             state_machine=self._state_machine,
@@ -184,6 +187,7 @@ class Node:
             process_events=self._process_events,
             on_redirect=hooks.on_redirect,
             find_staying=hooks.find_staying,
+            lag_seconds_max=settings.standby_lag_seconds,
         )
         self._standing.sources.append(self._raft.troubles)
         self._samples = Samples(self._hub, self._pushes, wall_clock, runtime.cpu_seconds, self._raft)
@@ -331,7 +335,11 @@ class Node:
         start = self._host.keep_running
         self._nursery.start_soon(self._run_raft)
         if self._cluster is not None and self._peer_listener is not None:
-            self._cluster.attach(self._raft, self._process_events, partial(summarize_data, self._context))
+            summarize, versions = partial(summarize_data, self._context), self._state_machine[VersionState]
+            self._cluster.attach(self._raft, self._process_events, summarize, versions)
+            self._cluster.when_replaced(self._yield_to, self.identity.replaced_by)
+            if self.identity.replaced_by:
+                self._yield_to(self.identity.replaced_by)
             self._nursery.start_soon(self._cluster.run, self._peer_listener)
         else:
             self._distro.stand_alone(self._wall_clock())
@@ -509,6 +517,14 @@ class Node:
         """Refuse clients at once, and also after a restart without a leader."""
         self._standing.refresh()
         self._remember(has_other_history=True)
+
+    def _yield_to(self, address: str) -> None:
+        """Withdraw, because the node at this address belongs to a cluster that was recovered from this one."""
+        trouble = describe_replacement(address)
+        _logger.error("%s", trouble.text)
+        self._raft.withdraw(trouble)
+        self._standing.refresh()
+        self._remember(has_other_history=True, replaced_by=address)
 
     def _remember(self, **changes: object) -> None:
         self.identity = remember(self._storage, self.identity, **changes)

@@ -60,6 +60,12 @@ class Survivor(msgspec.Struct, frozen=True):
         return {member.node_id: member.address for member in members if member.part == "voter"}
 
     @property
+    def site(self) -> str:
+        """Return the site of this member; empty in a cluster without sites."""
+        configuration = self.snapshot.configuration
+        return "" if configuration is None else configuration.site_of(self.node_id)
+
+    @property
     def was_removed(self) -> bool:
         """Return whether the cluster had removed this member, so that its data may be much older."""
         return self.snapshot.configuration is None or self.snapshot.configuration.find(self.node_id) is None
@@ -115,9 +121,7 @@ def _apply_all(log: Log, identity: Identity) -> Survivor:
         watch_loading=lambda: LoadWatch().check,
     )
     known_index = replica.commit_index
-    replica.machine.state.commit_index = log.last_index  # only in memory
-    while replica.has_to_apply:
-        replica.apply_some(0)
+    replica.apply_rest(0)
     frozen = replica.freeze()
     data = frozen.encode()
     LoadWatch().require(len(data))

@@ -13,7 +13,6 @@ from nacos_core.consensus.raft.configuration import (
     MoveMember,
     PromoteMember,
     RemoveMember,
-    ResumeCopy,
 )
 from nacos_core.simulation.invariants import Invariants
 from nacos_core.simulation.links import LinkProfile, Links
@@ -171,5 +170,5 @@ def _is_done(task: MemberChange, configuration: Configuration) -> bool:
         case MoveMember(node_id, address, _):
             found = configuration.find(node_id)
             return found is None or found.address == address
-        case ResumeCopy():
-            return not configuration.is_paused_copy
+        case _:
+            raise TypeError(f"the operator of this level never requests {task}")

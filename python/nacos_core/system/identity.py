@@ -35,6 +35,8 @@ class Identity(msgspec.Struct, frozen=True):
     """Its log has committed entries that a leader has contradicted. It takes no part in that cluster any more."""
     peers: tuple[str, ...] = ()
     """The other members as in ``--cluster``, for a start at which the log cannot name them."""
+    replaced_by: str = ""
+    """The address of a member of the cluster that was recovered from this node's. It also has another history then."""
     checksum: int | None = None
     """Of all other fields in the file. Versions before 0.4.0 drop it, and their logs have no witness."""
 

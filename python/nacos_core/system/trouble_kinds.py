@@ -45,6 +45,31 @@ KINDS: Final = {
             "Stop it. To join again, move its data folder aside and start it.",
         ),
     },
+    "Two sites": {
+        "standby_unreachable": Kind(
+            "No member of the primary site reaches the standby site, which therefore gets no changes.",
+            "Repair the link, or start its members.",
+        ),
+        "primary_unreachable": Kind(
+            "No member of the standby site reaches the primary site. It serves its data, and refuses changes.",
+            "Repair the link. If the primary is lost, [force a promotion](sites.md#forced-promotion).",
+        ),
+        "standby_lags": Kind(
+            "Every member of the standby site lacks a change that is older than `--standby-lag-seconds`.",
+            "Check the link and the disks of that site.",
+        ),
+        "promotion_unfinished": Kind(
+            "A planned promotion began 10 s ago, and the former primary still has votes.",
+            "Start the members of the new primary and repair the link, or promote the former one again.",
+        ),
+        "awaiting_promotion": Kind(
+            "This member knows of a forced promotion, but does not have the data of the promoted site yet.",
+            "If it lasts, repair the link. If that site is lost too, force the promotion of the other one.",
+        ),
+        "site_refused": Kind(
+            "The cluster has not stored the `--site` of this member.", "Follow the reason in the text."
+        ),
+    },
     "Disk and memory": {
         "disk_full": Kind(
             "The disk is full, so stored data cannot be changed.",
@@ -127,6 +152,14 @@ KINDS: Final = {
         "other_cluster": Kind(
             "An address in the member list belongs to another cluster.",
             "Move the data folder of that node aside and start it, or take it off the list.",
+        ),
+        "cluster_replaced": Kind(
+            "The cluster of this member was recovered without it, so it refuses clients.",
+            "Set its folder aside, and let it join the recovered cluster ([details](backup.md#lost-members-return)).",
+        ),
+        "replaced_member": Kind(
+            "A member of the cluster from which this one was recovered has returned.",
+            "Set the folder of that member aside, and let it join ([details](backup.md#lost-members-return)).",
         ),
         "two_clusters": Kind(
             "Another cluster has a member at the address of this node.",

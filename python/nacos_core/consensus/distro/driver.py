@@ -161,6 +161,11 @@ class DistroDriver:
         members = self._machine.members.others
         return [each.node_id for each in members if each.liveness is not Liveness.DOWN]
 
+    def serving_members(self) -> list[str]:
+        """Return the ids of the other members that are up and serve clients."""
+        members = self._machine.members.others
+        return [each.node_id for each in members if each.liveness is Liveness.UP and each.is_serving]
+
     def consistency(self) -> view.Consistency:
         """Return the current consistency report of this node."""
         return view.consistency(self._machine, trio.current_time(), self._sent_bytes)
@@ -185,7 +190,7 @@ class DistroDriver:
         """Set the current members."""
         node_ids = tuple(member.node_id for member in configuration.members)
         self._fixed_ids = tuple(member.node_id for member in configuration.members if _is_fixed(member.address))
-        self._step(MembersListed(node_ids, configuration.voters))
+        self._step(MembersListed(node_ids, configuration.find_local_quorum(self._machine.node_id)))
 
     def stand_alone(self, now_ms: int) -> None:
         """Start as a single node, with the registrations saved by its last run."""

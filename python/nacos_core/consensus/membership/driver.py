@@ -30,20 +30,21 @@ from nacos_core.consensus.peers.handshake import Identity as PeerIdentity
 from nacos_core.consensus.peers.network import TcpNetwork
 from nacos_core.consensus.peers.transport import Peers
 from nacos_core.consensus.raft.configuration import (
+    SITES_VERSION,
     AddMember,
     Configuration,
     EnrolMember,
-    Member,
     MemberChange,
     MetadataChangeError,
     MoveMember,
+    PlaceMember,
     RemoveMember,
 )
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.interfaces import Listener
 from nacos_core.consensus.raft.state import Role, State
 from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
-from nacos_core.replication.versions import VERSION
+from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished, find_older
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
@@ -112,7 +113,10 @@ class ClusterDriver(Listener):
         supervisor: "Supervisor",
         addresses: AddressKeeper | None = None,
         former: tuple[ListedMember, ...] = (),
+        site: str = "",
+        is_standby: bool = False,
     ) -> None:
+        self._versions = VersionState()
         self._addresses = addresses
         self._supervisor = supervisor
         self._node_id = node_id
@@ -131,6 +135,8 @@ class ClusterDriver(Listener):
             new_cluster_id=new_cluster_id,
             change_members=self.change_members,
             former=former,
+            site=site,
+            is_standby=is_standby,
         )
         self._raft: RaftDriver | None = None
         self._distro: DistroPeer | None = None
@@ -163,9 +169,10 @@ class ClusterDriver(Listener):
         raft: "RaftDriver",
         process_events: Callable[[], None],
         summarize_data: "Callable[[], DataSummary] | None" = None,
+        versions: VersionState | None = None,
     ) -> None:
-        """Set the driver of the replica whose listener this is, and functions of its node."""
-        self._raft = raft
+        """Set the driver of the replica whose listener this is, and parts of its node."""
+        self._raft, self._versions = raft, versions or self._versions
         callbacks = self._peers.callbacks
         callbacks.process_events = partial(self._supervisor.attempt, "messages of members", process_events)
         callbacks.process_messages = partial(self._supervisor.attempt, "messages of members", self._process_messages)
@@ -214,6 +221,10 @@ class ClusterDriver(Listener):
     def when_connected(self, callback: Callable[[str], None]) -> None:
         """Call ``callback`` with the id of a member after each new connection to it."""
         self._connect_callbacks.append(self._supervisor.guard("members", callback))
+
+    def when_replaced(self, callback: Callable[[str], None], known: str) -> None:
+        """See ``Enrolment.when_replaced``."""
+        self._enrolment.when_replaced(callback, known)
 
     async def ask(self, node_id: str, request: "msgspec.Struct", seconds: float) -> Any:
         """Send a request to a member and return its response. See ``Envelopes.ask`` for the exceptions."""
@@ -326,6 +337,8 @@ class ClusterDriver(Listener):
             NotReady, PeerUnreachable, OutcomeUnknown: there is no leader, or it did not respond.
         """
         replica = self.raft.replica
+        if isinstance(change, PlaceMember):
+            self._check_versions_for_sites()
         if replica.is_leader:
             return await self.raft.change(change)
         leader_id, configuration = self._leader_id(), self._state.configuration
@@ -345,6 +358,15 @@ class ClusterDriver(Listener):
             return configuration
         return response.configuration
 
+    def _check_versions_for_sites(self) -> None:
+        """Raise MembershipRefused unless all members know sites. An older leader would drop them."""
+        configuration, recorded = self._state.configuration, self._versions.recorded
+        members = () if configuration is None else configuration.members
+        known = {each.address: self.version_of(each.node_id) or recorded.get(each.node_id) for each in members}
+        older = [] if self._versions.used >= SITES_VERSION else find_older(known, SITES_VERSION)
+        if older or not self._versions.allows(SITES_VERSION, self._state.founding_version):
+            raise MembershipRefused(explain_unfinished(SITES_VERSION, older))
+
     async def add(self, address: str) -> Configuration:
         """Add the empty node that waits at ``host:port``. It becomes a voter once it has caught up.
 
@@ -356,7 +378,7 @@ class ClusterDriver(Listener):
         """
         listed, configuration = parse_member(address), self._state.configuration
         if configuration is not None and (known := configuration.at(listed.name)) is not None:
-            if known.part == "learner":
+            if known.part == "learner" and not configuration.is_standby(known):
                 return await self.change_members(EnrolMember(known.node_id))
             if self._enrolment.is_reached(known.node_id):
                 return configuration
@@ -370,7 +392,10 @@ class ClusterDriver(Listener):
                     f"{address} was taken out: to join again, move its data folder aside and start it"
                 )
             raise MembershipRefused(f"{address} belongs to cluster {theirs} already, and this is {self._cluster_id}")
-        member = Member(found.node_id, found.address, found.peer_port, "joining")
+        try:
+            member = found.as_member(configuration)
+        except MetadataChangeError as error:
+            raise MembershipRefused(f"{address} cannot join: {error}") from None
         return await self.change_members(AddMember(member))
 
     async def hand_over(self, node_id: str) -> None:
@@ -507,6 +532,8 @@ def make_driver(
         own=own,
         listed=cluster_settings.listed,
         join=cluster_settings.join,
+        site=cluster_settings.site,
+        is_standby=cluster_settings.is_standby,
         peers=peers,
         guest=make_peers(identity=lambda: PeerIdentity(f"guest-{identity.node_id}", own.name, "", VERSION, ip)),
         addresses=AddressKeeper(peers, storage, wall_clock, run_in_thread),

@@ -31,7 +31,9 @@ from nacos_core.consensus.raft.configuration import (
     EnrolMember,
     Member,
     MemberChange,
+    MetadataChangeError,
     MoveMember,
+    PlaceMember,
     RemoveMember,
 )
 from nacos_core.consensus.raft.state import State
@@ -78,6 +80,7 @@ class Enrolment:
         joined: called once this node has become a member.
         new_cluster_id: returns a new id at each call.
         change_members: changes the membership at the current leader.
+        site, is_standby: as in the settings.
     """
 
     def __init__(
@@ -94,8 +97,15 @@ class Enrolment:
         new_cluster_id: Callable[[], str],
         change_members: Callable[[MemberChange], Awaitable[Configuration]],
         former: tuple[ListedMember, ...] = (),
+        site: str = "",
+        is_standby: bool = False,
     ) -> None:
         self._node_id = node_id
+        self._site, self._is_standby = site, is_standby
+        self._site_refusal = ""
+        """Why the cluster has not stored the site of this member."""
+        self._replaced_by = ""
+        self._on_replaced: Callable[[str], None] = lambda address: None
         self._own = own
         self._listed = listed
         contacts = tuple(dict.fromkeys((*listed, *([] if join is None else [join]), *former)))
@@ -130,6 +140,10 @@ class Enrolment:
         if self._state.configuration is None:
             self._has_joined = False  # a power failure occurred before its log was durable
 
+    def when_replaced(self, callback: Callable[[str], None], known: str) -> None:
+        """Call ``callback`` with the address of a node whose cluster was recovered from this one, unless ``known``."""
+        self._on_replaced, self._replaced_by = callback, known
+
     @property
     def waiting_for(self) -> str:
         """Why this starting node is no full member yet; "" if it is one."""
@@ -142,7 +156,11 @@ class Enrolment:
 
     def troubles(self) -> list[Trouble]:
         """Return the current troubles of the member list."""
+        if self._replaced_by:
+            return []  # their remedies would keep this cluster
         found = self._lookout.troubles
+        if self._site_refusal:
+            found.append(Trouble("site_refused", f"this member is not in a site yet: {self._site_refusal}"))
         found += [trouble for until, trouble in self._claims.values() if trio.current_time() < until]
         if self._raft is not None and self._shares_address():
             name = self._own.name
@@ -172,12 +190,19 @@ class Enrolment:
             reached_ids=tuple(filter(self._peers.is_connected, node_ids)),
             version=VERSION,
             holdings=self._find_summary(),
+            site=self._site,
+            is_standby=self._is_standby,
+            replaced_by=self._replaced_by,
         )
 
     def answer(self, sender: Introduction | None) -> Introduction:
         """Return the introduction of this node to another one, and note if that one expects another node here."""
+        if sender is not None:
+            self._look_for_successor(sender)
         own, now = self.introduce(), trio.current_time()
-        if sender is not None and sender.configuration and (trouble := member_list.claim(own, sender)) is not None:
+        if own.replaced_by or sender is None:
+            return own
+        if sender.configuration and (trouble := member_list.claim(own, sender)) is not None:
             self._claims = {name: each for name, each in self._claims.items() if now < each[0]}
             # Keep the first text, because each new one would be reported as a new trouble.
             _, first = self._claims.get(sender.configuration.cluster_id, (now, trouble))
@@ -185,6 +210,11 @@ class Enrolment:
                 _logger.warning("%s", trouble.text)
             self._claims[sender.configuration.cluster_id] = (now + _CLAIM_SECONDS, first)
         return own
+
+    def _look_for_successor(self, other: Introduction) -> None:
+        if not self._replaced_by and (address := rivals.find_successor(self.introduce(), other)):
+            self._replaced_by = address
+            self._on_replaced(address)
 
     def _find_summary(self) -> DataSummary | None:
         if self._summarize_data is None:
@@ -256,7 +286,7 @@ class Enrolment:
     async def _admit(self) -> None:
         """Run until this node may take part in the cluster, or has found a rival that goes on."""
         while self.is_waiting:
-            found = await self._lookout.ask_all()
+            found = await self._lookout.ask_all(self._look_for_successor)
             match rivals.admit(self.introduce(), self._contacts, found):
                 case Wait(reason):
                     self._log_once(reason)
@@ -306,9 +336,9 @@ class Enrolment:
                 return
 
     def _lacks_vote(self) -> bool:
-        """Return whether this node is a member, but no voter in the last committed configuration."""
-        state = self._state
-        if state.is_removed or state.configuration is None or state.configuration.find(self._node_id) is None:
+        """Return whether this node is a member of the primary site, but no voter in the committed configuration."""
+        state, known = self._state, self._state.configuration
+        if state.is_removed or known is None or self._node_id not in known.ids_in(known.primary_site):
             return False
         return self._node_id not in state.configurations[0][1].voters
 
@@ -345,17 +375,21 @@ class Enrolment:
             case Follow(configuration):
                 self._log_once(f"this node is a member, waiting for the leader: cluster={configuration.cluster_id}")
             case AskToJoin(names, configuration):
+                try:
+                    member = self.introduce().as_member(configuration)
+                except MetadataChangeError as error:
+                    self._rival = rivals.Stop(f"this node cannot join: {error}")
+                    return
                 self._is_joining = True
                 self._has_new_address = configuration.at(self._own.name) is None
                 self._lookout.remember(configuration)
-                refusals = await self._join(names)
+                refusals = await self._join(names, member)
                 lost = member_list.lost_majority(configuration, self._lookout.found)
                 if refusals:
                     self._log_once("; ".join(refusals) if lost is None else lost.text)
 
-    async def _join(self, names: tuple[str, ...]) -> list[str]:
+    async def _join(self, names: tuple[str, ...], member: Member) -> list[str]:
         """Ask these nodes in turn, until one of them adds this node. Return their refusals if none does."""
-        member = Member(self._node_id, self._own.name, self._own.peer_port, "joining")
         known = self._lookout.addresses()
         refusals: list[str] = []
         for name in names:
@@ -373,23 +407,29 @@ class Enrolment:
     # --- staying a member --------------------------------------------------------------------------------------------
 
     async def _keep_own_entry(self) -> None:
-        """Ask the cluster to store a new address of this node, and to give it a vote if it is a learner."""
+        """Ask the cluster to store a new address or the site of this node, and to give it a vote if it is due."""
         while True:
-            if (change := self._next_own_change()) is not None:
+            if not isinstance(change := self._next_own_change(), PlaceMember):
+                self._site_refusal = ""
+            if change is not None:
                 try:
                     await self._change_members(change)
                 except NacosCoreError as error:
+                    if isinstance(change, PlaceMember) and self._hears_leader():
+                        self._site_refusal = str(error)
                     self._log_once(f"cannot update this node in the cluster yet: {error}: address={self._own.name}")
             await trio.sleep(ADDRESS_INTERVAL_SECONDS)
 
     def _next_own_change(self) -> MemberChange | None:
         known, own = self._state.configuration, self._own
         member = None if known is None else known.find(self._node_id)
-        if member is None or self._state.is_removed:
+        if known is None or member is None or self._state.is_removed:
             return None
         if (member.address, member.peer_port) != (own.name, own.peer_port):
             return MoveMember(self._node_id, own.name, own.peer_port, swaps=not self._shares_address())
-        return EnrolMember(self._node_id) if member.part == "learner" else None
+        if member.part == "learner" and not known.is_standby(member):
+            return EnrolMember(self._node_id)
+        return PlaceMember(self._node_id, self._site) if self._site and not member.site else None
 
     def _shares_address(self) -> bool:
         """Return whether another running member claims the address of this node."""
@@ -406,10 +446,10 @@ class Enrolment:
                 if self._is_in_order():
                     self._lookout.found = {}
                 elif not self._hears_leader() or trio.current_time() - asked_at >= _ASK_SECONDS:
-                    found = await self._lookout.ask_all()
+                    found = await self._lookout.ask_all(self._look_for_successor)
                     asked_at = trio.current_time()
-                    self._rival = rivals.check(self.introduce(), self._contacts, found)
-                if (configuration := self._state.configuration) is not None:
+                    self._rival = self._rival or rivals.check(self.introduce(), self._contacts, found)
+                if (configuration := self._state.configuration) is not None and not self._replaced_by:
                     self._lookout.follow_moves(configuration, self.is_reached)
                     self._lookout.compare(configuration, has_leader=self._hears_leader())
                     self.connect()

@@ -73,7 +73,8 @@ def decide(
     for other in introductions.values():
         if other.node_id == own.node_id:
             return _wait_for_copies(own, other)
-    found = _of_cluster(own, [*names, *(name for name in introductions if name not in names)], introductions)
+    current = _drop_replaced(introductions)
+    found = _of_cluster(own, [*names, *(name for name in current if name not in names)], current)
     if found:
         index, _, newest = found[0]
         if index == BOOTSTRAP_INDEX and own.configuration is None and newest.find(own.node_id) is not None:
@@ -89,7 +90,14 @@ def decide(
         return AskToJoin(tuple(unaware), newest)
     if own.configuration is not None:
         return Wait(f"waiting for the other members of cluster {own.configuration.cluster_id}")
+    if own.is_standby:
+        return Wait(f"a standby begins no cluster: waiting for a member of the primary site at {', '.join(names)}")
     for name, introduction in introductions.items():
+        if name not in current:
+            return Wait(f"{name} belongs to a cluster that was replaced: join {introduction.replaced_by} instead")
+        if name in names and (introduction.site != own.site or introduction.is_standby):
+            theirs = f"is in the site {introduction.site}" if introduction.site else "has no --site, or is too old"
+            return Wait(f"{name} {theirs}: the first members need the same --site, and a standby joins them later")
         if name in names and introduction.listed != own.listed:
             return Wait(f"{name} was started with another list of members: {introduction.listed or 'none'}")
     missing = [name for name in names if name != own.address and name not in introductions]
@@ -101,7 +109,7 @@ def decide(
     for one, other in combinations(nodes, 2):
         if one.node_id == other.node_id:
             return _wait_for_copies(one, other)
-    members = [Member(node.node_id, node.address, node.peer_port) for node in nodes]
+    members = [Member(node.node_id, node.address, node.peer_port, site=own.site) for node in nodes]
     return Adopt(Configuration.make(new_cluster_id(), members, min(node.version for node in nodes)))
 
 
@@ -116,6 +124,16 @@ def find_former_cluster(
     own = [each for each in known if (each[1].cluster_id == cluster_id if cluster_id else each[1].at(address))]
     newest = max(own, key=lambda each: each[0], default=(0, None))[1]
     return newest if newest is not None and (newest.find(node_id) or newest.at(address)) else None
+
+
+def _drop_replaced(introductions: Mapping[str, Introduction]) -> dict[str, Introduction]:
+    """Return the nodes except the members of a cluster that was recovered without them."""
+    known = introductions.values()
+    return {
+        name: each
+        for name, each in introductions.items()
+        if not each.replaced_by and not any(other.replaces(each) for other in known)
+    }
 
 
 def _wait_for_copies(one: Introduction, other: Introduction) -> Wait:

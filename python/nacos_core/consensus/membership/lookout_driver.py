@@ -75,13 +75,13 @@ class Lookout:
         """Ask these members too from now on."""
         self._reported = configuration.members
 
-    async def ask_all(self) -> dict[str, Introduction]:
-        """Ask the contacts and all known members, and return ``found``."""
+    async def ask_all(self, on_answer: Callable[[Introduction], None] = lambda other: None) -> dict[str, Introduction]:
+        """Ask the contacts and all known members, and return ``found``. ``on_answer`` gets each answer at once."""
         own = self._introduce()
         found = {own.address: own}
         async with trio.open_nursery() as nursery:
             for name, address in self.addresses().items():
-                nursery.start_soon(self._ask, name, address, found)
+                nursery.start_soon(self._ask, name, address, found, on_answer)
         self.found = dict(sorted(found.items()))
         if own.configuration is not None:
             self._remember_newest(own.configuration.cluster_id, own.configuration_index)
@@ -137,7 +137,9 @@ class Lookout:
             if theirs is not None and theirs.cluster_id == cluster_id and each.configuration_index > index:
                 index, self._reported = each.configuration_index, theirs.members
 
-    async def _ask(self, name: str, address: PeerAddress, found: dict[str, Introduction]) -> None:
+    async def _ask(
+        self, name: str, address: PeerAddress, found: dict[str, Introduction], on_answer: Callable[[Introduction], None]
+    ) -> None:
         try:
             request = Introduce(self._introduce())
             other: Introduction = await self._guest.call(address, request, seconds=limits.PEER_DIAL_SECONDS)
@@ -150,6 +152,7 @@ class Lookout:
                 self._warn_once(name, f"{name} leads to {other.address}, which lists none of these members")
                 return
             found[name] = other
+            on_answer(other)
             ours, theirs = self._introduce().configuration, other.configuration
             if ours is not None and theirs is not None and ours.cluster_id != theirs.cluster_id:
                 text = f"{name} belongs to cluster {theirs.cluster_id}, and this node to cluster {ours.cluster_id}"

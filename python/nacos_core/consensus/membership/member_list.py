@@ -99,6 +99,12 @@ def claim(own: Introduction, other: Introduction) -> Trouble | None:
         return None
     if other.is_waiting or other.address == own.address or other.configuration.at(own.address) is None:
         return None
+    if own.replaces(other):
+        text = (
+            f"{other.address} has returned with the data from before `cluster recover`, and refuses clients from "
+            "version 0.4.0 on: stop it, run `nacos-core cluster set-aside` on its folder, and let it join this cluster"
+        )
+        return Trouble("replaced_member", text, (other.address,))
     text = (
         f"{other.address} belongs to another cluster, which has a member at the address of this node. This node holds "
         f"{describe(own.holdings)}; {other.address} holds {describe(other.holdings)}. To join that cluster, move the "
@@ -111,7 +117,12 @@ def claim(own: Introduction, other: Introduction) -> Trouble | None:
 def _unlisted(configuration: Configuration, listed: Sequence[str], found: Found) -> list[Member]:
     # The list may name a member differently than the member names itself.
     node_ids = {found[name].node_id for name in listed if name in found}
-    return [each for each in configuration.members if each.address not in listed and each.node_id not in node_ids]
+    named = [each for each in configuration.members if each.address in listed or each.node_id in node_ids]
+    sites = {configuration.site_of(each.node_id) for each in named} or {configuration.primary_site}
+    # A list need not name the other site.
+    return [
+        each for each in configuration.members if each not in named and configuration.site_of(each.node_id) in sites
+    ]
 
 
 def _is_of_cluster(node: Introduction, configuration: Configuration) -> bool:

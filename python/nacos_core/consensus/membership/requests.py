@@ -46,6 +46,27 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     """Its cluster version; 0 before 0.3.0."""
     holdings: DataSummary | None = None
     """None before 0.3.0."""
+    site: str = ""
+    """Its ``--site``."""
+    is_standby: bool = False
+    """Its ``--standby``."""
+    replaced_by: str = ""
+    """The address of a member of the cluster that was recovered from this node's, if it knows of one."""
+
+    def as_member(self, configuration: Configuration | None) -> Member:
+        """Return this node as a new member of a cluster. Raise MetadataChangeError if its site does not fit."""
+        if configuration is None or not (configuration.primary_site or self.is_standby):
+            return Member(self.node_id, self.address, self.peer_port, "joining")  # it names its site as a member
+        member = Member(
+            self.node_id, self.address, self.peer_port, "learner" if self.is_standby else "joining", self.site
+        )
+        configuration.place(member)
+        return member
+
+    def replaces(self, other: "Introduction") -> bool:
+        """Return whether the cluster of this node was recovered from that of another one."""
+        own, theirs = self.configuration, other.configuration
+        return own is not None and theirs is not None and theirs.cluster_id in own.replaced_ids
 
 
 class Join(_Request, frozen=True, tag="join"):

@@ -78,6 +78,13 @@ def check(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introd
     return _yield_to_data(own, contacts, found)
 
 
+def find_successor(own: Introduction, other: Introduction) -> str:
+    """Return the address of a member of the cluster that was recovered from this node's, if the other knows one."""
+    if other.replaces(own):
+        return other.address
+    return other.replaced_by if _cluster_id(other) == _cluster_id(own) else ""
+
+
 def _yield_to_data(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introduction]) -> Stop | None:
     """Stop a node for one with more data, whether that one waits or runs, and however many voters either has."""
     if own.holdings is None or own.holdings.unapplied_count:
@@ -97,7 +104,16 @@ def _list_each_other(own: Introduction, name: str, contacts: Sequence[str], foun
     """
     other = found[name]
     is_listed = own.address in (each.partition("@")[0] for each in other.listed.split(","))
-    return name in contacts and is_listed and has_majority(other.configuration, found)
+    return name in contacts and is_listed and has_majority(other.configuration, found) and not _is_decided(own, other)
+
+
+def _is_decided(own: Introduction, other: Introduction) -> bool:
+    """Return whether an operator has chosen between the data of two nodes, by a recovery or a forced promotion."""
+    if own.configuration is None or other.configuration is None:
+        return False
+    if _cluster_id(own) == _cluster_id(other):
+        return own.node_id != other.node_id and own.configuration.takeovers != other.configuration.takeovers
+    return own.replaces(other) or other.replaces(own)
 
 
 def _compare_data(own: Introduction, other: Introduction, found: Mapping[str, Introduction]) -> int:
@@ -132,6 +148,8 @@ def _describe_sides(own: Introduction, rival: Introduction, found: Mapping[str, 
 def _is_rival(own: Introduction, other: Introduction, *, is_meant: bool) -> bool:
     """Return whether two nodes exclude each other. ``is_meant``: the settings put both into one cluster."""
     if own.configuration is None or other.configuration is None or other.address == own.address:
+        return False
+    if _is_decided(own, other):
         return False
     if other.configuration.cluster_id != own.configuration.cluster_id:
         return is_meant and _is_single(own)

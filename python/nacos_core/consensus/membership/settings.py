@@ -21,6 +21,8 @@ class ClusterSettings(msgspec.Struct, frozen=True):
     own: Member
     listed: tuple[Member, ...]
     join: Member | None
+    site: str = ""
+    is_standby: bool = False
 
 
 def cluster_settings(settings: "Settings", *, may_span_machines: bool = True) -> ClusterSettings | None:
@@ -29,12 +31,14 @@ def cluster_settings(settings: "Settings", *, may_span_machines: bool = True) ->
     Raises:
         SettingsError: a setting is invalid or missing.
     """
-    wants_peers = (settings.cluster, settings.join, settings.advertise, settings.peer_port)
+    if settings.standby and (settings.site is None or (settings.join, settings.cluster) == (None, None)):
+        raise SettingsError("--standby needs --site with the name of the standby, and --join with a running member")
+    wants_peers = (settings.cluster, settings.join, settings.advertise, settings.peer_port, settings.site)
     if all(setting is None for setting in wants_peers):
         return None
     if settings.port is None and settings.advertise is None:
         raise SettingsError("a node without sockets needs ``advertise`` to have peers")
-    if settings.cluster is not None and settings.join is not None:
+    if settings.cluster is not None and settings.join is not None and not settings.standby:
         raise SettingsError("--cluster creates a cluster and --join enters an existing one: give one of them")
     if settings.cluster is not None:
         listed = parse_members(settings.cluster)
@@ -62,7 +66,7 @@ def cluster_settings(settings: "Settings", *, may_span_machines: bool = True) ->
             "node, or run the members on Linux"
         )
     check_secret(members, settings.cluster_secret)
-    return ClusterSettings(own, listed, contact)
+    return ClusterSettings(own, listed, contact, settings.site or "", settings.standby)
 
 
 def raft_timing(settings: "Settings") -> Timing:

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
-from nacos_core.consensus.raft.configuration import Member, RemoveMember, ResumeCopy
+from nacos_core.consensus.raft.configuration import Configuration, Member, RemoveMember, ResumeCopy
 from nacos_core.errors import MembershipRefused, NacosCoreError, OutcomeUnknown
 from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION
 
@@ -95,6 +95,16 @@ class ClusterView:
         if self._cluster is None:  # only members with peers store new addresses
             return tuple(msgspec.structs.replace(each, address=self._address) for each in members)
         return members
+
+    @property
+    def configuration(self) -> Configuration:
+        """The configuration in force; an empty one until this node is a member."""
+        return self._raft.replica.machine.state.configuration or Configuration("", ())
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether this node knows of a forced promotion, but does not have the data of the promoted site yet."""
+        return self._raft.replica.machine.is_outdated
 
     @property
     def founding_version(self) -> int:

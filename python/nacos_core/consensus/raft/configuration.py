@@ -2,17 +2,26 @@
 
 One voter changes at a time (the thesis, section 4.1), so that every majority before the change shares a server with
 every majority after it. Learners and addresses do not affect majorities and may change in the same step.
+
+Only members of the primary site get a vote (docs/development/sites.md).
 """
 
 from collections.abc import Collection
 from typing import Final, Literal, TypeAlias
 
 import msgspec
+from msgspec.structs import replace
 
+from nacos_core.consensus.raft.eras import Takeover
 from nacos_core.errors import DECODING_ERRORS
 
 CONFIGURATION_BYTE: Final = 0xC1
 """First byte of a configuration entry. msgpack never uses this byte, so no command begins with it."""
+
+SITES_VERSION: Final = 4
+"""Earlier programs drop the sites from the members, so a cluster with sites has used this cluster version."""
+TAKEOVERS_COUNT_MAX: Final = 8
+"""Forced promotions that a configuration remembers."""
 
 Part: TypeAlias = Literal["voter", "learner", "joining"]
 """A learner only receives entries. A joining member becomes a voter once it has caught up."""
@@ -25,10 +34,15 @@ class Member(msgspec.Struct, frozen=True, array_like=True):
     address: str
     peer_port: int
     part: Part = "voter"
+    site: str = ""
+    """Empty in a cluster without sites, and until a member of such a cluster has named its site."""
 
 
 class AddMember(msgspec.Struct, frozen=True, array_like=True, tag="add"):
-    """Add a member without a vote. It replaces a dead member at the same address."""
+    """Add a member without a vote. It replaces a dead member at the same address.
+
+    In a cluster with sites, its site decides whether it gets a vote later. Only a learner may begin a new site.
+    """
 
     member: Member
 
@@ -66,7 +80,36 @@ class ResumeCopy(msgspec.Struct, frozen=True, array_like=True, tag="resume"):
     """End the pause of a restored cluster. Members before 0.3.0 must not get this request."""
 
 
-MemberChange: TypeAlias = AddMember | EnrolMember | PromoteMember | RemoveMember | MoveMember | ResumeCopy
+class PlaceMember(msgspec.Struct, frozen=True, array_like=True, tag="place"):
+    """Name the site of a member that has none. Members before 0.4.0 must not get this request."""
+
+    node_id: str
+    site: str
+
+
+class PromoteSite(msgspec.Struct, frozen=True, array_like=True, tag="promote-site"):
+    """Make a site the primary. The leader then moves the votes there. Members before 0.4.0 must not get this."""
+
+    site: str
+
+
+class DemoteMember(msgspec.Struct, frozen=True, array_like=True, tag="demote"):
+    """Take the vote of a member outside the primary site."""
+
+    node_id: str
+
+
+MemberChange: TypeAlias = (
+    AddMember
+    | EnrolMember
+    | PromoteMember
+    | RemoveMember
+    | MoveMember
+    | ResumeCopy
+    | PlaceMember
+    | PromoteSite
+    | DemoteMember
+)
 
 
 class MetadataChangeError(Exception):
@@ -82,11 +125,18 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
     """The cluster version that all founders had; 0 before 0.3.0. Its commands need no step that finishes an upgrade."""
     is_paused_copy: bool = False
     """The cluster was restored from a backup, and nobody has allowed it to act in place of the original yet."""
+    primary_site: str = ""
+    """The site that has the votes, or is getting them. Empty: the cluster has no sites."""
+    takeovers: tuple[Takeover, ...] = ()
+    """The latest forced promotions that have led to this log, the oldest first."""
+    replaced_ids: tuple[str, ...] = ()
+    """The clusters from which this one was recovered. Their members yield when they return."""
 
     @staticmethod
     def make(cluster_id: str, members: "list[Member]", founding_version: int = 0) -> "Configuration":
-        """Return a configuration with sorted members, so that equal configurations compare equal."""
-        return Configuration(cluster_id, tuple(sorted(members, key=lambda member: member.node_id)), founding_version)
+        """Return a first configuration. Its members are sorted, so that equal configurations compare equal."""
+        primary_site = members[0].site if members else ""
+        return Configuration(cluster_id, (), founding_version, primary_site=primary_site)._with(members)
 
     @property
     def voters(self) -> tuple[str, ...]:
@@ -97,6 +147,42 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
     def node_ids(self) -> tuple[str, ...]:
         """Ids of all members."""
         return tuple(member.node_id for member in self.members)
+
+    @property
+    def sites(self) -> tuple[str, ...]:
+        """The names of the sites, sorted."""
+        return tuple(sorted({member.site for member in self.members if member.site}))
+
+    @property
+    def standby_site(self) -> str:
+        """The site that is not the primary; empty if there is none."""
+        return next((site for site in self.sites if site != self.primary_site), "")
+
+    @property
+    def is_moving_votes(self) -> bool:
+        """Whether a planned promotion has not ended yet."""
+        return any(member.part == "voter" and self.is_standby(member) for member in self.members)
+
+    def is_standby(self, member: Member) -> bool:
+        """Return whether a member belongs to the standby site."""
+        return member.site not in ("", self.primary_site)
+
+    def site_of(self, node_id: str) -> str:
+        """Return the site of a node. It is the primary site for a node that has named none, or is no member."""
+        member = self.find(node_id)
+        return (member.site if member is not None else "") or self.primary_site
+
+    def ids_in(self, site: str) -> tuple[str, ...]:
+        """Return the ids of the members of a site. All members of a cluster without sites are in the site ""."""
+        return tuple(member.node_id for member in self.members if (member.site or self.primary_site) == site)
+
+    def find_far(self, node_id: str) -> frozenset[str]:
+        """Return the ids of the members in another site than this node."""
+        return frozenset(self.node_ids).difference(self.ids_in(self.site_of(node_id)))
+
+    def find_local_quorum(self, node_id: str) -> tuple[str, ...]:
+        """Return the members of which a node must reach a majority to count as connected to its site."""
+        return self.ids_in(self.site_of(node_id)) if self.standby_site else self.voters
 
     def find(self, node_id: str) -> Member | None:
         """Return the member with this id."""
@@ -135,6 +221,46 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             after._check_majority(live)
         return after
 
+    def taken_over(self, takeover: Takeover) -> "Configuration":
+        """Return the configuration after a forced promotion: exactly the members of that site vote."""
+        site = takeover.site
+        members = [replace(each, part="voter" if each.site == site else "learner") for each in self.members]
+        takeovers = (*self.takeovers, takeover)[-TAKEOVERS_COUNT_MAX:]
+        return replace(self._with(members), primary_site=site, takeovers=takeovers)
+
+    def check_site(self, site: str) -> None:
+        """Raise MetadataChangeError unless a site has members."""
+        if not self.primary_site:
+            raise MetadataChangeError("this cluster has no sites: start its members with --site, and add a standby")
+        if site not in self.sites:
+            raise MetadataChangeError(f"no member is in the site {site!r}: {self._name_sites()}")
+
+    def place(self, member: Member) -> Member:
+        """Return a new member with the part that its site gives it. Raise MetadataChangeError for a wrong site."""
+        site, is_standby = member.site, member.part == "learner"
+        if not site:
+            if self.primary_site:
+                raise MetadataChangeError(f"a new member needs --site, and version 0.4.0: {self._name_sites()}")
+            return member
+        if site in self.sites:
+            return replace(member, part="joining" if site == self.primary_site else "learner")
+        if self.standby_site:
+            raise MetadataChangeError(f"{site!r} would be a third site, so check --site: {self._name_sites()}")
+        if not is_standby:
+            raise MetadataChangeError(
+                f"no member is in the site {site!r}: {self._name_sites()}. Check --site, or add --standby"
+            )
+        if unnamed := [each.address for each in self.members if not each.site]:
+            raise MetadataChangeError(
+                f"a standby needs a named primary site: first restart {', '.join(unnamed)} with --site, and with "
+                "version 0.4.0 or later"
+            )
+        return member
+
+    def _name_sites(self) -> str:
+        standby = f" and the standby site is {self.standby_site}" if self.standby_site else ""
+        return f"the primary site is {self.primary_site}{standby}"
+
     def _check_majority(self, live: Collection[str]) -> None:
         voters = [member for member in self.members if member.part == "voter"]
         silent = [member.address for member in voters if member.node_id not in live]
@@ -152,20 +278,39 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             case EnrolMember(node_id):
                 if self._existing(node_id).part == "voter":
                     raise MetadataChangeError(f"node {node_id} is a voter already")
-                return self._replaced(msgspec.structs.replace(self._existing(node_id), part="joining"))
+                self._check_may_vote(node_id)
+                return self._replaced(replace(self._existing(node_id), part="joining"))
             case PromoteMember(node_id):
-                return self._replaced(msgspec.structs.replace(self._existing(node_id), part="voter"))
+                self._check_may_vote(node_id)
+                return self._replaced(replace(self._existing(node_id), part="voter"))
             case RemoveMember(node_id):
                 self._existing(node_id)
+                if self.is_moving_votes and self.ids_in(self.primary_site) == (node_id,):
+                    raise MetadataChangeError(f"node {node_id} is the only member of the site that is being promoted")
                 return self._without_voter(node_id)
             case MoveMember():
                 return self._moved(change)
             case ResumeCopy():
-                return msgspec.structs.replace(self, is_paused_copy=False)
+                return replace(self, is_paused_copy=False)
+            case PlaceMember(node_id, site):
+                return self._placed(self._existing(node_id), site)
+            case PromoteSite(site):
+                return self._promoted(site)
+            case DemoteMember(node_id):
+                if not self.is_standby(self._existing(node_id)) or self.voters == (node_id,):
+                    raise MetadataChangeError(f"node {node_id} must keep its vote")
+                return self._replaced(replace(self._existing(node_id), part="learner"))
 
     def encode(self) -> bytes:
         """Return the configuration as a log entry."""
-        return bytes((CONFIGURATION_BYTE,)) + msgspec.msgpack.encode(self)
+        return bytes((CONFIGURATION_BYTE,)) + msgspec.msgpack.encode(self.to_data())
+
+    def to_data(self) -> object:
+        """Return what is stored. Without sites it is the form of 0.3.0, whose founders append the same first entry."""
+        if self.primary_site or self.replaced_ids:
+            return self
+        members = [(each.node_id, each.address, each.peer_port, each.part) for each in self.members]
+        return self.cluster_id, members, self.founding_version, self.is_paused_copy
 
     @staticmethod
     def decode(payload: bytes) -> "Configuration":
@@ -185,7 +330,27 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             raise MetadataChangeError(f"node {member.node_id} is a member already")
         stale = self.at(member.address)
         rest = self if stale is None else self._without_voter(stale.node_id)
-        return self._with([*rest.members, member])
+        return self._with([*rest.members, self.place(member)])
+
+    def _check_may_vote(self, node_id: str) -> None:
+        if self.is_standby(member := self._existing(node_id)):
+            raise MetadataChangeError(
+                f"{member.address} is in the standby site, which gets its votes by `nacos-core cluster promote "
+                f"{member.site}`"
+            )
+
+    def _placed(self, member: Member, site: str) -> "Configuration":
+        if (known := self.site_of(member.node_id)) not in ("", site):
+            raise MetadataChangeError(f"{member.address} is in the site {known}, not in {site!r}: check --site")
+        return replace(self._replaced(replace(member, site=site)), primary_site=self.primary_site or site)
+
+    def _promoted(self, site: str) -> "Configuration":
+        self.check_site(site)
+        members = [
+            each if each.part == "voter" else replace(each, part="joining" if each.site == site else "learner")
+            for each in self.members
+        ]
+        return replace(self._with(members), primary_site=site)
 
     def _without_voter(self, node_id: str) -> "Configuration":
         if self.voters == (node_id,):
@@ -198,7 +363,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         return self._with([*kept, member])
 
     def _with(self, members: list[Member]) -> "Configuration":
-        return msgspec.structs.replace(self, members=Configuration.make(self.cluster_id, members).members)
+        return replace(self, members=tuple(sorted(members, key=lambda member: member.node_id)))
 
     def _existing(self, node_id: str) -> Member:
         member = self.find(node_id)
@@ -208,12 +373,12 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
 
     def _moved(self, move: MoveMember) -> "Configuration":
         member, other = self._existing(move.node_id), self.at(move.address)
-        moved = self._replaced(msgspec.structs.replace(member, address=move.address, peer_port=move.peer_port))
+        moved = self._replaced(replace(member, address=move.address, peer_port=move.peer_port))
         if other is None or other is member:
             return moved
         if not move.swaps:
             raise MetadataChangeError(f"{move.address} is the address of node {other.node_id}")
-        return moved._replaced(msgspec.structs.replace(other, address=member.address, peer_port=member.peer_port))
+        return moved._replaced(replace(other, address=member.address, peer_port=member.peer_port))
 
 
 _DECODER: Final = msgspec.msgpack.Decoder(Configuration)

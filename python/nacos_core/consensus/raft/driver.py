@@ -15,12 +15,12 @@ from nacos_core import limits
 from nacos_core._core import LogError
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.election_timeouts import TIMEOUT_SECONDS_MAX
-from nacos_core.consensus.raft.job_driver import JobDriver
+from nacos_core.consensus.raft.job_driver import JobDriver, KeepChanges
 from nacos_core.consensus.raft.jobs import Job
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
 from nacos_core.consensus.raft.pending_writes import WRITE_WAIT_SECONDS, PendingWrite
 from nacos_core.consensus.raft.replica import Replica
-from nacos_core.consensus.raft.troubles import DISK_HANGS, OLD_FOLDER, OTHER_HISTORY
+from nacos_core.consensus.raft.troubles import DISK_HANGS, OLD_FOLDER, OTHER_HISTORY, OUTDATED
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.errors import (
     ApplyFailed,
@@ -114,7 +114,8 @@ class RaftDriver:
         self._process_events = process_events
         self._synced = synced
         self._contradicted = contradicted
-        self._has_other_history = replica.machine.state.has_other_history
+        self._withdrawal = OTHER_HISTORY if replica.machine.state.has_other_history else None
+        """Why this member takes no part in its cluster any more."""
         self._send_responses = send_responses
         self._stalls = stalls
         self._has_listeners = has_listeners
@@ -245,6 +246,21 @@ class RaftDriver:
             while self.replica.is_leader and leading.awaits_response(round_number, self._now()):  # noqa: ASYNC110
                 await trio.sleep(POLL_SECONDS)
 
+    def take_over(self) -> None:
+        """Campaign for the forced promotion of this node's site."""
+        self.replica.take_over(self._now())
+        self._after_step()
+
+    def before_yielding(self, keep: KeepChanges) -> None:
+        """Run ``keep`` before the data of a promoted site replaces changes that only this member may have."""
+        self._jobs.keepers.append(keep)
+
+    def withdraw(self, reason: Trouble) -> None:
+        """Take no part in the cluster any more, and report this trouble."""
+        self._withdrawal = reason
+        self.replica.withdraw(self._now())
+        self._after_step()
+
     def repair(self) -> bool:
         """Replace the applied state by a snapshot of the leader; see ``Replica.repair``."""
         is_possible = self.replica.repair(self._now())
@@ -260,7 +276,8 @@ class RaftDriver:
     def troubles(self) -> list[Trouble]:
         """Return the troubles that only Raft knows."""
         found = {
-            OTHER_HISTORY: self._has_other_history,
+            self._withdrawal or OTHER_HISTORY: self._withdrawal is not None,
+            OUTDATED: self.replica.machine.is_outdated,
             OLD_FOLDER: self.replica.has_lost_entries,
             DISK_HANGS: self._stalls is not None and self._stalls.is_sync_hanging,
         }
@@ -565,8 +582,8 @@ class RaftDriver:
             self.replica.transfer("", now)
 
     def _report_other_history(self, leader_id: str) -> None:
-        if not self._has_other_history:
-            self._has_other_history = True
+        if self._withdrawal is None:
+            self._withdrawal = OTHER_HISTORY
             _logger.error("%s: committed=%d leader=%s", OTHER_HISTORY.text, self.replica.commit_index, leader_id)
             self._contradicted()
 
@@ -612,7 +629,7 @@ class RaftDriver:
         self._update_leader()
         messages = replica.take_outbox()
         if messages:
-            messages = [(to, visibility.stamp(message)) for to, message in messages]
+            messages = [(to, visibility.stamp(message, to)) for to, message in messages]
         if replica.machine.state.hard_state_ticket <= replica.synced_ticket:  # otherwise a crash could lose the term
             messages += visibility.take_messages(self._log.term)
         if messages:
@@ -634,7 +651,7 @@ class RaftDriver:
             return
         self._leadership = leadership
         if machine.leading is not None:
-            self._visibility.lead(machine.peers)
+            self._visibility.lead(machine.peers, machine.far)
         else:
             self._visibility.follow(leader_id)
         if self._stalls is not None and self._has_leader != bool(leader_id):

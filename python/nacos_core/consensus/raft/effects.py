@@ -101,6 +101,12 @@ class InstallKeptSnapshot(msgspec.Struct, frozen=True):
     term: int
 
 
+class TookOver(msgspec.Struct, frozen=True):
+    """Save the whole log as the snapshot that begins the era of ``term``, then report ``SnapshotInstalled``."""
+
+    term: int
+
+
 class Removed(msgspec.Struct, frozen=True):
     """This server was removed from the cluster."""
 
@@ -119,5 +125,6 @@ Effect: TypeAlias = (
     | Transferring
     | KeepSnapshotPiece
     | InstallKeptSnapshot
+    | TookOver
     | Removed
 )

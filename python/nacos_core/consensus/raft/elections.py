@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from nacos_core.consensus.raft import eras
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.messages import NotMember, RequestVote, VoteResponse
 from nacos_core.consensus.raft.server import Server
@@ -16,6 +17,10 @@ class Elections:
 
     def __init__(self, server: Server) -> None:
         self._server = server
+        self._term = 0
+        """The term for which this server asks for votes."""
+        self._electorate: tuple[str, ...] = ()
+        """The members of its site, if that term begins an era. Otherwise it is empty, and the voters decide."""
 
     def handle_election_timeout(self, now: float) -> bool:
         """Start a pre-vote after an election timeout without a message from a leader."""
@@ -23,14 +28,38 @@ class Elections:
         if server.extends_late_timer(now):
             return False
         if server.can_campaign():
+            self._term, self._electorate = server.current_term + 1, ()
             return self._request_votes(now, is_pre_vote=True)
+        if server.is_outdated and self._may_take_over() and self._owns_era():
+            return self.take_over(now)  # the promotion that began this era has not ended
         server.become_follower(server.current_term, "", now)
         server.reset_election_timer(now)
-        if server.is_learner:
+        if server.is_learner or server.is_outdated:
             # It may have been removed while it was away. This pre-vote cannot win, but is answered by ``NotMember``.
-            for voter in server.voters:
+            asked = server.peers if server.is_outdated else server.voters
+            for voter in asked:
                 server.send(voter, RequestVote(server.current_term, server.log.last_index, server.log.last_term, True))
         return False
+
+    def take_over(self, now: float) -> bool:
+        """Start a pre-vote for the first term of a new era, among the members of this server's site."""
+        server, configuration = self._server, self._server.state.configuration
+        if configuration is None or not self._may_take_over() or server.hears_leader(now):
+            return False
+        site = configuration.site_of(server.state.node_id)
+        self._term = eras.find_first_term(server.current_term, site, configuration.sites)
+        self._electorate = configuration.ids_in(site)
+        return self._request_votes(now, is_pre_vote=True)
+
+    def _may_take_over(self) -> bool:
+        state = self._server.state
+        is_member = state.configuration is not None and state.configuration.find(state.node_id) is not None
+        return is_member and bool(self._server.far) and self._server.can_lead()
+
+    def _owns_era(self) -> bool:
+        server, configuration = self._server, self._server.state.configuration
+        assert configuration is not None, "an outdated server is a member"
+        return eras.find_owner(server.current_term, configuration.sites) == configuration.site_of(server.state.node_id)
 
     def handle_leader_lost(self, now: float) -> None:
         """Start an election soon, because the connection to the leader has closed.
@@ -47,6 +76,7 @@ class Elections:
 
     def campaign(self, now: float, *, is_transfer: bool) -> bool:
         """Increment the term and request votes."""
+        self._term, self._electorate = self._server.current_term + 1, ()
         return self._request_votes(now, is_pre_vote=False, is_transfer=is_transfer)
 
     def handle_vote_request(self, sender_id: str, request: RequestVote, now: float) -> None:
@@ -75,10 +105,12 @@ class Elections:
         server = self._server
         state = server.state
         expected_role = Role.PRE_CANDIDATE if response.is_pre_vote else Role.CANDIDATE
-        if state.role is not expected_role or (response.is_granted and response.term != self._election_term()):
+        if state.role is not expected_role or state.is_taking_over:
+            return False
+        if response.is_granted and response.term != self._term:
             return False
         (state.votes_granted if response.is_granted else state.votes_refused).add(sender_id)
-        if server.is_majority(state.votes_refused):
+        if self._is_majority(state.votes_refused):
             server.become_follower(server.current_term, "", now)
             return False
         return self._count(now)
@@ -100,27 +132,27 @@ class Elections:
         if is_pre_vote:
             state.votes_granted.add(state.node_id)
         else:
-            server.save_hard_state(server.current_term + 1, state.node_id)
+            server.save_hard_state(self._term, state.node_id)
         server.reset_election_timer(now)
         server.effects.append(RoleChanged(state.role, server.current_term, ""))
-        request = RequestVote(
-            self._election_term(), server.log.last_index, server.log.last_term, is_pre_vote, is_transfer
-        )
-        for voter in server.voters:
+        request = RequestVote(self._term, server.log.last_index, server.log.last_term, is_pre_vote, is_transfer)
+        for voter in self._electorate or server.voters:
             if voter != state.node_id:
                 server.send(voter, request)
         return self._count(now)
 
-    def _election_term(self) -> int:
-        return self._server.current_term + (1 if self._server.state.role is Role.PRE_CANDIDATE else 0)
+    def _is_majority(self, node_ids: set[str]) -> bool:
+        electorate = self._electorate or self._server.voters
+        return 2 * len(node_ids.intersection(electorate)) > len(electorate)
 
     def _count(self, now: float) -> bool:
         server = self._server
-        if not server.is_majority(server.state.votes_granted):
+        if not self._is_majority(server.state.votes_granted):
             return False
         if server.state.role is Role.PRE_CANDIDATE:
-            return self.campaign(now, is_transfer=False)
-        return True
+            return self._request_votes(now, is_pre_vote=False)
+        # An era begins only once this server cannot forget its term.
+        return not self._electorate or server.state.node_id in server.state.votes_granted
 
     def _may_grant(self, sender_id: str, request: RequestVote) -> bool:
         server = self._server

@@ -74,8 +74,16 @@ class TransferRequested(msgspec.Struct, frozen=True):
     target_id: str
 
 
+class TakeoverRequested(msgspec.Struct, frozen=True):
+    """An operator forces the promotion of this server's site."""
+
+
+class Withdrawn(msgspec.Struct, frozen=True):
+    """Take no part in the cluster any more; see ``State.has_other_history``."""
+
+
 class SnapshotInstalled(msgspec.Struct, frozen=True):
-    """The snapshot of ``InstallKeptSnapshot`` is durable, and the state machine has been restored from it."""
+    """The snapshot of ``InstallKeptSnapshot`` or ``TookOver`` is durable, and the state machine has its state."""
 
     index: int
     term: int
@@ -100,6 +108,8 @@ Event: TypeAlias = (
     | ReadRequested
     | ChangeRequested
     | TransferRequested
+    | TakeoverRequested
+    | Withdrawn
     | SnapshotInstalled
     | PeerLost
 )

@@ -1,15 +1,16 @@
 """Runs the slow jobs of a replica in threads: reading, saving and installing snapshots."""
 
 import logging
-from collections.abc import Callable
-from typing import TYPE_CHECKING
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, TypeAlias
 
 import trio
 
 from nacos_core import limits
 from nacos_core._core import LogError, LogFailed, LogFull
 from nacos_core.consensus.raft import snapshots
-from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.eras import Divergence
+from nacos_core.consensus.raft.jobs import BeginEra, Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.errors import ApplyFailed, DiskFull, NotReady
 from nacos_core.replication.stream import Stream
 
@@ -19,6 +20,9 @@ if TYPE_CHECKING:
     from nacos_core.system.services import ThreadRunner
 
 _logger = logging.getLogger("nacos_core.consensus.raft.driver")  # operators set levels by this name
+
+KeepChanges: TypeAlias = Callable[[Divergence], Awaitable[None]]
+"""Saves the changes that only this member has. Log and state stay as they are until it returns."""
 
 
 class JobDriver:
@@ -38,6 +42,8 @@ class JobDriver:
         on_disk_full: Callable[[], None],
         on_installed: Callable[[], None],
     ) -> None:
+        self.keepers: list[KeepChanges] = []
+        """They run before a snapshot of a later era replaces changes that it may lack."""
         self._replica = replica
         self._log = log
         self._run_in_thread = run_in_thread
@@ -55,6 +61,8 @@ class JobDriver:
                 await self._load()
             case RestoreSnapshot():
                 await self._restore(job)
+            case BeginEra():
+                await self._begin_era(job)
 
     async def wait_saved(self) -> None:
         """Wait for the end of the next ``SaveSnapshot``. Raise NotReady if it has failed."""
@@ -96,7 +104,7 @@ class JobDriver:
     async def _restore(self, job: RestoreSnapshot) -> None:
         try:
             # Check the snapshot before it replaces a readable log: the leader may run a newer version.
-            await self._run_in_thread(snapshots.read, Stream.of(job.data))
+            head, _ = await self._run_in_thread(snapshots.read, Stream.of(job.data))
         except ValueError as error:
             _logger.error(
                 "cannot read the snapshot of the leader: %s. This node still serves its existing data, but no longer "
@@ -104,16 +112,11 @@ class JobDriver:
                 error,
             )
             return
-        while True:
-            try:
-                await self._run_in_thread(self._log.save_snapshot, job.index, job.term, Stream.of(job.data))
-                break
-            except LogFull as error:
-                was_full = self._replica.disk_full
-                self._replica.snapshot_delayed(str(error))
-                if not was_full:
-                    self._on_disk_full()
-                await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
+        if (divergence := self._replica.find_divergence(head.configuration)) is not None:
+            self._replica.apply_rest(trio.current_time())
+            for keep in self.keepers:
+                await keep(divergence)
+        await self._replace_log(job.index, job.term, lambda: Stream.of(job.data))
         size_bytes = len(job.data)
         try:
             self._replica.snapshot_installed(job, trio.current_time())
@@ -121,3 +124,24 @@ class JobDriver:
             raise ApplyFailed(f"cannot apply the snapshot of the leader: {error}") from error
         _logger.info("installed a snapshot of the leader: bytes=%d index=%d", size_bytes, job.index)
         self._on_installed()
+
+    async def _begin_era(self, job: BeginEra) -> None:
+        size_bytes = await self._replace_log(job.index, job.term, job.encode)
+        self._replica.era_begun(job, size_bytes, trio.current_time())
+        _logger.warning("this site is the primary after a forced promotion: term=%d index=%d", job.term, job.index)
+        self._on_installed()
+
+    async def _replace_log(self, index: int, term: int, encode: Callable[[], Stream]) -> int:
+        """Save a snapshot after which the log continues, as soon as the disk has room. Return its size in bytes."""
+        while True:
+            try:
+                data = await self._run_in_thread(encode)
+                await self._run_in_thread(self._log.save_snapshot, index, term, data)
+            except LogFull as error:
+                was_full = self._replica.disk_full
+                self._replica.snapshot_delayed(str(error))
+                if not was_full:
+                    self._on_disk_full()
+                await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
+            else:
+                return len(data)

@@ -5,6 +5,7 @@ from typing import TypeAlias
 
 import msgspec
 
+from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.replication.stream import Stream
 
 
@@ -33,4 +34,14 @@ class RestoreSnapshot(msgspec.Struct, frozen=True):
     """``snapshot_installed`` frees it, and reads the saved file."""
 
 
-Job: TypeAlias = LoadSnapshot | SaveSnapshot | RestoreSnapshot
+class BeginEra(msgspec.Struct, frozen=True):
+    """Save the snapshot that begins an era as the log's snapshot, then call ``Replica.era_begun``."""
+
+    index: int
+    term: int
+    configuration: Configuration
+    encode: Callable[[], Stream]
+    """Slow; may run in another thread."""
+
+
+Job: TypeAlias = LoadSnapshot | SaveSnapshot | RestoreSnapshot | BeginEra

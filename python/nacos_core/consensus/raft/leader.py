@@ -9,7 +9,14 @@ from contextlib import suppress
 from typing import Final
 
 from nacos_core._core import LogCorrupt
-from nacos_core.consensus.raft.configuration import Configuration, MemberChange, MetadataChangeError, PromoteMember
+from nacos_core.consensus.raft.configuration import (
+    Configuration,
+    DemoteMember,
+    MemberChange,
+    MetadataChangeError,
+    PromoteMember,
+    PromoteSite,
+)
 from nacos_core.consensus.raft.effects import (
     ChangeResult,
     EntriesUnreadable,
@@ -38,6 +45,8 @@ APPEND_BYTES_MAX: Final = 1024 * 1024
 """Size of the entries in one message. A single entry may be larger."""
 CAUGHT_UP_HEARTBEATS: Final = 4
 """A new member may lag by this many heartbeats: under steady writes a distant one never has the newest commit."""
+FAR_SECONDS: Final = 1.0
+"""The shortest wait for an answer from the other site, before entries are sent again or a transfer is given up."""
 
 
 class Leader:
@@ -57,7 +66,7 @@ class Leader:
         """Followers may have committed the entries up to here, even if this server does not know it yet."""
         self._recent_commit_indexes = deque([state.commit_index], CAUGHT_UP_HEARTBEATS)
         self._transfer_to = ""
-        self._transfer_ends_at = 0.0
+        self._transfer_ends_at = float("-inf")
         self._long_message_at = float("-inf")
         """When a long message was last seen under way between this server and a voter."""
         self._removed: tuple[str, ...] = ()
@@ -103,7 +112,7 @@ class Leader:
             return
         if response.is_success:
             self._check_within_log(sender_id, response.last_log_index)
-        self._record_contact(progress, now)
+        self._record_contact(sender_id, progress, now)
         if response.is_success:
             if progress.matched(response.last_log_index, now):
                 self._advance_commit_index(now)
@@ -247,6 +256,8 @@ class Leader:
                 return
         if self._is_only_own_disk_full():
             self.transfer("", now)
+        if server.far:
+            self._move_votes(now)
         self._recent_commit_indexes.append(server.state.commit_index)
         self.begin_round(is_transferring=now - self._long_message_at < server.timing.election_timeout_min_seconds)
         if not is_late:
@@ -277,7 +288,7 @@ class Leader:
         progress = self.progress.get(sender_id)
         if progress is None:
             return
-        self._record_contact(progress, now)
+        self._record_contact(sender_id, progress, now)
         if response.is_receiving:
             self.handle_receiving(sender_id, now)
         elif not response.round:
@@ -295,9 +306,10 @@ class Leader:
         progress = self.progress.get(node_id)
         if progress is None:
             return
-        self._record_contact(progress, now)
+        self._record_contact(node_id, progress, now)
         progress.advanced_at = now
-        if progress.pace is not ProgressState.SNAPSHOT:
+        is_awaited = node_id not in self._server.far or node_id in self._server.voters
+        if is_awaited and progress.pace is not ProgressState.SNAPSHOT:
             self._long_message_at = now
             self._server.effects.append(Transferring())
 
@@ -316,8 +328,8 @@ class Leader:
         else:
             self._server.effects.append(SnapshotWanted(wanted_index))
 
-    def _record_contact(self, progress: Progress, now: float) -> None:
-        if progress.is_connected:
+    def _record_contact(self, node_id: str, progress: Progress, now: float) -> None:
+        if progress.is_connected and node_id not in self._server.far:
             self._server.election_timeouts.record_pause(now - progress.heard_at, now)
         progress.is_connected, progress.heard_at = True, now
 
@@ -366,12 +378,15 @@ class Leader:
         return server.is_majority(heard | {server.state.node_id})
 
     def _resend_lost(self, node_id: str, progress: Progress, now: float) -> None:
-        if not progress.is_overdue(now, self._server.timing.election_timeout_min_seconds):
+        if not progress.is_overdue(now, self._patience(node_id, self._server.timing.election_timeout_min_seconds)):
             return
         if progress.pace is ProgressState.SNAPSHOT:
             self._send_snapshot(node_id, progress, now)
         else:
             progress.lost()
+
+    def _patience(self, node_id: str, seconds: float) -> float:
+        return max(seconds, FAR_SECONDS) if node_id in self._server.far else seconds
 
     def peer_lost(self, node_id: str) -> None:
         """Resend messages in flight after reconnecting: they may have been lost with the connection."""
@@ -421,7 +436,7 @@ class Leader:
     def change(self, change_id: int, change: MemberChange, now: float) -> None:
         """Append a new configuration, which takes effect at once, or report why it was refused."""
         server = self._server
-        refusal = self._why_no_change() or self._why_no_promotion(change)
+        refusal = self._why_no_change() or self._why_no_promotion(change) or self._why_no_new_site(change, now)
         configuration = server.state.configuration
         assert configuration is not None, "a leader has a configuration"
         if not refusal:
@@ -448,6 +463,37 @@ class Leader:
         if progress is None or self._has_caught_up(progress):
             return ""
         return "the member has not caught up with the leader yet, try again later"
+
+    def _why_no_new_site(self, change: MemberChange, now: float) -> str:
+        configuration = self._server.state.configuration
+        if not isinstance(change, PromoteSite) or configuration is None or change.site not in configuration.sites:
+            return ""
+        live, node_ids = self.live_ids(now), configuration.ids_in(change.site)
+        followers = {each: self.progress[each] for each in node_ids if each in self.progress}
+        unfit = [each for each, progress in followers.items() if each not in live or not self._has_caught_up(progress)]
+        if 2 * len(unfit) < len(node_ids):
+            return ""
+        names = ", ".join(sorted(map(self._name, unfit)))
+        return f"the site {change.site} has no majority that answers and has caught up: wait for {names}, or start them"
+
+    def _move_votes(self, now: float) -> None:
+        """Take the next vote from the former primary site, once a majority of the new one has theirs.
+
+        This server's own vote goes last, so the election of its successor needs no answer from the former site.
+        """
+        configuration = self._server.state.configuration
+        if configuration is None or not configuration.is_moving_votes or self._why_no_change():
+            return
+        live, primary = self.live_ids(now), configuration.ids_in(configuration.primary_site)
+        if 2 * len(live.intersection(primary, configuration.voters)) <= len(primary):
+            return
+        leaving = [each for each in configuration.voters if each not in primary and each in self.progress]
+        if leaving:
+            with suppress(MetadataChangeError):  # too few members are alive: the next tick tries again
+                change = DemoteMember(min(leaving, key=live.__contains__))
+                self._append_configuration(configuration.changed(change, live=live), now)
+        elif now >= self._transfer_ends_at + FAR_SECONDS:  # writes go on between two attempts
+            self.transfer("", now)
 
     def _has_caught_up(self, progress: Progress) -> bool:
         needed_index = max(self._recent_commit_indexes[0], self._server.state.configuration_index)
@@ -482,8 +528,10 @@ class Leader:
         if server.state.node_id not in server.voters:
             # A leader that is removed keeps leading until its removal is committed (the thesis, section 4.2.2).
             self._resign(now)
-            server.state.is_removed = True
-            server.effects.append(Removed())
+            configuration = server.state.configuration
+            if configuration is None or configuration.find(server.state.node_id) is None:
+                server.state.is_removed = True
+                server.effects.append(Removed())
 
     def _promote_or_transfer(self, node_id: str, progress: Progress, now: float) -> None:
         """Promote a member that has caught up, or complete the leadership transfer to it."""
@@ -512,7 +560,9 @@ class Leader:
         if self.why_no_transfer(target_id, now):
             return
         self._transfer_to = target_id or self._best_voter(now)
-        self._transfer_ends_at = now + self._server.timing.election_timeout_max_seconds
+        self._transfer_ends_at = now + self._patience(
+            self._transfer_to, self._server.timing.election_timeout_max_seconds
+        )
         self._promote_or_transfer(self._transfer_to, self.progress[self._transfer_to], now)
 
     def why_no_transfer(self, target_id: str, now: float) -> str:

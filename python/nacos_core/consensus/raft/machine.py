@@ -4,7 +4,7 @@ from math import inf
 from typing import TYPE_CHECKING, TypeAlias
 
 from nacos_core.consensus.raft.configuration import Configuration
-from nacos_core.consensus.raft.effects import ChangeResult, Effect, ProposalRefused, ReadIndexResult
+from nacos_core.consensus.raft.effects import ChangeResult, Effect, ProposalRefused, ReadIndexResult, TookOver
 from nacos_core.consensus.raft.elections import Elections
 from nacos_core.consensus.raft.events import (
     Bootstrapped,
@@ -19,8 +19,10 @@ from nacos_core.consensus.raft.events import (
     RepairRequested,
     SnapshotInstalled,
     Started,
+    TakeoverRequested,
     Tick,
     TransferRequested,
+    Withdrawn,
 )
 from nacos_core.consensus.raft.follower import Follower
 from nacos_core.consensus.raft.leader import Leader
@@ -102,7 +104,25 @@ class Machine:
     @property
     def is_alone(self) -> bool:
         """Whether this server is the only voter."""
-        return self._server.voters == (self._server.state.node_id,)
+        return self._server.voters == (self._server.state.node_id,) and not self._server.is_outdated
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether a forced promotion has begun an era of which this server has no entry yet."""
+        return self._server.is_outdated
+
+    @property
+    def far(self) -> frozenset[str]:
+        """The members in the other site."""
+        return self._server.far
+
+    def hears_leader(self, now: float) -> bool:
+        """Return whether this server leads, or has heard a leader within the shortest election timeout."""
+        return self._server.hears_leader(now)
+
+    def can_lead(self) -> bool:
+        """Return whether log and state of this server are fit for a leader."""
+        return self._server.can_lead()
 
     @property
     def timing(self) -> Timing:
@@ -169,6 +189,13 @@ class Machine:
                 self._repair(index, now)
             case SnapshotInstalled(index, _, payload):
                 self._follower.snapshot_installed(index, Configuration.decode(payload), now)
+                has_won, self.state.is_taking_over = self.state.is_taking_over, False
+                self._lead_if(has_won, now)
+            case TakeoverRequested():
+                self._lead_if(self._elections.take_over(now), now)
+            case Withdrawn():
+                self.withdraw()
+                server.become_follower(server.current_term, "", now)
             case ChangeRequested(change_id, change):
                 if self.leading is not None:
                     self.leading.change(change_id, change, now)
@@ -187,7 +214,7 @@ class Machine:
 
     def _start(self, now: float) -> None:
         server = self._server
-        if self.is_alone:
+        if self.is_alone and not server.state.has_other_history:
             # A single voter elects itself at once, without waiting for an election timeout.
             self._lead_if(self._elections.campaign(now, is_transfer=False), now)
         else:
@@ -206,6 +233,8 @@ class Machine:
             return
         if self.leading is not None:
             self.leading.tick(now)
+        elif self.state.is_taking_over:
+            self._hold_electorate(now)
         else:
             self._lead_if(self._elections.handle_election_timeout(now), now)
 
@@ -218,8 +247,20 @@ class Machine:
             self._lead_if(self._elections.handle_own_vote_synced(now), now)
 
     def _lead_if(self, has_won: bool, now: float) -> None:
-        if has_won:
-            self.leading = Leader(self._server, now)
+        server = self._server
+        if has_won and server.is_outdated:
+            server.state.is_taking_over = server.state.is_installing = True
+            server.effects.append(TookOver(server.current_term))
+            self._hold_electorate(now)
+        elif has_won:
+            self.leading = Leader(server, now)
+
+    def _hold_electorate(self, now: float) -> None:
+        """Send heartbeats while the first snapshot of an era is saved, so that no other member campaigns."""
+        server = self._server
+        for node_id in server.peers:
+            server.send(node_id, Heartbeat(server.current_term, 0, 0))
+        server.state.deadline = now + server.timing.heartbeat_seconds
 
     def _step_down(self, leading: Leader) -> None:
         self.leading = None

@@ -58,6 +58,8 @@ class Progress(msgspec.Struct):
     """Its disk is full."""
     is_repairing: bool = False
     """Its applied state is wrong, and waits for a snapshot."""
+    missing: tuple[int, int] = (0, 0)
+    """The first index that it lacked when its lag was last measured, and the stamp of that write."""
 
     def why_unfit(self, now: float, timeout_seconds: float) -> str:
         """Return why the cluster cannot rely on this follower now, as the end of a sentence; "" if it can."""

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.consensus.raft import entries, snapshots
-from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration, MemberChange
+from nacos_core.consensus.raft import entries, eras, snapshots
+from nacos_core.consensus.raft.applied_log import APPLY_BYTES, AppliedLog
+from nacos_core.consensus.raft.configuration import Configuration, MemberChange
 from nacos_core.consensus.raft.effects import (
     ChangeResult,
     Committed,
@@ -27,6 +28,7 @@ from nacos_core.consensus.raft.effects import (
     Send,
     SendSnapshot,
     SnapshotWanted,
+    TookOver,
     Transferring,
 )
 from nacos_core.consensus.raft.entries import Entry
@@ -43,28 +45,28 @@ from nacos_core.consensus.raft.events import (
     RepairRequested,
     SnapshotInstalled,
     Started,
+    TakeoverRequested,
     Tick,
     TransferRequested,
+    Withdrawn,
 )
 from nacos_core.consensus.raft.interfaces import Listener, StateMachine
-from nacos_core.consensus.raft.jobs import Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.jobs import BeginEra, Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.lags import Lag, measure_lag
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, NotMember, ReplicaMessage
 from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
 from nacos_core.consensus.raft.pending_writes import Complete, Deliver, PendingWrites, deliver_at_once
 from nacos_core.consensus.raft.progress import ProgressState
-from nacos_core.consensus.raft.sessions import Disposition, Sessions
 from nacos_core.consensus.raft.state import RandomFloat, Timing
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
-from nacos_core.replication.stream import Sliceable, Stream
+from nacos_core.replication.stream import Sliceable
 
 if TYPE_CHECKING:
-    from nacos_core._core import EntryRun, Log
+    from nacos_core._core import Log
 
 APPLY_ENTRIES_COUNT: Final = 2048
 """Entries applied before other tasks run."""
-APPLY_BYTES: Final = 4 * 1024 * 1024
-"""Bytes of entries read from the log at once while applying."""
 DISK_FULL_PATIENCE_SECONDS: Final = 0.5
 """How long a leader with a full disk holds writes for a possible new leader. Then it refuses them."""
 HELD_MESSAGES_COUNT_MAX: Final = 1000
@@ -76,7 +78,7 @@ UNCOMMITTED_ENTRIES_MAX: Final = 100_000
 ChangeComplete = Callable[[Configuration | NacosCoreError], None]
 
 
-class Replica:
+class Replica(AppliedLog):
     """One Raft server. ``incarnation`` must increase with each start. Times are in seconds of one monotonic clock.
 
     ``snapshots.Schedule`` explains ``snapshot_log_bytes`` and ``trailing_entries_count``. ``watch_loading`` returns the
@@ -104,24 +106,17 @@ class Replica:
         watch_loading: Callable[[], Callable[[int, int], None]] = lambda: lambda done, length: None,
         deliver: Deliver = deliver_at_once,
     ) -> None:
-        self.node_id = node_id
-        self.sessions = Sessions()
-        self.last_applied = 0
-        self.applied_bytes = 0
-        """Size of the entries and snapshots that were applied since the start."""
-        self._watch_loading = watch_loading
-        self.restored_index = 0
-        """The index of the snapshot from which the state was last restored; 0 if none."""
-        self._call: tuple[int, Callable[[], None]] | None = None
-        self.applied_configuration: tuple[int, Configuration] | None = None
-        self._origin_ids: frozenset[str] = frozenset()
-        self._incarnation = incarnation
-        self._log = log
-        self._state_machine = state_machine
+        super().__init__(
+            node_id=node_id,
+            incarnation=incarnation,
+            log=log,
+            state_machine=state_machine,
+            writes=PendingWrites(deliver),
+            schedule=snapshots.Schedule(snapshot_log_bytes, trailing_entries_count),
+            watch_loading=watch_loading,
+        )
         self._wall_clock = wall_clock
         self._listener = listener or Listener()
-        self.last_stamp_ms = 0
-        self._schedule = snapshots.Schedule(snapshot_log_bytes, trailing_entries_count)
         self.disk_full = ""
         """The error of the log while the disk is full, else ""."""
         self._full_since = 0.0
@@ -130,12 +125,10 @@ class Replica:
         """Set by the driver while this node starts and waits for a leader's commit index."""
         self.has_news = False
         """Set by every effect other than a message or a commit, and by a refused write. The driver resets it."""
-        self._restore()
         self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
         if has_other_history:
             self.machine.withdraw()
         self._committed_before = log.committed_index
-        self._writes = PendingWrites(deliver)
         self._reads = PendingReads(incarnation)
         self._changes: dict[int, ChangeComplete] = {}
         self._next_change_id = 0
@@ -146,7 +139,7 @@ class Replica:
         self._outbox: list[tuple[str, ReplicaMessage]] = []
         self._jobs: list[Job] = []
         self._incoming = snapshots.Incoming()
-        self._to_restore: RestoreSnapshot | None = None
+        self._to_restore: RestoreSnapshot | BeginEra | None = None
         self._outgoing = snapshots.Outgoing()
 
     # --- state -----------------------------------------------------------------------------------------------------
@@ -191,6 +184,14 @@ class Replica:
     def is_repairing(self) -> bool:
         """Whether the applied state is wrong and waits for a snapshot of the leader; see ``repair``."""
         return bool(self.machine.state.wanted_snapshot_index)
+
+    def measure_lags(self) -> dict[str, Lag]:
+        """Return the lags of the members in the other site, by their ids; none unless this node leads."""
+        leading, far = self.machine.leading, self.machine.far
+        if leading is None or not far:
+            return {}
+        now_ms = self._wall_clock()
+        return {each: measure_lag(leading.progress[each], self._log, self.commit_index, now_ms) for each in sorted(far)}
 
     def find_used_incarnation(self) -> int:
         """Return the incarnation of an earlier start that is not below the present one; 0 if there is none."""
@@ -273,6 +274,14 @@ class Replica:
         """Transfer the leadership to ``target_id`` ("": the best voter); only at the leader."""
         self._step(TransferRequested(target_id), now)
 
+    def take_over(self, now: float) -> None:
+        """Campaign for the forced promotion of this node's site."""
+        self._step(TakeoverRequested(), now)
+
+    def withdraw(self, now: float) -> None:
+        """Take no part in the cluster any more."""
+        self._step(Withdrawn(), now)
+
     def repair(self, now: float) -> bool:
         """Replace the applied state, which is wrong, by a snapshot of the leader. Return False for the only voter.
 
@@ -284,14 +293,6 @@ class Replica:
         if not self.is_repairing:
             self._step(RepairRequested(max(self.last_applied, 1)), now)
         return True
-
-    def call_at(self, index: int, callback: Callable[[], None]) -> None:
-        """Call ``callback`` when exactly the entries up to ``index`` are applied. This replaces an earlier request.
-
-        It is not called if the index has been passed, or a snapshot skips it.
-        """
-        self._call = (index, callback)
-        self._call_if_due()
 
     def cancel_repair(self, now: float) -> None:
         """Continue with the present state. A snapshot that has already arrived is still installed."""
@@ -390,6 +391,13 @@ class Replica:
         if self._schedule.is_due:
             self._try_snapshot(now)
 
+    def find_divergence(self, incoming: Configuration | None) -> eras.Divergence | None:
+        """Return where this log has changes that the snapshot with this configuration may lack, if it has any."""
+        own = self.machine.state.configuration
+        if own is None or incoming is None or own.takeovers == incoming.takeovers:
+            return None
+        return eras.find_divergence(self._log, own.takeovers, incoming.takeovers)
+
     def take_snapshot(self, dropped_index: int | None = None) -> bool:
         """Take a snapshot of the applied state now. Return False if the latest snapshot already contains it.
 
@@ -404,14 +412,6 @@ class Replica:
             return False
         self._take_snapshot(dropped_index=dropped_index or 0)
         return True
-
-    def freeze(self) -> snapshots.FrozenReplica:
-        """Return the applied state, unaffected by later changes."""
-        index = self.last_applied
-        term = self._log.term_at(index)
-        assert term is not None, "the last applied entry must be in the log"
-        encode = partial(snapshots.encode, self._describe(), self._state_machine.freeze())
-        return snapshots.FrozenReplica(index, term, encode)
 
     def take_outbox(self) -> list[tuple[str, ReplicaMessage]]:
         """Return and clear the messages to send, with their receivers."""
@@ -470,6 +470,15 @@ class Replica:
         for sequence in self._writes.open_sequences():
             if sequence in results:
                 self._writes.applied(sequence, results[sequence])
+        self._call_if_due()
+
+    def era_begun(self, job: BeginEra, size_bytes: int, now: float) -> None:
+        """Finish ``BeginEra``. The state is already that of the snapshot."""
+        self.last_applied = job.index
+        self._know_configuration(job.index, job.configuration)
+        self._schedule.restored(size_bytes)
+        self._no_room_for_snapshot, self.disk_full = "", self._log.full or ""
+        self._step(SnapshotInstalled(job.index, job.term, job.configuration.encode()), now)
         self._call_if_due()
 
     # --- writes ----------------------------------------------------------------------------------------------------
@@ -561,8 +570,16 @@ class Replica:
             case InstallKeptSnapshot(index, term):
                 self._to_restore = RestoreSnapshot(index, term, self._incoming.take())
                 self._restore_unless_saving()
+            case TookOver(term):
+                self._to_restore = self._prepare_era(term, now)
+                self._restore_unless_saving()
             case Removed():
                 self._listener.removed()
+
+    def _handle_own_removal(self, index: int, now: float) -> None:
+        # A leader that removed itself has the entry in its own log, and no member tells it after a restart.
+        if index <= self._committed_before:
+            self._step(Received(self.node_id, NotMember(self.machine.current_term, index)), now)
 
     def _send(self, send: Send) -> None:
         if send.after_ticket <= self.synced_ticket:
@@ -574,64 +591,6 @@ class Replica:
         complete = self._changes.pop(change_id)
         configuration = self.machine.state.configuration
         complete(MembershipRefused(refusal) if refusal or configuration is None else configuration)
-
-    # --- applying --------------------------------------------------------------------------------------------------
-
-    def _call_if_due(self) -> None:
-        if self._call is not None and self._call[0] <= self.last_applied:
-            (index, callback), self._call = self._call, None
-            if index == self.last_applied:
-                callback()
-
-    def _apply(self, run: "EntryRun", now: float) -> None:
-        """Apply writes that are certainly new at once, and all other entries one by one."""
-        self._schedule.log_bytes += run.payload_bytes
-        self.applied_bytes += run.payload_bytes
-        if not self._apply_writes(run):
-            for index, _, payload in run.entries():
-                assert index == self.last_applied + 1, "entries must be applied in order"
-                self.last_applied = index
-                self._apply_entry(index, payload, now)
-
-    def _apply_writes(self, run: "EntryRun") -> bool:
-        """Apply the writes of one origin. Return False and apply nothing if some of them may not be new."""
-        if run.origin is None or run.stamps[0] < self.last_stamp_ms:
-            return False
-        node_id, incarnation, oldest_open = run.origin
-        sequences = run.sequences
-        if node_id not in self._origin_ids or not self.sessions.begin_all(node_id, incarnation, sequences, oldest_open):
-            return False
-        assert run.last_index == self.last_applied + len(run), "entries must be applied in order"
-        self.last_applied, self.last_stamp_ms = run.last_index, run.stamps[1]
-        outcomes = self._state_machine.apply(run)
-        self.sessions.remember_all(node_id, incarnation, sequences, outcomes)
-        if node_id == self.node_id and incarnation == self._incarnation:
-            self._writes.applied_all(sequences, outcomes)
-        return True
-
-    def _apply_entry(self, index: int, payload: bytes, now: float) -> None:
-        if not payload:  # a leader's no-op
-            return
-        if payload[0] == CONFIGURATION_BYTE:
-            was_member = self.node_id in self._origin_ids
-            self._know_configuration(index, Configuration.decode(payload))
-            if was_member and self.node_id not in self._origin_ids and index <= self._committed_before:
-                # A leader that removed itself has the entry in its own log, and no member tells it after a restart.
-                self._step(Received(self.node_id, NotMember(self.machine.current_term, index)), now)
-            return
-        entry = entries.decode(payload)
-        if entry.origin_id not in self._origin_ids or self.sessions.begin(entry) is Disposition.DUPLICATE:
-            return
-        self.last_stamp_ms = max(self.last_stamp_ms, entry.stamped_ms)
-        (outcome,) = self._state_machine.apply([(index, self.last_stamp_ms, entry.command)])
-        self.sessions.remember(entry, outcome)
-        if entry.origin_id == self.node_id and entry.incarnation == self._incarnation:
-            self._writes.applied(entry.sequence, outcome)
-
-    def _know_configuration(self, index: int, configuration: Configuration) -> None:
-        self.applied_configuration = (index, configuration)
-        self._origin_ids = frozenset(configuration.node_ids)
-        self.sessions.members_are(configuration.node_ids)
 
     # --- snapshots -------------------------------------------------------------------------------------------------
 
@@ -648,32 +607,17 @@ class Replica:
         compact_index = frozen.index if damage else self._schedule.compact_index(self._log, frozen.index, dropped_index)
         self._jobs.append(SaveSnapshot(frozen.index, frozen.term, compact_index, frozen.encode, damage))
 
-    def _describe(self) -> snapshots.Snapshot:
-        index, configuration = self.applied_configuration or (0, None)
-        return snapshots.Snapshot(
-            version=snapshots.SNAPSHOT_VERSION,
-            index=self.last_applied,
-            configuration_index=index,
-            configuration=configuration,
-            last_stamp_ms=self.last_stamp_ms,
-            sessions=self.sessions.to_data(),
-            state=memoryview(b""),
+    def _prepare_era(self, term: int, now: float) -> BeginEra:
+        log, before = self._log, self.machine.state.configuration
+        assert before is not None, "only a member campaigns"
+        site = before.site_of(self.node_id)
+        takeover = eras.Takeover(site, log.last_index, log.last_term, self.commit_index, self.last_stamp_ms)
+        self.apply_rest(now)
+        index, configuration = eras.find_first_index(takeover, term), before.taken_over(takeover)
+        head = msgspec.structs.replace(
+            self._describe(), index=index, configuration_index=index, configuration=configuration
         )
-
-    def _restore(self) -> None:
-        """Replace the state by the snapshot of the log, if it has one."""
-        if (saved := self._log.open_snapshot()) is None:
-            return
-        data = Stream.of(saved[2], self._watch_loading())
-        snapshot, state = snapshots.read(data)
-        self._state_machine.restore(state)
-        self.applied_bytes += len(data)
-        self.sessions = Sessions.from_data(snapshot.sessions)
-        self.last_applied = self.restored_index = snapshot.index
-        self.last_stamp_ms = snapshot.last_stamp_ms
-        self._schedule.restored(len(data))
-        if snapshot.configuration is not None:
-            self._know_configuration(snapshot.configuration_index, snapshot.configuration)
+        return BeginEra(index, term, configuration, partial(snapshots.encode, head, self._state_machine.freeze()))
 
     def _restore_unless_saving(self) -> None:
         # The log rejects a snapshot older than its latest one, so the snapshot being saved must be finished first.

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
 from nacos_core.consensus.raft.effects import Committed, ConfigurationChanged, Effect, RoleChanged, Send
 from nacos_core.consensus.raft.election_timeouts import ElectionTimeouts
+from nacos_core.consensus.raft.eras import era_of
 from nacos_core.consensus.raft.messages import Message
 from nacos_core.consensus.raft.state import RandomFloat, Role, State, Timing
 
@@ -13,7 +14,8 @@ if TYPE_CHECKING:
 
 LATE_TIMERS_COUNT_MAX: Final = 10
 """How often in a row a timer that fired late is extended before the node acts on it."""
-
+TAKEOVER_SECONDS: Final = 2.0
+"""An outdated member waits one to two times this long for a leader. Loading a snapshot may block that one."""
 
 NO_OP: Final = b""
 """The first entry of a leader's term (section 8 of the paper). It also commits the entries of earlier terms."""
@@ -33,6 +35,8 @@ class Server:
         """Members that count for majorities now."""
         self.peers: tuple[str, ...] = ()
         """All other members, with or without a vote."""
+        self.far: frozenset[str] = frozenset()
+        """The members in the other site."""
         self._name_members()
         if note := log.vote.partition(" ")[2]:
             term, _, index = note.partition(":")
@@ -62,7 +66,7 @@ class Server:
         if term > self.current_term:
             self.save_hard_state(term, "")
         was = (state.role, state.leader_id)
-        state.role, state.leader_id = Role.FOLLOWER, leader_id
+        state.role, state.leader_id, state.is_taking_over = Role.FOLLOWER, leader_id, False
         if was[0] is not Role.FOLLOWER or state.deadline == float("inf"):
             self.reset_election_timer(now)
         if was != (Role.FOLLOWER, leader_id):
@@ -72,11 +76,20 @@ class Server:
         """Start a new random election timeout, if this server needs one."""
         self.state.graces_count = 0
         timeout_seconds = self.election_timeouts.election_timeout_seconds(self.rng)
+        if self.far and self.is_outdated:
+            timeout_seconds += TAKEOVER_SECONDS * (1 + self.rng())
         self.state.deadline = now + timeout_seconds if self.needs_timer() else float("inf")
 
     def needs_timer(self) -> bool:
         """Return whether this server must notice that no leader sends messages."""
-        return bool(self.state.leader_id) or self.can_campaign() or self.is_learner
+        return bool(self.state.leader_id) or self.can_campaign() or self.is_learner or self.is_outdated
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether a forced promotion has begun a later era than that of this log, so that its voters count no more."""
+        configuration = self.state.configuration
+        has_sites = configuration is not None and bool(configuration.primary_site) and not self.state.is_removed
+        return has_sites and era_of(self.log.term) > era_of(self.log.last_term)
 
     @property
     def is_learner(self) -> bool:
@@ -87,18 +100,33 @@ class Server:
         return is_member and index <= state.commit_index and not state.is_removed and state.node_id not in self.voters
 
     def can_campaign(self) -> bool:
-        """Return whether this server may campaign: only voters with intact log and state that can store a vote."""
+        """Return whether this server may campaign within its era."""
+        is_voter = self.state.node_id in self.voters or self._is_losing_vote()
+        return is_voter and self.can_lead() and not self.is_outdated
+
+    def can_lead(self) -> bool:
+        """Return whether log and state of this server are intact, and it can store a vote."""
         state = self.state
         is_able = not state.is_removed and not state.is_installing and self.log.full is None
-        is_intact = not (state.wanted_snapshot_index or self.has_lost_entries or state.has_other_history)
-        return is_able and is_intact and state.node_id in self.voters
+        return is_able and not (state.wanted_snapshot_index or self.has_lost_entries or state.has_other_history)
+
+    def _is_losing_vote(self) -> bool:
+        """Return whether a promotion takes this server's vote in an entry that is not committed yet.
+
+        Its log may be the only one that can win (the thesis, section 4.2.2).
+        """
+        state = self.state
+        if len(state.configurations) < 2 or not self.far:
+            return False
+        committed, newest = state.configurations[0][1], state.configurations[-1][1]
+        return state.node_id in committed.voters and state.node_id in newest.ids_in(newest.standby_site)
 
     def hears_leader(self, now: float) -> bool:
         """Return whether the leader's lease is valid: it was heard within the shortest timeout, so this server votes
         for nobody else (the thesis, section 4.2.3).
         """
         state = self.state
-        if state.role is Role.LEADER:
+        if state.role is Role.LEADER or state.is_taking_over:
             return True
         is_connected = state.last_leader[1] != ""
         return (
@@ -210,6 +238,7 @@ class Server:
         self.voters = configuration.voters if configuration is not None else ()
         node_ids = configuration.node_ids if configuration is not None else ()
         self.peers = tuple(node_id for node_id in node_ids if node_id != self.state.node_id)
+        self.far = configuration.find_far(self.state.node_id) if configuration is not None else frozenset()
 
     def _forget_old_configurations(self) -> None:
         # The newest committed configuration is never truncated, so older ones are no longer needed.

@@ -65,7 +65,10 @@ _HEAD_COUNT: Final = Snapshot.__struct_fields__.index("state")
 def encode(snapshot: Snapshot, state: Frozen | None = None) -> Stream:
     """Encode a snapshot for the log's snapshot file; with ``state`` instead of its own, if that is given."""
     long = Stream.of(snapshot.state) if state is None else state.stream()
-    return chunked_msgpack.encode_array(msgspec.structs.astuple(snapshot)[:_HEAD_COUNT], long)
+    head = msgspec.structs.astuple(snapshot)[:_HEAD_COUNT]
+    return chunked_msgpack.encode_array(
+        [each.to_data() if type(each) is Configuration else each for each in head], long
+    )
 
 
 def read(data: Stream) -> tuple[Snapshot, Stream]:

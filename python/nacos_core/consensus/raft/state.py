@@ -64,6 +64,8 @@ class State(msgspec.Struct):
     """If not 0, the applied state is wrong and waits for a snapshot that ends here or later."""
     is_installing: bool = False
     """A snapshot is being restored; the log must not change meanwhile."""
+    is_taking_over: bool = False
+    """This candidate has won the first term of an era. It leads once it has saved the snapshot that begins it."""
 
     # Volatile on candidates.
     votes_granted: set[str] = msgspec.field(default_factory=set)

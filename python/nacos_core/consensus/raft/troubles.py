@@ -19,3 +19,19 @@ OTHER_HISTORY: Final = Trouble(
 DISK_HANGS: Final = Trouble(
     "disk_hangs", "the disk has not finished a write for 5 s, so this node cannot store changes: check the disk"
 )
+OUTDATED: Final = Trouble(
+    "awaiting_promotion",
+    "a site was promoted by force, so this member takes no writes until it has the data of that site: if this lasts, "
+    "repair the link; if that site is lost too, promote the other one with --force",
+)
+REPLACED_KIND: Final = "cluster_replaced"
+
+
+def describe_replacement(address: str) -> Trouble:
+    """Return the trouble of a member whose cluster was recovered without it, at this address."""
+    text = (
+        f"this cluster was replaced by `cluster recover`, and {address} has the newer data, so this member refuses "
+        f"clients: stop it, run `nacos-core cluster set-aside` on its own folder, and start it with --join {address}. "
+        'To find changes that only it has, follow "Two histories" in the manual'
+    )
+    return Trouble(REPLACED_KIND, text, (address,), stops_serving=True)

@@ -4,10 +4,12 @@ Otherwise a client notified by one member could read the old content from anothe
 index in their heartbeat responses, and the leader announces the index that all of them have applied: at once to those
 whose clients wait for it, and to the others with the next heartbeat. Members of older versions send neither field: a
 leader does not wait for such a follower, and followers of such a leader do not wait at all.
+
+Each site has its own visible index, so that no write waits for the link between them. The leader computes both.
 """
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from math import inf
 from typing import Final, TypeAlias
 
@@ -17,6 +19,8 @@ from nacos_core.consensus.raft.messages import Heartbeat, HeartbeatResponse, Rep
 
 LATE_SECONDS: Final = 0.05
 """A deadline that is noticed later than this is extended once: the sockets may contain unread reports."""
+FAR_ROUNDS_COUNT: Final = 10
+"""A member of the other site has caught up if it is this many heartbeat rounds behind. Its reports take longer."""
 
 IsConnected: TypeAlias = Callable[[str], bool]
 
@@ -39,9 +43,10 @@ class Visibility:
         wait_seconds: an entry becomes visible after this time even if a member has not applied it. Entries then no
             longer wait for that member until it has caught up.
         is_connected: returns whether there is a connection to a member.
+        rounds_count: a member has caught up if it has applied what was visible this many heartbeat rounds ago.
     """
 
-    def __init__(self, wait_seconds: float, is_connected: IsConnected) -> None:
+    def __init__(self, wait_seconds: float, is_connected: IsConnected, rounds_count: int = 2) -> None:
         self.index = 0
         self._wait_seconds = wait_seconds
         self._is_connected = is_connected
@@ -60,15 +65,18 @@ class Visibility:
         self._others: tuple[str, ...] = ()
         self._awaited_index = 0
         """Clients of this node wait for the entries up to here."""
-        self._recent_index = 0
-        """The visible index one or two heartbeat rounds ago."""
-        self._round, self._round_index = 0, 0
-        """The newest heartbeat round, and the visible index when it began."""
+        self._round = 0
+        """The newest heartbeat round."""
+        self._round_indexes = deque([0], rounds_count)
+        """The visible index at the beginning of the latest rounds."""
+        self._far: Visibility | None = None
+        """At the leader of two sites: the visibility in the other one."""
 
     @property
     def deadline(self) -> float:
         """When ``expire`` is due; seconds."""
-        return self._waiting[0][1] if self._waiting else inf
+        deadline = self._waiting[0][1] if self._waiting else inf
+        return deadline if self._far is None else min(deadline, self._far.deadline)
 
     # --- events ----------------------------------------------------------------------------------------------------
 
@@ -77,10 +85,18 @@ class Visibility:
         if self._is_leading or leader_id != self._leader_id:
             self._leader_id, self._is_leading = leader_id, False
             self._leader_index, self._reported_index = 0, 0
-            self._members = {}
+            self._members, self._far = {}, None
 
-    def lead(self, others: tuple[str, ...]) -> None:
-        """Act as the leader of these other members."""
+    def lead(self, others: tuple[str, ...], far: Collection[str] = ()) -> None:
+        """Act as the leader of these other members, of which those in ``far`` are in the other site."""
+        if far:
+            if self._far is None:
+                self._far = Visibility(self._wait_seconds, self._is_connected, FAR_ROUNDS_COUNT)
+                self._far.index = self._far._applied_index = self._applied_index
+            self._far.lead(tuple(each for each in others if each in far))
+            others = tuple(each for each in others if each not in far)
+        else:
+            self._far = None
         if not self._is_leading:
             self._leader_id, self._is_leading = "", True
             self._members, self._round = {}, 0
@@ -93,6 +109,8 @@ class Visibility:
 
     def applied(self, index: int, now: float, *, is_awaited: bool = True) -> None:
         """Record that this node has applied the log up to ``index``, and whether its clients wait for these entries."""
+        if self._far is not None:
+            self._far.applied(index, now)
         if is_awaited:
             self._awaited_index = index
         if index > self._applied_index:
@@ -107,6 +125,8 @@ class Visibility:
                 self._leader_index = message.visible_index
             case HeartbeatResponse() if sender_id in self._members:
                 self._take_report(self._members[sender_id], message)
+            case HeartbeatResponse() if self._far is not None:
+                self._far.received(sender_id, message)
             case _:
                 return
         self._advance()
@@ -116,10 +136,14 @@ class Visibility:
         if node_id in self._members:
             self._members[node_id].is_awaited = False
             self._advance()
+        elif self._far is not None:
+            self._far.peer_lost(node_id)
 
     def expire(self, now: float) -> None:
         """Make overdue entries visible, and stop waiting for the members that have not applied them."""
-        if now < self.deadline:
+        if self._far is not None:
+            self._far.expire(now)
+        if not self._waiting or now < self._waiting[0][1]:
             return
         index, deadline = self._waiting[0]
         if now - deadline > LATE_SECONDS and index > self._extended_index:
@@ -133,12 +157,15 @@ class Visibility:
 
     # --- messages --------------------------------------------------------------------------------------------------
 
-    def stamp(self, message: ReplicaMessage) -> ReplicaMessage:
-        """Return the message with the visible or applied index added."""
+    def stamp(self, message: ReplicaMessage, to: str = "") -> ReplicaMessage:
+        """Return the message to a member with the visible or applied index added."""
         match message:
+            case Heartbeat() if self._far is not None and to not in self._members:
+                return self._far.stamp(message)
             case Heartbeat():
                 if message.round > self._round:
-                    self._round, self._recent_index, self._round_index = message.round, self._round_index, self.index
+                    self._round = message.round
+                    self._round_indexes.append(self.index)
                 return msgspec.structs.replace(message, visible_index=self.index)
             case HeartbeatResponse():
                 return msgspec.structs.replace(
@@ -155,7 +182,7 @@ class Visibility:
                 if member.announced_index < member.awaited_index and member.announced_index < self.index:
                     member.announced_index = self.index
                     messages.append((node_id, Heartbeat(term, 0, 0, self.index)))
-            return messages
+            return messages if self._far is None else messages + self._far.take_messages(term)
         if not self._leader_id or self._leader_index is None or self._reported_index == self._applied_index:
             return []
         self._reported_index = self._applied_index
@@ -170,7 +197,7 @@ class Visibility:
             return
         member.applied_index = applied_index
         member.awaited_index = applied_index if report.awaited_index is None else report.awaited_index
-        if applied_index >= self._recent_index:
+        if applied_index >= self._round_indexes[0]:
             member.is_awaited = True
 
     def _advance(self, at_least: int = 0) -> None:

@@ -25,6 +25,7 @@ ENTRIES_PER_MS_MAX: Final = 1000
 SKIPPED_ENTRIES_COUNT: Final = 2**40
 """More log entries than the old cluster can have written since the backup."""
 
+_REPLACED_COUNT_MAX: Final = 8
 _PLACEHOLDER: Final = Member("", "127.0.0.1:8848", 0)
 """A member replaces this address with its own when it starts."""
 _OF_FILE_SYSTEM: Final = "lost+found"
@@ -61,12 +62,15 @@ def restore(
     *,
     is_copy: bool = False,
     shift_ms: int = 0,
+    site: str = "",
+    is_successor: bool = False,
 ) -> str:
     """Write the state into an empty data folder, and return the id of the new cluster.
 
     Node and cluster get new ids, so members of the old cluster refuse the node, and it refuses them. With a keyring,
     the folder is encrypted. With ``is_copy``, the old cluster may still run, so the new one is paused (``copies``).
-    ``shift_ms`` is that of the state's ``LogTime``.
+    ``shift_ms`` is that of the state's ``LogTime``. With ``is_successor``, members of the old cluster yield when they
+    meet the new one.
 
     Raises:
         RestorationFailed: the folder is not empty, or it cannot be written.
@@ -75,8 +79,15 @@ def restore(
     existed = folder.exists()
     node_id, cluster_id = random_bytes(NODE_ID_BYTES).hex(), random_bytes(8).hex()
     old = snapshot.configuration or Configuration("", ())
-    member = msgspec.structs.replace(_PLACEHOLDER, node_id=node_id)
-    configuration = Configuration(cluster_id, (member,), old.founding_version, is_copy or old.is_paused_copy)
+    member = msgspec.structs.replace(_PLACEHOLDER, node_id=node_id, site=site)
+    configuration = Configuration(
+        cluster_id,
+        (member,),
+        old.founding_version,
+        is_paused_copy=is_copy or old.is_paused_copy,
+        primary_site=site,
+        replaced_ids=(*old.replaced_ids, old.cluster_id)[-_REPLACED_COUNT_MAX:] if is_successor else (),
+    )
     try:
         _write(snapshot, _first_index(snapshot, wall_clock(), shift_ms), folder, configuration, keyring)
     except BaseException as error:

@@ -10,7 +10,8 @@ import msgspec
 import trio
 
 from nacos_core.consensus.distro.members import Liveness
-from nacos_core.consensus.raft.troubles import OTHER_HISTORY
+from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.lags import Lag
 from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
 from nacos_core.server.push.leaving import ask_to_reconnect
@@ -23,6 +24,7 @@ from nacos_core.server.standing.restarts import (
     why_unsettled,
 )
 from nacos_core.server.standing.troubles import (
+    WITHDRAWN_KINDS,
     AskStanding,
     Facts,
     Peer,
@@ -58,6 +60,8 @@ _PATIENCE_SECONDS: Final = 3.0
 _SETTLE_WAIT_SECONDS: Final = 3.0
 """How long a starting member waits for its links before it serves. It is not ready until it has them."""
 _SETTLE_STEP_SECONDS: Final = 0.05
+_PROMOTION_SECONDS: Final = 10.0
+"""A planned promotion that takes longer is a trouble."""
 
 _BETTER_MEMBER: Final = "better-member.invalid:8848"
 """The target of requests to move. Clients take the next server of their list if the target is not in it. The Go client
@@ -67,6 +71,7 @@ _OPERATORS_PATHS: Final = (
     "/nacos/actuator/prometheus",
     "/nacos/v3/admin/core/raft/state",
     "/nacos/v3/admin/core/cluster/node/",
+    "/nacos/v3/admin/core/cluster/sites",
     "/nacos/v3/console/core/cluster/",
     "/nacos/v3/console/session",
 )
@@ -80,6 +85,7 @@ class MemberHealth:
         cluster: None for a single node.
         on_redirect: gets each connection whose client is sent away.
         find_staying: returns connections that would lose something by a move. They stay as long as this node serves.
+        lag_seconds_max: a longer lag of the standby site is a trouble.
     """
 
     def __init__(
@@ -94,7 +100,11 @@ class MemberHealth:
         process_events: Callable[[], None],
         on_redirect: Callable[[int], None],
         find_staying: Callable[[], set[int]],
+        lag_seconds_max: float = inf,
     ) -> None:
+        self._lag_seconds_max = lag_seconds_max
+        self._moving_since = inf
+        """Since when this member knows of a planned promotion."""
         self._hub = hub
         self._replica = replica
         self._cluster = cluster
@@ -168,6 +178,33 @@ class MemberHealth:
         if self._unsettled:
             restarting.append(self._gather_facts().address)
         return drop_expected(self.troubles(), restarting)
+
+    def lags(self) -> dict[str, Lag]:
+        """Return the lag of each member of the standby site, by its id, from the latest reports."""
+        replica, configuration = self._replica, self._replica.machine.state.configuration
+        if configuration is None or not (site := configuration.standby_site):
+            return {}
+        known, oldest_at = dict[str, Lag](), trio.current_time() - _REPORT_AGE_SECONDS_MAX
+        source_ids = (replica.leader_id,) if replica.leader_id else configuration.ids_in(site)
+        for node_id in source_ids:
+            reported_at, report = self._reports.get(node_id, (-inf, None))
+            if node_id == replica.node_id:
+                known |= self._measure_lags()
+            elif report is not None and reported_at >= oldest_at:
+                known |= report.lags
+        return {node_id: known.get(node_id, Lag()) for node_id in configuration.ids_in(site)}
+
+    async def update_lags(self) -> None:
+        """Ask the leader for the present lags. Its regular report is up to a second old."""
+        if self._replica.machine.far and self._replica.leader_id and not self._replica.is_leader:
+            await self._collect_report(self._replica.leader_id)
+
+    def _measure_lags(self) -> dict[str, Lag]:
+        """Return the lags that this member knows by itself. One without a leader knows since when it is cut off."""
+        replica, heard_at = self._replica, self._replica.machine.state.leader_message_at
+        if replica.machine.far and not replica.leader_id and heard_at > -inf:
+            return {replica.node_id: Lag(None, round(trio.current_time() - heard_at, 3))}
+        return replica.measure_lags()
 
     def has_successor(self) -> bool:
         """Return whether this member has clients to pass on, and another member can take them."""
@@ -326,8 +363,10 @@ class MemberHealth:
     def _gather_facts(self) -> Facts:
         replica, now = self._replica, trio.current_time()
         state = replica.machine.state
-        members = () if state.configuration is None else state.configuration.members
-        own = next((each for each in members if each.node_id == replica.node_id), None)
+        configuration = state.configuration or Configuration("", ())
+        members, own = configuration.members, configuration.find(replica.node_id)
+        self._moving_since = min(self._moving_since, now) if configuration.is_moving_votes else inf
+        lags_seconds = [each.seconds or 0 for each in self.lags().values() if each.entries_count is not None]
         while self._marks and self._marks[0][1] <= replica.last_applied:
             self._marks.popleft()
         return Facts(
@@ -340,10 +379,15 @@ class MemberHealth:
             is_behind=bool(self._marks) and now >= self._marks[0][0] + _BEHIND_SECONDS,
             is_disk_full=bool(replica.disk_full),
             reported=tuple(trouble for source in self.sources for trouble in source()),
-            others=tuple(self._describe_peer(each, now) for each in members if each is not own),
+            others=tuple(self._describe_peer(each, configuration, now) for each in members if each is not own),
+            is_standby=own is not None and configuration.is_standby(own),
+            primary_site=configuration.primary_site,
+            standby_site=configuration.standby_site,
+            is_lagging=min(lags_seconds, default=0) > self._lag_seconds_max,
+            is_moving_votes=now >= self._moving_since + _PROMOTION_SECONDS,
         )
 
-    def _describe_peer(self, member: "Member", now: float) -> Peer:
+    def _describe_peer(self, member: "Member", configuration: Configuration, now: float) -> Peer:
         node_id = member.node_id
         is_reached = self._distro.liveness(node_id) is Liveness.UP
         if node_id not in self._reached or self._reached[node_id][0] != is_reached:
@@ -360,6 +404,8 @@ class MemberHealth:
             report=report if is_reached and now <= reported_at + _REPORT_AGE_SECONDS_MAX else None,
             is_linked=self._cluster is not None and self._cluster.is_connected(node_id),
             can_report=self._cluster is None or self._cluster.version_of(node_id) != 0,
+            is_far=node_id in self._replica.machine.far,
+            is_standby=configuration.is_standby(member),
         )
 
     def _report(self) -> StandingReport:
@@ -373,6 +419,7 @@ class MemberHealth:
             is_stopping=self._has_announced_stop,
             is_settled=not self._unsettled,
             awaited_seconds=max(0.0, self._awaited_until - trio.current_time()),
+            lags=self._measure_lags(),
         )
 
     async def _collect_reports(self) -> None:
@@ -395,10 +442,12 @@ class MemberHealth:
         self._reports[node_id] = (now, report)
         if report.awaited_seconds > 0:
             self._distro.await_clients(now + report.awaited_seconds)
-        if any(each.kind == OTHER_HISTORY.kind for each in report.troubles):  # its indexes belong to another log
+        if any(each.kind in WITHDRAWN_KINDS for each in report.troubles):  # its indexes belong to another log
             self._first_indexes.pop(node_id, None)
             self._marks = deque(each for each in self._marks if each[2] != node_id)
             return
+        if node_id in self._replica.machine.far:
+            return  # the lag between the sites has its own bound
         if self._unsettled:
             self._first_indexes.setdefault(node_id, report.applied_index)
         if report.applied_index > (self._marks[-1][1] if self._marks else self._replica.last_applied):

@@ -23,8 +23,11 @@ def why_unsettled(facts: Facts, missing_count: int) -> str:
     Args:
         missing_count: log entries that this member lacks, of those that the others had when it first reached them.
     """
-    reports = [each.report for each in facts.others if each.report is not None]
-    for peer in facts.others:
+    reports = [each.report for each in facts.near if each.report is not None]
+    far = [each for each in facts.others if each.is_far and not (each.is_refused or each.has_left)]
+    if not facts.is_standby and not any(each.report for each in far) and not all(each.is_steady for each in far):
+        return "the other site has not answered yet"  # it may have been promoted meanwhile
+    for peer in facts.near:
         if not peer.is_reached:
             if not peer.has_left and any(peer.node_id not in report.unreached for report in reports):
                 return f"this member does not reach {peer.address} yet, which other members reach"
@@ -39,14 +42,14 @@ def why_unsettled(facts: Facts, missing_count: int) -> str:
         return ""
     if not facts.has_leader:
         return "this member does not know the leader yet"
-    if not facts.is_voter:
+    if not facts.is_voter and not facts.is_standby:
         return "this member has no vote yet"
     return "this member does not have all changes yet" if missing_count > 0 else ""
 
 
 def has_successor(facts: Facts) -> bool:
     """Return whether another member can take the clients of this one."""
-    return any(each.is_reached and (each.report is None or not each.report.is_stopping) for each in facts.others)
+    return any(each.is_reached and (each.report is None or not each.report.is_stopping) for each in facts.near)
 
 
 def drop_expected(troubles: Collection[Trouble], restarting: Collection[str]) -> list[Trouble]:

@@ -8,7 +8,8 @@ from typing import Final
 import msgspec
 
 from nacos_core.consensus.peers.declarations import Question
-from nacos_core.consensus.raft.troubles import DISK_HANGS, OTHER_HISTORY
+from nacos_core.consensus.raft.lags import Lag
+from nacos_core.consensus.raft.troubles import DISK_HANGS, OTHER_HISTORY, OUTDATED, REPLACED_KIND
 from nacos_core.system.troubles import Trouble
 
 _REMOVED: Final = Trouble(
@@ -33,7 +34,10 @@ _NO_SPARE: Final = Trouble(
     "no_spare", "one more failure can stop all changes of configurations: keep three or more voters running and linked"
 )
 _OUT_OF_DATE: Final = (_NO_LEADER, _LEADER_UNREACHABLE, _NO_MAJORITY, _BEHIND)
-_STORING_NOTHING: Final = frozenset(each.kind for each in (_DISK_FULL, DISK_HANGS, OTHER_HISTORY))
+_PRIMARY_UNREACHABLE: Final = "primary_unreachable"
+WITHDRAWN_KINDS: Final = frozenset((OTHER_HISTORY.kind, REPLACED_KIND))
+"""A member with such a trouble takes no part in its cluster."""
+_STORING_NOTHING: Final = WITHDRAWN_KINDS | {_DISK_FULL.kind, DISK_HANGS.kind}
 """A member with such a trouble does not count for the majority of a write."""
 
 
@@ -52,6 +56,8 @@ class StandingReport(msgspec.Struct, frozen=True, array_like=True):
     """Its start is over: it has its links, its vote and its data."""
     awaited_seconds: float = 0.0
     """How long its newest clients may still take to register their instances again."""
+    lags: dict[str, Lag] = {}
+    """By node id. The leader reports those of the other site, and a member without a leader its own."""
 
 
 class AskStanding(Question[StandingReport], frozen=True, tag="members.standing"):
@@ -77,6 +83,9 @@ class Peer(msgspec.Struct, frozen=True):
     """There is a connection to it, even if nothing has arrived from it yet."""
     can_report: bool = True
     """False for members of 0.1.0."""
+    is_far: bool = False
+    """It is in the other site."""
+    is_standby: bool = False
 
 
 class Facts(msgspec.Struct, frozen=True, kw_only=True):
@@ -93,6 +102,18 @@ class Facts(msgspec.Struct, frozen=True, kw_only=True):
     reported: tuple[Trouble, ...] = ()
     """Troubles that other parts of this node have found."""
     others: tuple[Peer, ...] = ()
+    is_standby: bool = False
+    primary_site: str = ""
+    standby_site: str = ""
+    is_lagging: bool = False
+    """No member of the standby site is within the bound of the lag."""
+    is_moving_votes: bool = False
+    """A planned promotion has lasted longer than it should."""
+
+    @property
+    def near(self) -> tuple[Peer, ...]:
+        """The other members in the site of this one."""
+        return tuple(each for each in self.others if not each.is_far)
 
 
 class Prospects(Enum):
@@ -111,12 +132,17 @@ def find_troubles(facts: Facts) -> list[Trouble]:
     if facts.is_removed:
         return [_REMOVED]  # its view of the cluster has ended
     found = own_troubles(facts)
-    if not facts.has_leader and OTHER_HISTORY not in found:
+    if any(each.kind == REPLACED_KIND for each in found):
+        return found  # the remedies of all other troubles would keep a cluster that was replaced
+    is_cut_off = _is_other_site_missing(facts)
+    is_explained = OTHER_HISTORY in found or (is_cut_off and facts.is_standby)
+    if not facts.has_leader and not is_explained:
         is_led = any(each.report is not None and each.report.has_leader for each in facts.others)
         found.append(_LEADER_UNREACHABLE if is_led else _NO_LEADER)
     if not facts.sees_majority:
         found.append(_NO_MAJORITY)
-    found += _troubles_of_members(facts)
+    found += _troubles_of_sites(facts, is_cut_off=is_cut_off)
+    found += _troubles_of_members(facts, is_cut_off=is_cut_off)
     return sorted(found, key=lambda each: not each.stops_serving)
 
 
@@ -128,15 +154,18 @@ def own_troubles(facts: Facts) -> list[Trouble]:
 
 def makes_out_of_date(trouble: Trouble) -> bool:
     """Return whether the clients of this member miss changes because of a trouble."""
-    return trouble in _OUT_OF_DATE
+    return trouble in _OUT_OF_DATE or trouble.kind == _PRIMARY_UNREACHABLE
 
 
 def judge_prospects(facts: Facts) -> Prospects:
-    """Return whether the clients of this member may find a current one. That needs a majority without this member."""
-    if any(each.report is not None and each.report.is_current for each in facts.others):
+    """Return whether the clients of this member may find a current one. That needs a majority without this member.
+
+    Only its own site counts: clients stay there when the link fails.
+    """
+    if any(each.report is not None and each.report.is_current for each in facts.near):
         return Prospects.CERTAIN
-    voters = [each for each in facts.others if each.is_voter]
-    majority = (len(voters) + facts.is_voter) // 2 + 1
+    voters = [each for each in facts.near if each.is_voter or each.is_standby]
+    majority = (len(voters) + (facts.is_voter or facts.is_standby)) // 2 + 1
     able = [each for each in voters if each.report is None or each.report.has_leader]
     if sum(not (each.has_left or each.is_refused) for each in able) >= majority:
         return Prospects.POSSIBLE
@@ -145,8 +174,40 @@ def judge_prospects(facts: Facts) -> Prospects:
     return Prospects.UNLIKELY if is_thinkable else Prospects.NONE
 
 
-def _troubles_of_members(facts: Facts) -> Iterator[Trouble]:
-    this = Peer(facts.node_id, facts.address, facts.is_voter)
+def _is_other_site_missing(facts: Facts) -> bool:
+    """Return whether no member of this site reaches any member of the other one."""
+    far = [each for each in facts.others if each.is_far]
+    reports = [each.report for each in facts.near if each.report is not None]
+    is_reached = any(each.is_reached for each in far)
+    is_heard_of = any(each.is_steady and each.node_id not in report.unreached for each in far for report in reports)
+    return bool(far) and not (is_reached or is_heard_of)
+
+
+def _troubles_of_sites(facts: Facts, *, is_cut_off: bool) -> Iterator[Trouble]:
+    primary, standby = facts.primary_site, facts.standby_site
+    far = tuple(sorted(each.address for each in facts.others if each.is_far))
+    if is_cut_off and facts.is_standby:
+        text = (
+            f"the primary site {primary} does not answer, so stored data cannot be changed here: repair the link; if "
+            f"that site is lost, run `nacos-core cluster promote {standby} --force`"
+        )
+        yield Trouble(_PRIMARY_UNREACHABLE, text, far)
+    elif is_cut_off and OUTDATED not in facts.reported:
+        text = f"the standby site {standby} does not answer, so it gets no changes: repair the link, or start it"
+        yield Trouble("standby_unreachable", text, far)
+    if facts.is_lagging:
+        text = f"the standby site {standby} lags beyond --standby-lag-seconds: check the link, and its disks"
+        yield Trouble("standby_lags", text)
+    if facts.is_moving_votes:
+        text = (
+            f"the promotion of the site {primary} has not ended: start its members and repair the link, or go back "
+            f"with `nacos-core cluster promote {standby}`"
+        )
+        yield Trouble("promotion_unfinished", text)
+
+
+def _troubles_of_members(facts: Facts, *, is_cut_off: bool) -> Iterator[Trouble]:
+    this = Peer(facts.node_id, facts.address, facts.is_voter, is_standby=facts.is_standby)
     members = sorted((this, *facts.others), key=lambda each: each.address)
     unreached = {each.node_id: each.report.unreached for each in facts.others if each.report is not None}
     running = [
@@ -162,10 +223,12 @@ def _troubles_of_members(facts: Facts) -> Iterator[Trouble]:
         if other.node_id in unreached.get(one.node_id, ()) or one.node_id in unreached.get(other.node_id, ())
     ]
     for each in members:
+        if each.is_far and is_cut_off:
+            continue
         if each not in running:
             text = f"member {each.address} does not answer: start it, repair the network to it, or remove it"
             yield Trouble("member_missing", text, (each.address,))
-        elif not each.is_voter:
+        elif not each.is_voter and not each.is_standby:
             text = f"member {each.address} has no vote: it gets one once it has caught up; if this lasts, read its log"
             yield Trouble("member_without_vote", text, (each.address,))
     for one, other in broken:

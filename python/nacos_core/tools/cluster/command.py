@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.tools.cluster import recover
+from nacos_core.tools.cluster import promote, recover
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.parser import Parser
 from nacos_core.tools.shared.remote import DONE, administer, print_json, print_line, print_table
@@ -31,7 +31,9 @@ def build_parser() -> Parser:
     )
     common = remote.server_options(PATIENCE_SECONDS)
     commands = parser.add_subparsers(
-        dest="command", required=True, metavar="list|add|remove|transfer|finish-upgrade|resume|recover|set-aside"
+        dest="command",
+        required=True,
+        metavar="list|add|remove|transfer|promote|finish-upgrade|resume|recover|set-aside",
     )
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
@@ -48,6 +50,11 @@ def build_parser() -> Parser:
     transfer = command("transfer", "transfer leadership to another voter")
     transfer.add_argument(
         "member", metavar="ID|HOST:PORT", nargs="?", default="", help="new leader (default: the most up-to-date voter)"
+    )
+    help = "make the standby site the primary, without any loss unless it is forced"
+    patient = remote.server_options(promote.PATIENCE_SECONDS)
+    promote.add_arguments(
+        commands.add_parser("promote", parents=[patient], help=help, description=help, epilog=remote.EPILOG)
     )
     command("finish-upgrade", "allow the features of the new version, once all members have it; ends the way back")
     command("resume", "allow the webhooks, scheduled changes, rollouts and backups of a restored copy")
@@ -75,11 +82,13 @@ def main(arguments: list[str]) -> int:
 async def run_command(args: argparse.Namespace) -> int:
     """Send the request of the command and print the response."""
     async with administer(args, DEFAULT_NAMESPACE) as admin:
+        if args.command == "promote":
+            return await promote.promote(admin, args)
         response = await _request(admin, args)
     if args.json:
         print_json(response)
     elif args.command == "list":
-        _print_members(response)
+        (_print_sites if "sites" in response else _print_members)(response)
         if response["upgrade"] is not None:
             _print_upgrade(response["upgrade"])
     elif args.command == "finish-upgrade":
@@ -96,7 +105,10 @@ async def _request(admin: "Admin", args: argparse.Namespace) -> Any:
         case "list":
             members = await admin.request("GET", _MEMBERS_PATH, {})
             raft = await admin.request("GET", "/nacos/v3/admin/core/raft/state", {})
-            return {"members": members, "raft": raft, "upgrade": await _read_upgrade(admin)}
+            listed = {"members": members, "raft": raft, "upgrade": await _read_upgrade(admin)}
+            if any("site" in member["extendInfo"] for member in members):
+                listed["sites"] = await admin.request("GET", promote.SITES_PATH, {})
+            return listed
         case "finish-upgrade":
             if await _read_upgrade(admin) is None:
                 text = "this server has no such step: it is Nacos, or older than 0.3.0 (upgrade all members first)"
@@ -153,3 +165,27 @@ def _print_members(response: Any) -> None:
     leader = next((member["address"] for member in response["members"] if member["extendInfo"]["leader"]), None)
     hint = f"; ask the leader {leader} for the lag of other members" if leader and raft["role"] != "leader" else ""
     print_line(f"cluster {raft['clusterId']}, term {raft['term']}, committed up to entry {raft['commitIndex']}{hint}")
+
+
+def _print_sites(response: Any) -> None:
+    raft, sites = response["raft"], response["sites"]
+    lags = {follower["nodeId"]: str(follower["lag"]) for follower in raft["followers"]}
+    lags |= {each["nodeId"]: _show_lag(each["entries"], each["seconds"]) for each in sites["lags"]}
+    rows = []
+    for member in response["members"]:
+        info = member["extendInfo"]
+        site, node_id = info.get("site", ""), info["nodeId"]
+        part = "standby" if info["part"] == "learner" and site == sites["standby"] else info["part"]
+        role = "leader" if info["leader"] else part
+        rows.append((site or "-", member["address"], node_id, role, member["state"], lags.get(node_id, "")))
+    print_table(("SITE", "ADDRESS", "ID", "PART", "STATE", "BEHIND"), sorted(rows))
+    print_line(f"cluster {raft['clusterId']}, term {raft['term']}, committed up to entry {raft['commitIndex']}")
+    standby = f"the standby is {sites['standby']}" if sites["standby"] else "there is no standby"
+    promotion = "; a promotion has not ended" if sites["isPromoting"] else ""
+    print_line(f"the primary site is {sites['primary']}, and {standby}{promotion}")
+
+
+def _show_lag(entries_count: int | None, seconds: float | None) -> str:
+    if seconds is None:
+        return "unknown"
+    return f"cut off for {seconds:.1f} s" if entries_count is None else f"{entries_count} ({seconds:.1f} s)"

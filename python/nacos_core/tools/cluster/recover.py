@@ -66,7 +66,13 @@ def recover(args: argparse.Namespace) -> int:
         if args.data is not None:
             with write_folder(args.data, is_replacing=args.replace) as folders:
                 cluster_id = restore(
-                    survivor.snapshot, folders.new, os.urandom, keyring=keyring, shift_ms=survivor.shift_ms
+                    survivor.snapshot,
+                    folders.new,
+                    os.urandom,
+                    keyring=keyring,
+                    shift_ms=survivor.shift_ms,
+                    site=survivor.site,
+                    is_successor=bool(survivor.others) and not (args.force or survivor.was_removed),
                 )
             old = folders.old
     except NacosCoreError as error:

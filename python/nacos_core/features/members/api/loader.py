@@ -202,11 +202,13 @@ class Rebalance(Parameters):
     statuses=(504,),
 )
 async def rebalance_clients(call: Call, asked: Rebalance) -> str:
-    """Move clients from members with too many to members with too few."""
-    loads, addresses = call.context.own(Loads), _addresses(call.context)
-    counts = await loads.everywhere()
-    known = {node_id: each.clients_count for node_id, each in counts.items() if node_id in addresses}
-    plan = plan_rebalance(known, asked.factor)
+    """Move clients from members with too many to members with too few, within each site."""
+    loads = call.context.own(Loads)
+    counts, addresses = await loads.everywhere(), _addresses(call.context)
+    configuration, plan = call.context.cluster.configuration, dict[str, dict[str, int]]()
+    for site in configuration.sites or ("",):
+        known = {each: counts[each].clients_count for each in configuration.ids_in(site) if each in counts}
+        plan |= plan_rebalance(known, asked.factor)
     for giver, takers in plan.items():
         await loads.redirect_clients(giver, {addresses[taker]: count for taker, count in takers.items()})
     if plan:

@@ -44,6 +44,8 @@ class MemberInfo(msgspec.Struct, rename="camel", kw_only=True):
     node_id: str
     part: str
     leader: bool
+    site: str | msgspec.UnsetType = msgspec.UNSET
+    """Missing in a cluster without sites."""
     support_gray_model: bool = True
 
 
@@ -155,9 +157,16 @@ class ServerList(Parameters):
 def list_servers(call: Call, asked: ServerList) -> Reply:
     """Return the addresses of all members, one per line, for clients that are configured with an endpoint.
 
-    They ask for it before they log in.
+    They ask for it before they log in. In a cluster with sites, these are the serving members of this member's site.
     """
-    known = [member.address for member in call.context.cluster.members() if member.address]
+    cluster = call.context.cluster
+    members, site = cluster.members(), cluster.configuration.site_of(cluster.node_id)
+    if site:
+        serving = {cluster.node_id, *call.context.distro.serving_members()}
+        members = tuple(
+            each for each in members if each.node_id in serving.intersection(cluster.configuration.ids_in(site))
+        )
+    known = [member.address for member in members if member.address]
     # The Node.js client calls itself Java, too. It splits at CR LF, and would take an empty last line for an address.
     is_java = (asked.agent or "").startswith("Nacos-Java-Client")
     body = "\r\n".join(known) if is_java else "".join(f"{address}\n" for address in known)
@@ -233,6 +242,7 @@ def _describe(call: Call, member: "Member") -> MemberDetail:
         node_id=member.node_id,
         part=member.part,
         leader=member.node_id == cluster.leader_id,
+        site=member.site or msgspec.UNSET,
     )
     return MemberDetail(
         ip=host,

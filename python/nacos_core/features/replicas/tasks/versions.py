@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core.consensus.membership.loads import CountClients
+from nacos_core.consensus.raft.configuration import SITES_VERSION
 from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions
@@ -106,8 +107,9 @@ class Versions:
         record_at = float("inf")
         while True:
             self._changed = trio.Event()
-            if self._state.needed > self._state.used:
-                self._propose(versions.encode_mark(self._state.needed))
+            has_sites = any(member.site for member in self._members())
+            if (needed := max(self._state.needed, SITES_VERSION if has_sites else 0)) > self._state.used:
+                self._propose(versions.encode_mark(needed))
             await self._save_needed()
             for node_id in sorted(self._unannounced):
                 await self._probe(node_id)

@@ -1,0 +1,180 @@
+"""Promotions of a site: they begin here, Raft carries them out, and this waits for their end."""
+
+import logging
+from contextlib import suppress
+from math import inf
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import trio
+
+from nacos_core.consensus.membership.requests import Done
+from nacos_core.consensus.peers.declarations import Question
+from nacos_core.consensus.raft.configuration import Configuration, MetadataChangeError, PromoteSite
+from nacos_core.consensus.raft.eras import era_of
+from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, OutcomeUnknown
+from nacos_core.features.sites.rules import Position, choose_successor
+
+if TYPE_CHECKING:
+    from nacos_core.consensus.membership.driver import ClusterDriver
+    from nacos_core.consensus.peers.handshake import Identity
+    from nacos_core.consensus.raft.driver import RaftDriver
+
+_logger = logging.getLogger(__name__)
+
+END_SECONDS: Final = 30.0
+"""How long a request waits for the end of a promotion. The promotion goes on afterwards."""
+BEGIN_SECONDS: Final = 3.0
+"""How long a promotion that is refused is tried again. An election or another change of members is shorter."""
+SURVEY_SECONDS: Final = 1.5
+"""A member that has not reported its position by then counts as lost."""
+_RETRY_SECONDS: Final = 0.25
+_POLL_SECONDS: Final = 0.02
+
+
+class AskPosition(Question[Position], frozen=True, tag="sites.position"):
+    """A request for the position of a member."""
+
+
+class TakeOver(Question[Done], frozen=True, tag="sites.take-over"):
+    """An order to begin a new era. It is answered once the members of the site have voted for one."""
+
+
+class Successor(NamedTuple):
+    """The member whose data a forced promotion would take."""
+
+    node_id: str
+    position: Position
+
+
+class Promotions:
+    """The part of one member in promotions. All methods raise ``MembershipRefused`` if nothing has changed."""
+
+    def __init__(self, raft: "RaftDriver", cluster: "ClusterDriver") -> None:
+        self._raft, self._replica = raft, raft.replica
+        self._cluster = cluster
+        cluster.answer(AskPosition, lambda peer, question: self._find_position())
+        cluster.answer(TakeOver, self._handle_take_over)
+
+    def check(self, site: str) -> bool:
+        """Check the name of a site, and return whether it has to be promoted."""
+        try:
+            self._configuration.check_site(site)
+        except MetadataChangeError as error:
+            raise MembershipRefused(str(error)) from None
+        return not self._has_ended(site)
+
+    async def promote(self, site: str) -> None:
+        """Move the votes to a site, without any loss. Raise ``OutcomeUnknown`` if that does not end in time."""
+        give_up_at = trio.current_time() + BEGIN_SECONDS
+        is_unknown = False
+        while True:
+            try:
+                await self._cluster.change_members(PromoteSite(site))
+                break
+            except NacosCoreError as error:
+                is_unknown |= isinstance(error, OutcomeUnknown)
+                if trio.current_time() < give_up_at:
+                    await trio.sleep(_RETRY_SECONDS)
+                elif is_unknown:
+                    raise OutcomeUnknown(
+                        f"the promotion may have begun, see `nacos-core cluster list`: {error}"
+                    ) from None
+                else:
+                    raise MembershipRefused(self._explain_refusal(site, error)) from None
+        _logger.warning("the planned promotion of a site has begun: site=%s", site)
+        await self._wait_for_end(site)
+
+    async def find_successor(self, site: str) -> Successor | None:
+        """Return the member with the newest data of a site, if its promotion may be forced; None if it leads."""
+        positions = {self._replica.node_id: self._find_position()}
+
+        async def ask(node_id: str) -> None:
+            with suppress(NacosCoreError):
+                positions[node_id] = await self._cluster.ask(node_id, AskPosition(), SURVEY_SECONDS)
+
+        async with trio.open_nursery() as nursery:
+            for node_id in self._replica.machine.peers:
+                nursery.start_soon(ask, node_id)
+        positions[self._replica.node_id] = self._find_position()  # the leader may have fallen silent meanwhile
+        chosen_id = choose_successor(self._configuration, site, positions)
+        return None if chosen_id is None else Successor(chosen_id, positions[chosen_id])
+
+    async def force(self, site: str, successor: Successor | None) -> None:
+        """Let the result of ``find_successor`` begin a new era. Raise ``OutcomeUnknown`` if that takes too long."""
+        if successor is not None:
+            _logger.warning("forcing the promotion of a site: site=%s node=%s", site, successor.node_id)
+            if successor.node_id == self._replica.node_id:
+                await self._take_over()
+            else:
+                await self._cluster.ask(successor.node_id, TakeOver(), 2 * BEGIN_SECONDS)
+        await self._wait_for_end(site)
+
+    @property
+    def _configuration(self) -> Configuration:
+        configuration = self._replica.machine.state.configuration
+        if configuration is None:
+            raise NotReady("this node does not belong to a cluster yet")
+        return configuration
+
+    def _explain_refusal(self, site: str, error: NacosCoreError) -> str:
+        if self._replica.leader_id:
+            return str(error)
+        return (
+            "no leader answers, and a planned promotion needs both sites: repair the link; if the other site is lost, "
+            f"run `nacos-core cluster promote {site} --force`"
+        )
+
+    def _has_ended(self, site: str) -> bool:
+        """Return whether a member of the site leads, only that site votes, and this member has applied both."""
+        applied, configuration = self._replica.applied_configuration, self._configuration
+        if applied is None or applied[1] != configuration or self._raft.applied_term is None:
+            return False
+        is_leading = self._replica.leader_id in configuration.ids_in(site)
+        return is_leading and configuration.primary_site == site and not configuration.is_moving_votes
+
+    async def _wait_for_end(self, site: str) -> None:
+        has_begun = False
+        with trio.move_on_after(END_SECONDS):
+            while not self._has_ended(site):
+                primary_site = self._configuration.primary_site
+                if has_begun and primary_site != site:
+                    raise OutcomeUnknown(f"this promotion has not ended, because {primary_site} is the primary again")
+                has_begun |= primary_site == site
+                await trio.sleep(_POLL_SECONDS)
+            return
+        raise OutcomeUnknown(
+            f"the promotion has not ended within {END_SECONDS:g} s, but goes on: see `nacos-core cluster list`"
+        )
+
+    def _find_position(self) -> Position:
+        log, machine, now = self._raft.log, self._replica.machine, trio.current_time()
+        state = machine.state
+        leader_id = state.node_id if state.is_taking_over else state.leader_id
+        return Position(
+            last_term=log.last_term,
+            last_index=log.last_index,
+            stamp_ms=self._replica.last_stamp_ms,
+            leader_id=leader_id if machine.hears_leader(now) else "",
+            silent_seconds=None if state.leader_message_at == -inf else now - state.leader_message_at,
+            can_lead=machine.can_lead() and state.configuration is not None,
+            is_outdated=machine.is_outdated,
+        )
+
+    async def _handle_take_over(self, peer: "Identity", question: TakeOver) -> Done:
+        await self._take_over()
+        return Done()
+
+    async def _take_over(self) -> None:
+        machine = self._replica.machine
+        era = era_of(machine.current_term)
+        with trio.move_on_after(BEGIN_SECONDS):
+            while era_of(machine.current_term) == era:
+                if machine.is_outdated and machine.hears_leader(trio.current_time()):
+                    return  # another command has won
+                self._raft.take_over()
+                await trio.sleep(_RETRY_SECONDS)
+            return
+        raise MembershipRefused(
+            "the members of the site have not voted for the promotion, because they hear a leader again or do not "
+            "reach each other: see `nacos-core cluster list`, and try again"
+        )

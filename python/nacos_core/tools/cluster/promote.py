@@ -1,0 +1,64 @@
+"""``nacos-core cluster promote``: make a site the primary."""
+
+import argparse
+import sys
+from typing import TYPE_CHECKING, Any, Final
+
+from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.system.clock import timestamp
+from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line, print_message
+
+if TYPE_CHECKING:
+    from nacos_core.client.admin import Admin
+
+SITES_PATH: Final = "/nacos/v3/admin/core/cluster/sites"
+PATIENCE_SECONDS: Final = 45.0
+"""The server answers when the promotion has ended, and waits up to 30 s for that."""
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of the command."""
+    parser.add_argument("site", metavar="SITE", help="name of the site, as in --site")
+    force = "go on without the other site, and without the changes that only it has; ask a member of SITE"
+    parser.add_argument("--force", action="store_true", help=force)
+    parser.add_argument("--dry-run", action="store_true", help="only check, and show which changes would be missing")
+    parser.add_argument("--yes", action="store_true", help="with --force in a terminal: do not ask")
+
+
+async def promote(admin: "Admin", args: argparse.Namespace) -> int:
+    """Run the command. A forced promotion first says what it may lose."""
+    if args.force or args.dry_run:
+        plan = await _send(admin, args, is_dry_run=True)
+        if plan["source"] is not None:
+            print_message("cluster promote", _explain_loss(plan))
+        if args.dry_run:
+            return _report(args, plan, f"{args.site} would become the primary site")
+        is_asking = plan["source"] is not None and sys.stdin.isatty() and not args.yes
+        if is_asking and not await remote.confirm(f"Promote {args.site} without these changes?"):
+            print_message("cluster promote", "nothing was changed")
+            return REFUSED
+    return _report(args, await _send(admin, args, is_dry_run=False), f"{args.site} is the primary site")
+
+
+async def _send(admin: "Admin", args: argparse.Namespace, *, is_dry_run: bool) -> Any:
+    fields = {"site": args.site, "force": str(args.force).lower(), "dryRun": str(is_dry_run).lower()}
+    try:
+        return await admin.request("POST", f"{SITES_PATH}/promote", fields)
+    except NotFound:
+        raise ServerRefused("this server has no sites: it is Nacos, or older than 0.4.0", 404) from None
+
+
+def _explain_loss(plan: Any) -> str:
+    until_ms, contact_ms = plan["completeUntilMs"], plan["lastContactMs"]
+    changes = f"changes after {timestamp(until_ms)}" if until_ms else "all changes"
+    contact = f"last heard the primary at {timestamp(contact_ms)}" if contact_ms else "has not heard it since its start"
+    return f"{changes} may be missing. {plan['source']} has the newest data of {plan['site']}, and {contact}"
+
+
+def _report(args: argparse.Namespace, result: Any, text: str) -> int:
+    if args.json:
+        print_json(result)
+    else:
+        print_line(text if result["isNeeded"] else f"{args.site} is the primary site already")
+    return DONE
