@@ -9,6 +9,7 @@ from nacos_core.simulation.changes import ChangesSimulation
 from nacos_core.simulation.distro import DistroReport, DistroSimulation
 from nacos_core.simulation.nodes import NodesSimulation
 from nacos_core.simulation.promises import EPISODES, PromisesSimulation
+from nacos_core.simulation.sites import SitesSimulation
 from nacos_core.simulation.timeline import Trace
 from nacos_core.simulation.world import Report, Simulation
 from nacos_core.system.clock import elapsed_seconds
@@ -34,7 +35,8 @@ def build_parser() -> argparse.ArgumentParser:
         metavar="LEVEL",
         help="raft: the Raft implementation only (default); full: complete nodes; changes: complete nodes with "
         "reviews, rollouts, applies and webhooks; distro: the replication of ephemeral instances only; promises: "
-        "complete nodes and real clients during one long fault. a and b are the former names of raft and full",
+        "complete nodes and real clients during one long fault; sites: two data centres with promotions. "
+        "a and b are the former names of raft and full",
     )
     parser.add_argument(
         "--episode",
@@ -67,12 +69,15 @@ def main(arguments: Sequence[str]) -> int:
     return _run_one(args) if args.seeds is None else _run_many(args)
 
 
-Kind = type[Simulation] | type[NodesSimulation] | type[ChangesSimulation] | type[DistroSimulation]
+Kind = (
+    type[Simulation] | type[NodesSimulation] | type[ChangesSimulation] | type[DistroSimulation] | type[SitesSimulation]
+)
 LEVELS: Final[dict[str, Kind]] = {
     "raft": Simulation,
     "full": NodesSimulation,
     "changes": ChangesSimulation,
     "distro": DistroSimulation,
+    "sites": SitesSimulation,
 }
 PROMISES: Final = "promises"
 LEVEL_ALIASES: Final = {"a": "raft", "b": "full"}
@@ -81,7 +86,7 @@ LEVEL_ALIASES: Final = {"a": "raft", "b": "full"}
 
 def _create_simulation(
     args: argparse.Namespace, seed: int, trace: Trace | None = None
-) -> Simulation | NodesSimulation | ChangesSimulation | DistroSimulation | PromisesSimulation:
+) -> Simulation | NodesSimulation | ChangesSimulation | DistroSimulation | SitesSimulation | PromisesSimulation:
     if args.level == PROMISES:
         return PromisesSimulation(seed, nodes_count=args.nodes, episode=args.episode, trace=trace)
     kind = LEVELS[args.level]

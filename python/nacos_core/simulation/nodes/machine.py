@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import msgspec
 import trio
@@ -88,6 +88,8 @@ class Machine:
         self.wall_offset_ms = 0
         self.incarnation = 0
         self.cluster = cluster
+        self.settings: dict[str, Any] = {}
+        """Its own options for the next start, beyond those of the profile."""
         self.wiring = wiring
         self.timeline = wiring.timeline
         self.rng = self.timeline.rng(f"node {node_id}")
@@ -231,7 +233,7 @@ class Machine:
             config_quota=self._profile.has_quotas,
             snapshot_log_bytes=self._profile.snapshot_log_bytes,
             trailing_entries_count=self._profile.trailing_entries_count,
-            **self._profile.settings,
+            **{**self._profile.settings, **self.settings},
         )
 
     def _runtime(self, show: "Callable[[StateMachine], StateMachine]") -> Runtime:
