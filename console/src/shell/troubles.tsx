@@ -51,6 +51,7 @@ const CHINESE: Record<string, string> = {
   state_differs: "该成员的数据与其他成员不一致：获取其他成员的数据后将恢复服务",
   state_disputed: "成员之间的数据不一致，且没有多数可判定哪份正确：请启动所有成员；若仍未解决，请查阅手册",
   two_clusters: "{first} 属于另一个集群，该集群在本节点的地址上有一个成员：若要加入该集群，请把本节点的数据目录移到别处，并用完整的成员列表启动；否则请停止那个节点，或在该集群中移除此地址。`/health` 列出双方的数据量",
+  unmerged_changes: "集群缺少强制提升之前的一些变更，该成员保留了它们：请用 `nacos-core cluster unmerged` 列出，重新应用仍需要的变更，再用 --dismiss 消除此提示",
 };
 
 function describe({ kind, text, members, origin }: Trouble): string {

@@ -66,6 +66,10 @@ KINDS: Final = {
             "This member knows of a forced promotion, but does not have the data of the promoted site yet.",
             "If it lasts, repair the link. If that site is lost too, force the promotion of the other one.",
         ),
+        "unmerged_changes": Kind(
+            "A member has kept changes that the site lacked when it was promoted by force.",
+            "Apply those that are needed, and dismiss them ([details](sites.md#unmerged-changes)).",
+        ),
         "site_refused": Kind(
             "The cluster has not stored the `--site` of this member.", "Follow the reason in the text."
         ),

@@ -27,6 +27,10 @@ _PAUSED: Final = Trouble(
 def _open(host: Host) -> None:
     clock, keyring = host.context.wall_clock, host.storage.keyring
     host.keep(make_backups(host.settings, host.raft.replica, host.proposer, clock, host.run_in_thread, keyring))
+    if host.cluster is not None:
+        from nacos_core.features.backup.unmerged import Unmerged
+
+        host.keep(Unmerged(host))
 
 
 async def _start(host: Host) -> None:
@@ -66,4 +70,6 @@ def _measure(context: Context) -> Iterator[Family]:
         yield single("backup_age_seconds", "gauge", text, age_seconds)
 
 
-FEATURE: Final = Feature(rare_endpoints=[f"{__package__}.api"], open=_open, start=_start, metrics=_measure)
+FEATURE: Final = Feature(
+    rare_endpoints=[f"{__package__}.api", f"{__package__}.unmerged_api"], open=_open, start=_start, metrics=_measure
+)

@@ -19,6 +19,7 @@ FILES_OF_NODE: Final = (
     *(
         "instance-history.log*",
         "addresses.json",
+        "unmerged*",
         "memory-limits.json",
         DAMAGE_FILE,
         DAMAGED_FOLDER,

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.tools.cluster import promote, recover
+from nacos_core.tools.cluster import promote, recover, unmerged
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.parser import Parser
 from nacos_core.tools.shared.remote import DONE, administer, print_json, print_line, print_table
@@ -33,7 +33,7 @@ def build_parser() -> Parser:
     commands = parser.add_subparsers(
         dest="command",
         required=True,
-        metavar="list|add|remove|transfer|promote|finish-upgrade|resume|recover|set-aside",
+        metavar="list|add|remove|transfer|promote|unmerged|finish-upgrade|resume|recover|set-aside",
     )
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
@@ -55,6 +55,9 @@ def build_parser() -> Parser:
     patient = remote.server_options(promote.PATIENCE_SECONDS)
     promote.add_arguments(
         commands.add_parser("promote", parents=[patient], help=help, description=help, epilog=remote.EPILOG)
+    )
+    unmerged.add_arguments(
+        command("unmerged", "list the changes that only the former primary had at a forced promotion")
     )
     command("finish-upgrade", "allow the features of the new version, once all members have it; ends the way back")
     command("resume", "allow the webhooks, scheduled changes, rollouts and backups of a restored copy")
@@ -84,6 +87,8 @@ async def run_command(args: argparse.Namespace) -> int:
     async with administer(args, DEFAULT_NAMESPACE) as admin:
         if args.command == "promote":
             return await promote.promote(admin, args)
+        if args.command == "unmerged":
+            return await unmerged.run(admin, args)
         response = await _request(admin, args)
     if args.json:
         print_json(response)

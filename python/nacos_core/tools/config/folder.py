@@ -99,6 +99,13 @@ async def export(args: argparse.Namespace) -> int:
     return DONE if is_complete else REFUSED
 
 
+def write_new_folder(root: Path, configs: dict[Key, Config]) -> None:
+    """Write configurations of any namespaces into a folder that has none."""
+    for namespace in sorted({key[0] for key in configs}):
+        own = {key: each for key, each in sorted(configs.items()) if key[0] == namespace and _is_valid(key, each)}
+        _write_namespace(SeedFolder(root), namespace, own, prunes=False)
+
+
 def _read_target(root: Path) -> SeedFolder:
     has_files = root.exists() and any(not name.startswith((".git", "README", "LICENSE")) for name in os.listdir(root))
     return plan.read_folder(root) if has_files else SeedFolder(root)
