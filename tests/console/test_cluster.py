@@ -116,3 +116,59 @@ def test_leadership_is_handed_over_and_a_member_is_removed(cluster: ClusterProce
     page.get_by_role("dialog").get_by_role("button", name="Remove").click()
     expect(member).to_have_count(0, timeout=WITHIN_MS)
     wait_for_log(leader, "this node was removed from its cluster")
+
+
+@pytest.fixture
+def sites(tmp_path: Path) -> Iterator[ClusterProcess]:
+    """The first node is the primary site `b`, and the second one the standby `a`."""
+    with ClusterProcess(tmp_path, count=2) as running:
+        primary, standby = running.nodes
+        primary.arguments = ["--site", "b"]
+        standby.arguments = ["--site", "a", "--standby", "--join", primary.address]
+        running.start()
+        yield running
+
+
+def test_members_are_shown_in_their_sites(sites: ClusterProcess, open_view: OpenView) -> None:
+    primary, standby = sites.nodes
+    page = open_view("cluster", standby)
+    shown = page.get_by_role("region", name="Site ")
+    expect(shown).to_contain_text([f"Site bPrimary{primary.address}", f"Site aStandby{standby.address}"])
+    expect(shown.last).to_contain_text("Lag0 entries, 0 s", timeout=WITHIN_MS)
+    expect(page.get_by_text("Without a vote")).to_have_count(0)
+    assert accessibility_errors(page) == []
+
+    primary.kill()
+    expect(shown.last).to_contain_text("Lagcut off for", timeout=WITHIN_MS)
+    page.get_by_role("button", name="切换到中文").click()
+    expect(page.get_by_role("region", name="站点 a")).to_contain_text("落后已断开")
+
+
+@pytest.mark.parametrize(
+    ("changes", "notice"),
+    [
+        ({"lags": [{"nodeId": "s", "address": "s:1", "entries": None, "seconds": None}]}, "lack recent changes: s:1"),
+        ({"lags": [{"nodeId": "s", "address": "s:1", "entries": 7, "seconds": 3.0}]}, "lack recent changes: s:1"),
+        ({"isPromoting": True}, "The promotion of a site is under way."),
+        (None, "It is unknown which site is the primary"),
+    ],
+)
+def test_doubt_about_the_standby_is_not_shown_as_well(
+    node: NodeProcess, open_view: OpenView, changes: dict[str, object] | None, notice: str
+) -> None:
+    path = "/nacos/v3/console/core/cluster"
+    overview = call_http(node.port, "GET", f"{path}/overview").json
+    this = overview["data"]["members"][0] | {"site": "a"}
+    other = this | {"nodeId": "s", "address": "s:1", "site": "b", "part": "learner", "isThis": False, "isLeader": False}
+    overview["data"] |= {"standsAlone": False, "members": [this, other]}
+    found = {"primary": "a", "standby": "b", "own": "a", "isPromoting": False, "lags": []} | (changes or {})
+    answer = {"status": 500, "body": "failed"} if changes is None else {"json": overview | {"data": found}}
+    page = open_view("locks")
+    with (
+        page.route(f"**{path}/overview", lambda route: route.fulfill(json=overview)),
+        page.route(f"**{path}/sites", lambda route: route.fulfill(**answer)),
+    ):
+        page.get_by_role("link", name="Cluster").click()
+        expect(page.get_by_text(notice)).to_be_visible()
+        expect(page.get_by_text("members are running")).to_have_count(0)
+        expect(page.get_by_text("Without a vote")).to_have_count(0)

@@ -9,6 +9,7 @@ import { isAdministrator } from "../../session";
 import { Charts } from "./charts";
 import "./cluster.css";
 import { Encryption, type EncryptionStatus } from "./encryption";
+import { problemsOfSites, Site, type Sites, StandbyLag } from "./sites";
 import { t } from "./texts";
 
 type Cluster = Data<"/nacos/v3/console/core/cluster/overview">;
@@ -25,6 +26,30 @@ export default function ClusterView() {
     refreshSeconds: 5,
   });
   const encrypted = (!encryption.error && encryption.data?.members) || [];
+  const hasSites = Boolean(cluster.data?.members.some((each) => each.site));
+  const loadedSites = useData(
+    async (signal) => (hasSites ? api.get("/nacos/v3/console/core/cluster/sites", {}, signal) : undefined),
+    [hasSites],
+    { refreshSeconds: 5 },
+  );
+  const sites = loadedSites.error ? undefined : loadedSites.data;
+  const cardsOf = (found: Cluster, site: string) => (
+    <div class="members">
+      {found.members
+        .filter((each) => each.site === site)
+        .map((member) => (
+          <MemberCard
+            key={member.nodeId}
+            member={member}
+            cluster={found}
+            sites={sites}
+            encryption={encrypted.find((each) => each.nodeId === member.nodeId)?.status}
+            isAnyEncrypted={encrypted.some((each) => each.status.keys?.length)}
+            reload={cluster.reload}
+          />
+        ))}
+    </div>
+  );
   return (
     <div class="view cluster" tabIndex={0}>
       <header>
@@ -33,19 +58,14 @@ export default function ClusterView() {
       <Show of={cluster}>
         {(found) => (
           <>
-            <Summary cluster={found} />
-            <div class="members">
-              {found.members.map((member) => (
-                <MemberCard
-                  key={member.nodeId}
-                  member={member}
-                  cluster={found}
-                  encryption={encrypted.find((each) => each.nodeId === member.nodeId)?.status}
-                  isAnyEncrypted={encrypted.some((each) => each.status.keys?.length)}
-                  reload={cluster.reload}
-                />
-              ))}
-            </div>
+            {(!hasSites || sites || loadedSites.error) && <Summary cluster={found} sites={sites} />}
+            {hasSites
+              ? siteNamesOf(found, sites).map((name) => (
+                  <Site key={name} name={name} sites={sites}>
+                    {cardsOf(found, name)}
+                  </Site>
+                ))
+              : cardsOf(found, "")}
             <Charts address={found.members.find((each) => each.isThis)?.address ?? ""} />
           </>
         )}
@@ -54,27 +74,34 @@ export default function ClusterView() {
   );
 }
 
+/** Return the names of the sites, the primary first. */
+function siteNamesOf({ members }: Cluster, sites: Sites | undefined): string[] {
+  const names = [...new Set(members.map((each) => each.site))].sort();
+  return names[0] === sites?.standby ? names.reverse() : names;
+}
+
 /** Return what an operator should look at, besides the troubles in the header. */
-function problemsOf(cluster: Cluster): string[] {
+function problemsOf(cluster: Cluster, sites: Sites | undefined): string[] {
   const { members } = cluster;
   const versions = new Set(members.flatMap((each) => each.version ?? []));
   return [
     ...(cluster.isReady || cluster.hasTroubles ? [] : [t("notReady", { reason: cluster.state })]),
+    ...(members.some((each) => each.site) ? problemsOfSites(sites, cluster.hasTroubles) : []),
     ...members.filter((each) => each.state === "UP").flatMap(delaysOf),
     ...(versions.size > 1 ? [t("versions")] : []),
   ];
 }
 
-function delaysOf({ address, lag, isConsistent }: Member): string[] {
-  if (lag === null) return [t("unreported", { address })];
+function delaysOf({ address, appliedIndex, lag, isConsistent }: Member): string[] {
+  if (lag === null) return [t(appliedIndex === null ? "unreported" : "awaitingData", { address })];
   return [
     ...(lag >= LAG_SHOWN ? [t("lagging", { address, count: lag })] : []),
     ...(isConsistent === false ? [t("repairing", { address })] : []),
   ];
 }
 
-function Summary({ cluster }: { cluster: Cluster }) {
-  const problems = problemsOf(cluster);
+function Summary({ cluster, sites }: { cluster: Cluster; sites: Sites | undefined }) {
+  const problems = problemsOf(cluster, sites);
   if (problems.length) {
     return (
       <div role="status" class="problems">
@@ -98,15 +125,19 @@ function Summary({ cluster }: { cluster: Cluster }) {
 interface CardProps {
   member: Member;
   cluster: Cluster;
+  sites: Sites | undefined;
   encryption: EncryptionStatus | undefined;
   isAnyEncrypted: boolean;
   reload: () => void;
 }
 
-function MemberCard({ member, cluster, encryption, isAnyEncrypted, reload }: CardProps) {
+function MemberCard({ member, cluster, sites, encryption, isAnyEncrypted, reload }: CardProps) {
   const { address } = member;
   const number = (value: number | null) => (value === null ? t("unknown") : formatNumber(value));
   const isOnly = cluster.members.length === 1;
+  const isStandby = Boolean(member.site) && member.site === sites?.standby;
+  const needsVote = !member.site || member.site === sites?.primary;
+  const Heading = member.site ? "h3" : "h2";
 
   const lead = async () => {
     const question = { title: t("makeLeaderTitle", { address }), text: t("makeLeaderText"), action: t("makeLeader") };
@@ -132,10 +163,10 @@ function MemberCard({ member, cluster, encryption, isAnyEncrypted, reload }: Car
   return (
     <section class="member" aria-label={address}>
       <header>
-        <h2>{address}</h2>
+        <Heading>{address}</Heading>
         <span class="space" />
         {member.isLeader && !isOnly && <span class="tag">{t("leader")}</span>}
-        {member.part !== "voter" && <span class="tag">{t("learner")}</span>}
+        {member.part !== "voter" && needsVote && <span class="tag">{t("learner")}</span>}
         <State state={member.state} />
       </header>
       <dl class="details">
@@ -144,6 +175,7 @@ function MemberCard({ member, cluster, encryption, isAnyEncrypted, reload }: Car
           {number(member.appliedIndex)}
           {(member.lag ?? 0) >= LAG_SHOWN && <span class="tag warn">{t("behind", { count: member.lag ?? 0 })}</span>}
         </dd>
+        {isStandby && <StandbyLag lag={sites.lags.find((each) => each.nodeId === member.nodeId)} />}
         {!isOnly && (
           <>
             <dt>{t("term")}</dt>

@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from nacos_core.consensus.raft.eras import ERA_ENTRIES
 from nacos_core.features.members.tasks.loads import Loads
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
@@ -24,7 +25,9 @@ class MemberOverview(msgspec.Struct, rename="camel", kw_only=True):
     state: str
     """UP, SUSPICIOUS or DOWN."""
     part: str
-    """voter, or learner and joining before it may vote."""
+    """voter; joining until it may vote; learner in the standby site."""
+    site: str
+    """Empty in a cluster without sites."""
     is_leader: bool
     is_this: bool
     """It is the node that answers."""
@@ -33,7 +36,7 @@ class MemberOverview(msgspec.Struct, rename="camel", kw_only=True):
     commit_index: int | None
     applied_index: int | None
     lag: int | None
-    """Committed log entries that it has not applied yet."""
+    """Entries that are committed in its site, and that it has not applied yet. null during a forced promotion, too."""
     clients: int | None
     memory_bytes: int | None
     stalls: int | None
@@ -67,7 +70,11 @@ async def get_overview(call: Call) -> ClusterOverview:
     context = call.context
     cluster, distro = context.cluster, context.distro.consistency()
     counts = await context.own(Loads).everywhere()
-    commit_index = max((each.report.commit_index for each in counts.values() if each.report is not None), default=0)
+    commit_indexes = dict[str, int]()
+    for node_id, count in counts.items():
+        if count.report is not None:
+            site = cluster.configuration.site_of(node_id)
+            commit_indexes[site] = max(commit_indexes.get(site, 0), count.report.commit_index)
     return ClusterOverview(
         cluster_id=cluster.raft_state().cluster_id,
         stands_alone=cluster.stands_alone,
@@ -82,7 +89,7 @@ async def get_overview(call: Call) -> ClusterOverview:
                 member,
                 counts.get(member.node_id),
                 [each for each in distro.owners if each.node_id == member.node_id],
-                commit_index,
+                commit_indexes.get(cluster.configuration.site_of(member.node_id), 0),
             )
             for member in sorted(cluster.members(), key=lambda each: each.address)
         ],
@@ -96,18 +103,20 @@ def _describe(
     cluster = context.cluster
     report = None if count is None else count.report
     checks = [each.is_verified for each in owned if each.is_verified is not None]
+    lag = None if report is None else max(0, commit_index - report.applied_index)
     return MemberOverview(
         node_id=member.node_id,
         address=member.address,
         state=cluster.state_of(member.node_id),
         part=member.part,
+        site=cluster.configuration.site_of(member.node_id),
         is_leader=member.node_id == cluster.leader_id,
         is_this=member.node_id == cluster.node_id,
         version=None if report is None else report.version,
         term=None if report is None else report.term,
         commit_index=None if report is None else report.commit_index,
         applied_index=None if report is None else report.applied_index,
-        lag=None if report is None else max(0, commit_index - report.applied_index),
+        lag=None if lag is None or lag > ERA_ENTRIES // 2 else lag,  # that is the gap before a new era
         clients=None if count is None else count.connections_count,
         memory_bytes=None if report is None else report.memory_bytes,
         stalls=None if report is None else report.stalls_count,
