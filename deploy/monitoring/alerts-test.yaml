@@ -44,6 +44,35 @@ tests:
           - exp_labels: { severity: warning, instance: a, kind: member_missing, text: member b does not answer }
             exp_annotations: { summary: "a: member b does not answer" }
 
+  - name: the link between the sites fails, and the standby is promoted by force after ten minutes
+    interval: 1m
+    input_series:
+      - { series: 'nacos_core_site_primary{job="n", instance="a1", site="a"}', values: "1x20" }
+      - { series: 'nacos_core_site_primary{job="n", instance="a1", site="b"}', values: "0x20" }
+      - { series: 'nacos_core_site_primary{job="n", instance="b1", site="a"}', values: "1x9 0x10" }
+      - { series: 'nacos_core_site_primary{job="n", instance="b1", site="b"}', values: "0x9 1x10" }
+      - { series: 'nacos_core_standby_lag_seconds{job="n", instance="a1", member="b1"}', values: "0x3 0+30x16" }
+      - { series: 'nacos_core_standby_lag_seconds{job="n", instance="b1", member="b1"}', values: "0x3 0+60x5 stale" }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: NacosCoreStandbyLagging }
+      - { eval_time: 9m, alertname: NacosCoreStandbyLagUnknown }
+      - { eval_time: 9m, alertname: NacosCoreTwoPrimaries }
+      - eval_time: 9m
+        alertname: NacosCoreStandbyLagging
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "n", member: b1 }
+            exp_annotations: { summary: "The standby member b1 is 5m 0s behind" }
+      - eval_time: 13m
+        alertname: NacosCoreStandbyLagUnknown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: "n", instance: b1, site: a }
+            exp_annotations: { summary: "b1 does not know how far the standby site a is behind" }
+      - eval_time: 13m
+        alertname: NacosCoreTwoPrimaries
+        exp_alerts:
+          - exp_labels: { severity: critical, job: "n" }
+            exp_annotations: { summary: "Both sites act as the primary, so their data may diverge" }
+
   - name: a member repairs its data between two scrapes
     interval: 1m
     input_series:

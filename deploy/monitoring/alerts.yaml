@@ -70,6 +70,28 @@ groups:
         annotations:
           summary: "{{ $labels.member }} misses {{ $value }} entries of the log"
 
+      # Each member exports the lags of all members of the standby site, as far as it knows them.
+      - alert: NacosCoreStandbyLagging
+        expr: max by (job, member) (nacos_core_standby_lag_seconds) > 60
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The standby member {{ $labels.member }} is {{ $value | humanizeDuration }} behind"
+
+      - alert: NacosCoreStandbyLagUnknown
+        expr: nacos_core_site_primary == 0 unless on (job, instance) nacos_core_standby_lag_seconds
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not know how far the standby site {{ $labels.site }} is behind"
+
+      - alert: NacosCoreTwoPrimaries
+        expr: count by (job) (max by (job, site) (nacos_core_site_primary == 1)) > 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Both sites act as the primary, so their data may diverge"
+
       - alert: NacosCoreApplyLagging
         expr: nacos_core_raft_apply_lag > 10000
         for: 1m

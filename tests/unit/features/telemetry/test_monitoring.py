@@ -27,6 +27,7 @@ CERTIFICATE = ROOT / "tests" / "support" / "localhost.pem"
 MONITORING = ROOT / "deploy" / "monitoring"
 MANUAL = (ROOT / "docs" / "reference" / "monitoring.md").read_text()
 PARTS_OF_HISTOGRAMS = re.compile(r"(_seconds)_(bucket|sum|count)\b")
+LAGS = ("raft_follower_lag", "standby_lag_entries")
 
 SELECTOR = re.compile(r"([a-z]\w*)\{([^}]*)\}")
 QUERIES_OF_NACOS = """
@@ -79,8 +80,12 @@ def exported(tmp_path_factory: pytest.TempPathFactory) -> str:
                 data_key_file=key_file,
                 webhook_networks="127.0.0.1/32",
             )
-            for number, each in enumerate(cluster_settings(2, election_timeout_ms=500))
+            for number, each in enumerate(cluster_settings(3, election_timeout_ms=500))
         ]
+        *voters, last = settings
+        listed = [f"127.0.0.1:{each.port}" for each in voters]
+        standby = replace(last, cluster=None, site="b", standby=True, join=listed[0])
+        settings = [*(replace(each, cluster=",".join(listed), site="a") for each in voters), standby]
         with trio.fail_after(PATIENCE_S):
             async with run_cluster(settings) as cluster:
                 await cluster.start_all()
@@ -157,6 +162,12 @@ def test_dashboard_selects_only_nodes_of_this_server() -> None:
         assert "allValue" not in variable
         assert variable["query"]["query"].startswith("label_values(nacos_core_info")
     assert all('job=~"$job"' in query for query in expressions(dashboard))
+
+
+def test_each_follower_has_one_kind_of_lag(exported: str) -> None:
+    near, far = (re.findall(rf"^nacos_core_{name}(\S+)", exported, re.MULTILINE) for name in LAGS)
+    assert len(near) == len(far) == 1
+    assert near != far
 
 
 def test_failures_are_exported_before_the_first_one(exported: str) -> None:

@@ -135,10 +135,11 @@ def _raft(context: Context) -> Iterator[Family]:
     unapplied = state.commit_index - state.last_applied
     yield single("raft_apply_lag", "gauge", "Committed entries that are not applied yet.", unapplied)
     if state.followers:
-        lags: list[Sample] = [({"member": each.address or each.node_id}, each.lag) for each in state.followers]
-        yield Family(
-            "raft_follower_lag", "gauge", "Entries that a follower lacks. Only on the leader. Labels: member.", lags
-        )
+        far_ids = context.cluster.configuration.find_far(context.cluster.node_id)
+        near = (each for each in state.followers if each.node_id not in far_ids)
+        lags: list[Sample] = [({"member": each.address or each.node_id}, each.lag) for each in near]
+        text = "Entries that a follower lacks, except in the standby site. Only on the leader. Labels: member."
+        yield Family("raft_follower_lag", "gauge", text, lags)
 
 
 def _distro(context: Context) -> Iterator[Family]:
@@ -151,7 +152,8 @@ def _distro(context: Context) -> Iterator[Family]:
         return
     seen = context.distro.consistency()
     yield single("distro_serving", "gauge", "1 once the instances of other members are loaded.", seen.is_serving)
-    yield single("distro_sees_majority", "gauge", "1 while more than half of the voters are seen.", seen.sees_majority)
+    text = "1 while more than half of the voters are seen; with a standby, of the members of the own site."
+    yield single("distro_sees_majority", "gauge", text, seen.sees_majority)
     sent: list[Sample] = [({"member": each.node_id}, each.sent_bytes) for each in seen.members]
     owners = [(each, {"holder": each.node_id, "boot": str(each.incarnation)}) for each in seen.owners]
     repairs: list[Sample] = [(labels, each.repairs) for each, labels in owners]
