@@ -24,6 +24,19 @@ encryption:
   # Secret with the key file data.key, which encrypts the volumes and the backups (docs/reference/kubernetes.md)
   secret: ""
 
+# For two data centres, each with a release of its own (docs/reference/kubernetes.md)
+site:
+  name: ""
+  # True: new pods join the cluster through the member `join` (HOST:PORT) in the other site, and never begin a cluster.
+  standby: false
+  join: ""
+  # The members are called POD.DOMAIN, and both sites must reach them by these names. Default: the headless Service,
+  # which only this Kubernetes knows.
+  domain: ""
+  # If the other site cannot reach pods: LoadBalancer gives each pod a Service, which has the name of the pod.
+  serviceType: ""
+  serviceAnnotations: {}
+
 # True: the pods run no node, so that commands can restore or recover their volumes (docs/guides/kubernetes.md).
 maintenance: false
 
@@ -62,6 +75,8 @@ networkPolicy:
   enabled: true  # only members can reach port 9849
   # Clients that may reach ports 8848 and 9848 and DNS, as in `from` of a NetworkPolicy; empty: all
   clients: []
+  # Where the members of the other site connect from, for example: [{ipBlock: {cidr: 10.2.0.0/16}}]
+  otherSite: []
 
 serviceMonitor:
   enabled: false  # needs the Prometheus operator

@@ -1,7 +1,8 @@
 """A node as a pod of a StatefulSet.
 
 The pod's DNS name identifies the member, because its address changes. When a pod starts, the size of the StatefulSet
-determines its member list. When the StatefulSet is scaled down, a pod leaves the cluster before it stops.
+determines its member list. When the StatefulSet is scaled down, a pod leaves the cluster before it stops. With two
+sites, each has a StatefulSet of its own.
 """
 
 import http.client
@@ -19,6 +20,7 @@ import msgspec
 import trio
 
 from nacos_core.consensus.raft.configuration import Configuration, RemoveMember
+from nacos_core.container.members import is_standby
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
 from nacos_core.system.authorities import trusting
 from nacos_core.system.identity import IDENTITY_FILE, Identity
@@ -94,7 +96,7 @@ def load_stateful_set(namespace: str, name: str) -> StatefulSet:
 
 
 def load_pod_addresses(namespace: str, service: str) -> list[tuple[str, str]]:
-    """Ask the API server for the DNS names and IP addresses of the pods of a headless Service.
+    """Ask the API server for the names and IP addresses of the pods of a headless Service.
 
     Raises:
         OSError: there is no usable response.
@@ -108,7 +110,7 @@ def load_pod_addresses(namespace: str, service: str) -> list[tuple[str, str]]:
     except DECODING_ERRORS as error:
         raise OSError(f"the API server sent an invalid response: {error!r}") from None
     pods = (pod for each in slices for pod in each.endpoints or () if pod.hostname)
-    return [(f"{pod.hostname}.{service}.{namespace}.svc", ip) for pod in pods for ip in pod.addresses]
+    return [(pod.hostname, ip) for pod in pods for ip in pod.addresses]
 
 
 def _get(path: str) -> tuple[int, bytes]:
@@ -143,9 +145,10 @@ def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[st
     except ValueError:
         raise SettingsError(f"POD_NAME={pod} is no pod of the StatefulSet {name}") from None
     port = environment.get("NACOS_CORE_PORT", "8848")
+    companion = Pod(namespace, name, number, data, service, environment.get("STATEFULSET_DOMAIN", ""))
 
     def address(number: int) -> str:
-        return f"{name}-{number}.{service}.{namespace}.svc:{port}"
+        return f"{name}-{number}.{companion.domain}:{port}"
 
     environment["NACOS_CORE_ADVERTISE"] = address(number)
     if ":" in environment.get("POD_IPS", "") and environment.get("NACOS_CORE_HOST") == "0.0.0.0":
@@ -161,9 +164,9 @@ def prepare(environment: MutableMapping[str, str], data: Path, say: Callable[[st
             raise OSError(f"cannot read the size of StatefulSet {name}: {error}") from None
         say(f"cannot read the size of StatefulSet {name}, so this member starts without a list: {error}")
     else:
-        if "NACOS_CORE_JOIN" not in environment:
+        if "NACOS_CORE_JOIN" not in environment or is_standby(environment.get("NACOS_CORE_STANDBY")):
             environment["NACOS_CORE_CLUSTER"] = ",".join(map(address, sorted({*found.numbers(), number})))
-    return Pod(namespace, name, number, data, service)
+    return companion
 
 
 def _is_member(data: Path) -> bool:
@@ -177,11 +180,13 @@ def _is_member(data: Path) -> bool:
 
 
 def _reaches_all(node: "Node") -> bool:
-    """Return whether a node is a member with connections to all others."""
+    """Return whether a node is a member with connections to all others in its site."""
     configuration, cluster = node.raft.machine.state.configuration, node.cluster
     if configuration is None or cluster is None:
         return False
-    return all(each == node.identity.node_id or cluster.is_connected(each) for each in configuration.node_ids)
+    own_id = node.identity.node_id
+    near_ids = configuration.ids_in(configuration.site_of(own_id))
+    return all(each == own_id or cluster.is_connected(each) for each in near_ids)
 
 
 def _set_aside(data: Path) -> str:
@@ -200,7 +205,11 @@ def _set_aside(data: Path) -> str:
 class Pod:
     """Companion of a node in a pod. See ``cli.Companion`` and ``cli.Guide``."""
 
-    def __init__(self, namespace: str, stateful_set: str, number: int, data: Path, service: str = "") -> None:
+    def __init__(
+        self, namespace: str, stateful_set: str, number: int, data: Path, service: str = "", domain: str = ""
+    ) -> None:
+        self.domain = domain or f"{service}.{namespace}.svc"
+        """The end of the DNS names of all pods."""
         self._service = service
         self._namespace = namespace
         self._stateful_set = stateful_set
@@ -237,8 +246,8 @@ class Pod:
                     _logger.warning("cannot read the addresses of the pods, so DNS must find them: %s", error)
                 last_error = str(error)
             else:
-                for host, ip in pods:
-                    node.cluster.suggest_address(host, ip)
+                for pod, ip in pods:
+                    node.cluster.suggest_address(f"{pod}.{self.domain}", ip)
 
     async def accompany(self, node: "Node") -> None:
         """Announce the stop at SIGUSR1, which preStop sends.
@@ -301,7 +310,7 @@ class Pod:
                 _logger.warning("this node is the last voter and stays a member")
                 return
             # Surplus pods that are down cannot leave by themselves, and the smaller cluster may not survive them.
-            surplus = self._surplus_ids(state.configuration, found)
+            surplus = self.find_surplus(state.configuration, own_id, found)
             down = [each for each in surplus if each != own_id and not node.cluster.is_connected(each)]
             try:
                 await node.cluster.change_members(RemoveMember(down[0] if down else own_id))
@@ -312,8 +321,10 @@ class Pod:
         (self._data / LEFT_FILE).touch(mode=0o600)
         _logger.info("left the cluster, because StatefulSet %s was scaled down", self._stateful_set)
 
-    def _surplus_ids(self, configuration: Configuration, found: StatefulSet) -> list[str]:
-        """Return the members that are pods of this StatefulSet, and were scaled away."""
-        name = re.compile(rf"{re.escape(self._stateful_set)}-(\d+)\.[^.]+\.{re.escape(self._namespace)}\.svc:\d+")
-        pods = ((member.node_id, name.fullmatch(member.address)) for member in configuration.members)
+    def find_surplus(self, configuration: Configuration, own_id: str, found: StatefulSet) -> list[str]:
+        """Return the ids of the members that are pods of this StatefulSet, and were scaled away."""
+        name = re.compile(rf"{re.escape(self._stateful_set)}-(\d+)\.{re.escape(self.domain)}:\d+")
+        far_ids = configuration.find_far(own_id)  # the other site may use the same names in its own Kubernetes
+        near = (member for member in configuration.members if member.node_id not in far_ids)
+        pods = ((member.node_id, name.fullmatch(member.address)) for member in near)
         return [node_id for node_id, pod in pods if pod is not None and found.gives_up(int(pod[1]))]

@@ -10,6 +10,7 @@ from nacos_core.container.authentication import IDENTITY, TOKEN
 from nacos_core.container.documents import read_lines
 from nacos_core.container.sources import Rank, Sources, existing
 from nacos_core.errors import SettingsError
+from nacos_core.options import parse_switch
 
 _PUBLISHED: Final = ("SecretKey0123456789", "VGhpc0lzTXlDdXN0b21TZWNyZXRLZXkwMTIzNDU2Nzg=")
 """Beginnings of tokens in the documentation of Nacos, which are no secrets."""
@@ -50,7 +51,8 @@ def translate_members(
         raise SettingsError(
             f"{', '.join(unknown)}: unknown setting about members. Correct or remove it: NACOS_SERVERS lists them"
         )
-    if "NACOS_CORE_CLUSTER" in sources.environment or "JOIN" in own or ("CLUSTER" in own and not lists):
+    joins_without_list = "JOIN" in own and not (lists and is_standby(own.get("STANDBY")))
+    if "NACOS_CORE_CLUSTER" in sources.environment or joins_without_list or ("CLUSTER" in own and not lists):
         return {}
     if lookup:
         raise SettingsError(f"{lookup}: this server asks no address server. List the members in NACOS_SERVERS instead")
@@ -83,6 +85,14 @@ def translate_members(
     if not {"CLUSTER_SECRET", "CLUSTER_SECRET_FILE"} & own.keys():
         chosen["CLUSTER_SECRET"] = _derive_secret(sources, has_authentication=has_authentication)
     return chosen
+
+
+def is_standby(switch: str | None) -> bool:
+    """Return whether ``--standby`` is on. Such a node has the list of its own site, and joins the other site."""
+    try:
+        return switch is not None and parse_switch(switch)
+    except ValueError:  # the flag has no value; the node reports an invalid one
+        return True
 
 
 def _standalone(sources: Sources) -> str:

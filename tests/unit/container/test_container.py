@@ -15,6 +15,7 @@ import pytest
 
 from nacos_core import settings
 from nacos_core.consensus.membership.settings import cluster_settings
+from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.container import __main__ as container
 from nacos_core.container import kubernetes
 from nacos_core.container.kubernetes import LEFT_FILE, StatefulSet
@@ -174,6 +175,38 @@ def test_pod_needs_api_server_only_until_it_is_a_member(tmp_path: Path, monkeypa
     backups, old = sorted(tmp_path.iterdir())
     assert backups.name == "backups"
     assert {path.name for path in old.iterdir()} == {LEFT_FILE, "log", "node.json"}, "no data is deleted"
+
+
+@pytest.mark.parametrize(
+    ("standby", "listed"), [("on", "nacos-0.b.example:8848,nacos-1.b.example:8848"), ("off", None)]
+)
+def test_standby_pod_lists_its_own_site(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, standby: str, listed: str | None
+) -> None:
+    monkeypatch.setattr(kubernetes, "load_stateful_set", lambda _namespace, _name: StatefulSet(2))
+    environment = {"POD_NAME": "nacos-1", "POD_NAMESPACE": "prod", "STATEFULSET_NAME": "nacos"}
+    environment |= {"STATEFULSET_SERVICE": "members", "STATEFULSET_DOMAIN": "b.example"}
+    environment |= {"NACOS_CORE_STANDBY": standby, "NACOS_CORE_JOIN": "nacos-0.a.example:8848"}
+    kubernetes.prepare(environment, tmp_path, print)
+    assert environment["NACOS_CORE_ADVERTISE"] == "nacos-1.b.example:8848"
+    assert environment.get("NACOS_CORE_CLUSTER") == listed
+
+
+def test_standby_container_keeps_the_list_of_nacos() -> None:
+    site = {"NACOS_CORE_SITE": "b", "NACOS_CORE_STANDBY": "on", "NACOS_CORE_JOIN": "a1:8848"}
+    found = cluster_settings(load(CLUSTER_FILE | site)[0])
+    assert found is not None
+    assert (found.own.name, len(found.listed), found.is_standby) == ("nacos2:8848", 3, True)
+
+
+def test_pod_removes_no_member_of_the_other_site(tmp_path: Path) -> None:
+    places = {"a0": (0, "a"), "a1": (1, "a"), "b2": (2, "b")}
+    members = [
+        Member(node_id, f"nacos-{number}.members.prod.svc:8848", 9849, site=site)
+        for node_id, (number, site) in places.items()
+    ]
+    pod = kubernetes.Pod("prod", "nacos", 1, tmp_path, "members")
+    assert pod.find_surplus(Configuration.make("c", members), "a1", StatefulSet(1)) == ["a1"]
 
 
 @pytest.mark.external

@@ -23,6 +23,10 @@ CHART = DEPLOY / "helm" / "nacos-core"
 VARIABLES = {f"NACOS_CORE_{option.name.upper()}" for option in OPTIONS} | {
     f"NACOS_CORE_{name}" for name in OTHER_VARIABLES
 }
+STANDBY = (
+    "site.name=b,site.standby=true,site.join=nacos-core-0.a.example:8848,site.domain=b.example,"
+    "auth.existingSecret=own,networkPolicy.otherSite[0].ipBlock.cidr=10.1.0.0/16"
+)
 
 
 def test_every_variable_in_deploy_exists() -> None:
@@ -85,6 +89,8 @@ def test_names_that_look_like_other_types_stay_texts(name: str) -> None:
         ("--set", "replicaCount=5,auth.existingSecret=own,tls.secret=own,settings.log-level=debug"),
         ("--set", "maintenance=true,encryption.secret=own,settings.dns-port=8853"),
         ("--set", "serviceMonitor.enabled=true,serviceMonitor.tokenSecret.name=own,service.type=LoadBalancer"),
+        ("--set", f"{STANDBY},site.serviceType=LoadBalancer,site.serviceAnnotations.internal=yes"),
+        ("--set", "site=null"),  # as after `helm upgrade --reuse-values` from a version without sites
     ],
 )
 def test_chart_renders_valid_objects(options: tuple[str, ...]) -> None:
@@ -230,6 +236,13 @@ def render_pod(values: str) -> dict[str, Any]:
         ("settings.dns-port=0", "must be a fixed port"),
         ("encryption.secret=a,settings.data-key-file=/a", "both name a key file"),
         ("maintenance=true,persistence.enabled=false", "would lose all data"),
+        *((f"{STANDBY},site.{name}=", "needs all of") for name in ("name", "join", "domain")),
+        (f"{STANDBY},site.standby=false", "needs all of"),
+        (f"{STANDBY},auth.existingSecret=", "needs the secrets of the other site"),
+        (f"{STANDBY},settings.join=a:1", "already give the setting join"),
+        ("site.name=a,site.domain=a.example", "set networkPolicy.otherSite"),
+        ("site.name=a,site.serviceType=LoadBalancer", "needs site.domain"),
+        ("site.name=a/b", "site.name"),
     ],
 )
 def test_chart_refuses_values_that_cannot_work(values: str, reason: str) -> None:
@@ -269,3 +282,20 @@ def test_key_file_has_the_strictest_mode_that_the_node_can_read(more: str, mode:
 def test_secret_lasts_as_long_as_the_volumes() -> None:
     assert of_kind(render(), "Secret")[0]["metadata"]["annotations"] == {"helm.sh/resource-policy": "keep"}
     assert "annotations" not in of_kind(render("--set", "persistence.enabled=false"), "Secret")[0]["metadata"]
+
+
+@pytest.mark.external
+def test_standby_is_reachable_for_the_other_site() -> None:
+    objects = render("--set", f"{STANDBY},site.serviceType=LoadBalancer")
+    (container,) = of_kind(objects, "StatefulSet")[0]["spec"]["template"]["spec"]["containers"]
+    variables = {each["name"]: each.get("value") for each in container["env"]}
+    names = ("NACOS_CORE_SITE", "NACOS_CORE_STANDBY", "NACOS_CORE_JOIN", "STATEFULSET_DOMAIN")
+    assert [variables[name] for name in names] == ["b", "on", "nacos-core-0.a.example:8848", "b.example"]
+    hosts = {
+        each["spec"]["selector"]["statefulset.kubernetes.io/pod-name"]: host
+        for each in of_kind(objects, "Service")
+        if (host := each["metadata"]["annotations"].get("external-dns.alpha.kubernetes.io/hostname"))
+    }
+    assert hosts == {f"nacos-core-{number}": f"nacos-core-{number}.b.example" for number in range(3)}
+    _, members = of_kind(objects, "NetworkPolicy")[0]["spec"]["ingress"]
+    assert {"ipBlock": {"cidr": "10.1.0.0/16"}} in members["from"]

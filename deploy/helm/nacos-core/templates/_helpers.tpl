@@ -147,3 +147,26 @@ another one is down. Kubernetes replaces pods from the highest number downwards,
 {{- fail (printf "an upgrade can stop a ready pod while another one is down: repair %s first. If this upgrade is the repair, or changes no pod, add --set forceRevision=%d" (join ", " $endangered) .Release.Revision) -}}
 {{- end -}}
 {{- end -}}
+
+{{- /* Refuse values with which the sites would not form one cluster. */ -}}
+{{- define "nacos-core.checkSite" -}}
+{{- $site := .Values.site | default dict -}}
+{{- if and (or $site.standby $site.join) (not (and $site.standby $site.join $site.name $site.domain)) -}}
+{{- fail "a standby needs all of site.name, site.standby=true, site.join and site.domain" -}}
+{{- end -}}
+{{- if and $site.standby (not .Values.auth.existingSecret) -}}
+{{- fail "a standby needs the secrets of the other site: copy its Secret, and name the copy in auth.existingSecret" -}}
+{{- end -}}
+{{- if and $site.serviceType (not $site.domain) -}}
+{{- fail "site.serviceType needs site.domain, in which DNS has the names of these Services" -}}
+{{- end -}}
+{{- if and $site.domain .Values.networkPolicy.enabled (not .Values.networkPolicy.otherSite) -}}
+{{- fail "the NetworkPolicy would keep the other site from port 9849: set networkPolicy.otherSite" -}}
+{{- end -}}
+{{- $options := include "nacos-core.options" . | fromYaml -}}
+{{- range $option, $value := dict "site" $site.name "standby" $site.standby "join" $site.join -}}
+{{- if and $value (hasKey $options $option) -}}
+{{- fail (printf "the values of site already give the setting %s: remove that setting" $option) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

@@ -23,4 +23,7 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "nacos-core.selector" . | nindent 14 }}
+        {{- with .Values.networkPolicy.otherSite }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
 {{- end }}

@@ -1,6 +1,8 @@
 {{- $name := include "nacos-core.name" . }}
 {{- include "nacos-core.checkPods" . }}
 {{- include "nacos-core.checkValues" . }}
+{{- include "nacos-core.checkSite" . }}
+{{- $site := .Values.site | default dict }}
 {{- $keys := (.Values.encryption).secret }}
 {{- $scheme := ternary "HTTPS" "HTTP" (ne .Values.tls.secret "") }}
 {{- $defaults := ternary (dict "auth" "on") (dict "auth" "off" "insecure" "on") .Values.auth.enabled }}
@@ -75,6 +77,16 @@ spec:
             {{- end }}
             - { name: STATEFULSET_NAME, value: {{ $name | quote }} }
             - { name: STATEFULSET_SERVICE, value: {{ $name }}-headless }
+            {{- with $site.domain }}
+            - { name: STATEFULSET_DOMAIN, value: {{ . | quote }} }
+            {{- end }}
+            {{- with $site.name }}
+            - { name: NACOS_CORE_SITE, value: {{ . | quote }} }
+            {{- end }}
+            {{- if $site.standby }}
+            - { name: NACOS_CORE_STANDBY, value: "on" }
+            - { name: NACOS_CORE_JOIN, value: {{ $site.join | quote }} }
+            {{- end }}
             - name: NACOS_CORE_ADMIN_PASSWORD
               valueFrom: { secretKeyRef: { name: {{ include "nacos-core.secret" . | quote }}, key: admin-password } }
             - name: NACOS_CORE_CLUSTER_SECRET
