@@ -57,9 +57,12 @@ ADDRESS_INTERVAL_SECONDS: Final = 0.5
 _WATCH_SECONDS: Final = 0.5
 """Interval at which a member compares its list with the members."""
 _ASK_SECONDS: Final = 5.0
-"""Interval at which it asks the other nodes while something is amiss. Without a leader it asks at each comparison."""
+"""Interval at which it asks the other nodes while something is amiss. Without a leader, or without the other
+site, it asks at each comparison."""
 _CLAIM_SECONDS: Final = 3 * _ASK_SECONDS
 """How long the question of a member of another cluster counts as a sign that it still runs."""
+_FOUNDING_SECONDS: Final = 3.0
+"""How long a node with a site waits before it begins a cluster. It may replace a member whom the other site seeks."""
 _VOTE_POLL_SECONDS: Final = 0.02
 _REPLACE_SECONDS: Final = 10.0
 """How long a new member tries to remove the one that it replaces."""
@@ -202,6 +205,9 @@ class Enrolment:
         own, now = self.introduce(), trio.current_time()
         if own.replaced_by or sender is None:
             return own
+        theirs = sender.configuration
+        if self._site and own.configuration is None and theirs and theirs.standby_site and theirs.at(own.address):
+            self._lookout.remember(theirs)  # its list names only its own site, which may have lost all its folders
         if sender.configuration and (trouble := member_list.claim(own, sender)) is not None:
             self._claims = {name: each for name, each in self._claims.items() if now < each[0]}
             # Keep the first text, because each new one would be reported as a new trouble.
@@ -302,11 +308,15 @@ class Enrolment:
     async def _form(self) -> None:
         """Run until this node is a member with a vote."""
         if not self._has_joined:
+            founds_at = trio.current_time() + (_FOUNDING_SECONDS if self._site else 0)
             while not self._is_membership_certain():
                 if not self._hears_leader():
                     found = await self._lookout.ask_all()
                     others = {name: each for name, each in found.items() if each.address != self._own.name}
-                    await self._follow(decide(self.introduce(), self._contacts, others, self._new_cluster_id))
+                    decision = decide(self.introduce(), self._contacts, others, self._new_cluster_id)
+                    is_founding = isinstance(decision, Adopt) and not any(it.configuration for it in others.values())
+                    if not is_founding or trio.current_time() >= founds_at:
+                        await self._follow(decision)
                 await trio.sleep(FORMATION_INTERVAL_SECONDS)
             self._joined()
             self._has_joined = True
@@ -445,7 +455,7 @@ class Enrolment:
             if self._has_joined and not self._is_joining:
                 if self._is_in_order():
                     self._lookout.found = {}
-                elif not self._hears_leader() or trio.current_time() - asked_at >= _ASK_SECONDS:
+                elif self._is_urgent() or trio.current_time() - asked_at >= _ASK_SECONDS:
                     found = await self._lookout.ask_all(self._look_for_successor)
                     asked_at = trio.current_time()
                     self._rival = self._rival or rivals.check(self.introduce(), self._contacts, found)
@@ -455,6 +465,10 @@ class Enrolment:
                     self.connect()
             if self._rival is None:
                 await trio.sleep(_WATCH_SECONDS)
+
+    def _is_urgent(self) -> bool:
+        far = self._driver.replica.machine.far
+        return not self._hears_leader() or (bool(far) and not any(map(self.is_reached, far)))
 
     def _is_in_order(self) -> bool:
         """Return whether there is a leader, all members are connected, and all listed nodes are members."""

@@ -47,10 +47,10 @@ def lost_majority(configuration: Configuration, found: Found) -> Trouble | None:
     lost = sorted(each.address for each in replaced_members(configuration, found) if each in voters)
     if 2 * len(lost) < len(voters):
         return None
-    text = (
-        f"{', '.join(lost)} returned without data, so no majority is left: put the data folders back, or make a new "
-        "cluster from a member with `nacos-core cluster recover`"
-    )
+    remedy = "make a new cluster from a member with `nacos-core cluster recover`"
+    if configuration.standby_site:
+        remedy = f"run `nacos-core cluster promote {configuration.standby_site} --force`"
+    text = f"{', '.join(lost)} returned without data, so no majority is left: put the data folders back, or {remedy}"
     return Trouble("lost_data", text, tuple(lost))
 
 

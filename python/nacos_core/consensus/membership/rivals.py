@@ -157,7 +157,9 @@ def _is_rival(own: Introduction, other: Introduction, *, is_meant: bool) -> bool
     # It must be committed: a leader sends entries before its own disk has them, and loses them in a crash.
     committed_index = other.committed_configuration_index
     newest_index = other.configuration_index if committed_index is None else committed_index
-    return other.node_id == own.node_id or (_is_single(own) and newest_index > own.configuration_index)
+    # After a snapshot, a member has the same configuration under the index of that snapshot.
+    is_newer = newest_index > own.configuration_index and other.configuration != own.configuration
+    return other.node_id == own.node_id or (_is_single(own) and is_newer)
 
 
 def has_majority(configuration: Configuration | None, found: Mapping[str, Introduction]) -> bool:

@@ -370,6 +370,7 @@ async def damage_folder(day: Day) -> None:
     cluster, leader = day.cluster, day.leader()
     others = day.others(leader)
     behind, (host, *holders) = others[: len(others) // 2], others[len(others) // 2 :]
+    await day.expect_published("filler", SEGMENT_BYTES)  # a log that loses its only segment cannot pass for whole
     for each in behind:
         day.kill(each)
     for number in range(day.rng.randrange(1, 4)):

@@ -5,6 +5,7 @@ import sys
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.errors import SettingsError
 from nacos_core.system.clock import timestamp
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line, print_message
@@ -28,6 +29,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 async def promote(admin: "Admin", args: argparse.Namespace) -> int:
     """Run the command. A forced promotion first says what it may lose."""
+    if not args.site.strip():
+        raise SettingsError("SITE must name a site: `nacos-core cluster list` shows them")
     if args.force or args.dry_run:
         plan = await _send(admin, args, is_dry_run=True)
         if plan["source"] is not None:

@@ -1,0 +1,177 @@
+"""Rules of two sites that a cluster meets only in rare moments: eras, votes that move, and the lag."""
+
+from __future__ import annotations
+
+import pytest
+from msgspec import Raw
+from msgspec.structs import replace
+
+from nacos_core._core import Log
+from nacos_core.consensus.raft import entries, eras
+from nacos_core.consensus.raft.configuration import (
+    AddMember,
+    Configuration,
+    DemoteMember,
+    EnrolMember,
+    Member,
+    MetadataChangeError,
+    PlaceMember,
+    PromoteMember,
+    PromoteSite,
+)
+from nacos_core.consensus.raft.effects import TookOver
+from nacos_core.consensus.raft.eras import ERA_TERMS, Divergence, Takeover
+from nacos_core.consensus.raft.events import TakeoverRequested
+from nacos_core.consensus.raft.lags import Lag, measure_lag
+from nacos_core.consensus.raft.messages import Heartbeat, RequestVote, VoteResponse
+from nacos_core.consensus.raft.progress import Progress
+from nacos_core.consensus.raft.state import Role
+from nacos_core.errors import MembershipRefused
+from nacos_core.features.sites.rules import Position, choose_successor
+from support.raft_machine import Server
+
+A, B = ("a1", "a2", "a3"), ("b1", "b2", "b3")
+SITES = Configuration.make(
+    "c", [Member(each, f"{each}:1", 2, "voter" if each in A else "learner", each[0]) for each in (*A, *B)]
+)
+
+
+def log_of(*payloads_by_term: tuple[int, list[bytes]], term: int = 0) -> Log:
+    log = Log.in_memory()
+    log.set_hard_state(term or payloads_by_term[-1][0], "")
+    for each, payloads in payloads_by_term:
+        log.append(each, payloads)
+    return log
+
+
+def member(node_id: str, *later: Configuration, term: int = 1, first: Configuration = SITES) -> Server:
+    log = log_of((1, [each.encode() for each in (first, *later)]), term=term)
+    log.commit(1)
+    return Server(node_id, log)
+
+
+def asked(sent: list[tuple[str, object]]) -> dict[str, int]:
+    return {to: message.term for to, message in sent if isinstance(message, RequestVote)}
+
+
+def test_cluster_without_sites_stores_its_members_like_0_3_0() -> None:
+    configuration = Configuration.make("c", [Member("n", "h:1", 2)], 3)
+    assert configuration.encode() == b"\xc1\x94\xa1c\x91\x94\xa1n\xa3h:1\x02\xa5voter\x03\xc2"
+    assert Configuration.decode(SITES.encode()) == SITES
+
+
+@pytest.mark.parametrize(
+    ("change", "text"),
+    [
+        (EnrolMember("b1"), "is in the standby site"),
+        (PromoteMember("b1"), "is in the standby site"),
+        (DemoteMember("a1"), "must keep its vote"),
+        (PlaceMember("a1", "b"), "is in the site a"),
+        (PromoteSite(""), "no member is in the site ''"),
+        (AddMember(Member("n", "n:1", 2, "joining")), "needs --site, and version 0.4.0"),
+    ],
+)
+def test_change_against_the_sites_is_refused(change, text: str) -> None:
+    with pytest.raises(MetadataChangeError, match=text):
+        SITES.changed(change)
+
+
+@pytest.mark.parametrize(("site", "wish", "part"), [("a", "learner", "joining"), ("b", "joining", "learner")])
+def test_log_decides_the_part_of_a_new_member(site: str, wish: str, part: str) -> None:
+    assert SITES.changed(AddMember(Member("n", "n:1", 2, wish, site))).find("n").part == part
+
+
+def test_sites_never_begin_the_same_era() -> None:
+    for term in (1, ERA_TERMS, ERA_TERMS + 5, 2 * ERA_TERMS):
+        first = {site: eras.find_first_term(term, site, SITES.sites) for site in SITES.sites}
+        assert sorted(map(eras.era_of, first.values())) == [eras.era_of(term) + 1, eras.era_of(term) + 2]
+        assert {eras.find_owner(each, SITES.sites): each for each in first.values()} == first
+
+
+def test_era_begins_only_with_a_majority_of_the_site() -> None:
+    server = member("b1")
+    server.step(TakeoverRequested())
+    for voter in A:
+        server.receives(voter, VoteResponse(ERA_TERMS, True, True))
+    assert server.machine.current_term == 1
+    assert asked(server.receives("b2", VoteResponse(ERA_TERMS, True, True))) == {"b2": ERA_TERMS, "b3": ERA_TERMS}
+    server.receives("b3", VoteResponse(ERA_TERMS, True))
+    assert TookOver(ERA_TERMS) in server.effects
+    assert {to for to, message in server.times_out() if isinstance(message, Heartbeat)} == {*A, "b2", "b3"}
+
+
+def test_member_that_hears_the_leader_does_not_take_over() -> None:
+    server = member("b1")
+    server.receives("a1", Heartbeat(1, 0, 1))
+    assert server.step(TakeoverRequested()) == []
+
+
+def test_promotion_that_has_begun_is_continued_only_by_its_site() -> None:
+    old, new = member("a1", term=ERA_TERMS), member("b2", term=ERA_TERMS)
+    old.times_out()
+    assert (old.state.role, old.machine.is_outdated) == (Role.FOLLOWER, True)
+    assert asked(new.times_out()) == {"b1": 3 * ERA_TERMS, "b3": 3 * ERA_TERMS}
+
+
+def test_high_term_means_nothing_without_sites() -> None:
+    plain = Configuration.make("c", [Member(each, f"{each}:1", 2) for each in A])
+    assert asked(member("a1", term=ERA_TERMS, first=plain).times_out()) == {"a2": ERA_TERMS + 1, "a3": ERA_TERMS + 1}
+
+
+def test_member_campaigns_until_the_loss_of_its_vote_is_committed() -> None:
+    moving = SITES.changed(PromoteSite("b")).changed(PromoteMember("b1"))
+    server = member("a3", moving.changed(DemoteMember("a3")), first=moving)
+    server.times_out()
+    assert server.state.role is Role.PRE_CANDIDATE
+    server.receives("a1", Heartbeat(1, 2, 1))
+    server.times_out()
+    assert server.state.role is Role.FOLLOWER
+
+
+@pytest.mark.parametrize(
+    ("last", "expected"),
+    [
+        ((6, 3), None),
+        ((2, 4), None),
+        ((4, 3), Divergence(4, 70)),
+        ((5, 1), Divergence(2, 70)),  # its last entries were replaced
+        ((4, 2), Divergence(1, 70)),  # this log has no entry of that term
+        ((ERA_TERMS, 2 * ERA_TERMS), Divergence(0, 70)),
+    ],
+)
+def test_divergence_is_after_the_last_shared_entry(last: tuple[int, int], expected: Divergence | None) -> None:
+    log = log_of((1, [b"", b""]), (3, [b""] * 4))
+    assert eras.find_divergence(log, (), [Takeover("b", *last, 1, 70)]) == expected
+
+
+def test_lag_is_the_age_of_the_oldest_missing_write_even_after_compaction() -> None:
+    writes = [entries.encode(entries.Entry("a1", 1, number, 1, number * 1000, Raw(b"\x00"))) for number in (1, 2, 3)]
+    log, progress = log_of((1, [writes[0], b"", *writes[1:]])), Progress(2, match_index=1)
+    assert measure_lag(progress, log, 4, 10_000) == Lag(3, 8.0)
+    log.commit(4)
+    log.save_snapshot(4, 1, b"state")
+    log.compact(4)
+    assert measure_lag(progress, log, 4, 20_000) == Lag(3, 18.0)
+    assert measure_lag(Progress(5, match_index=4), log, 4, 20_000) == Lag(0, 0.0)
+    assert measure_lag(Progress(5), log, 4, 20_000) == Lag(None, None)
+
+
+LOST = Position(2, 10, 0)
+
+
+@pytest.mark.parametrize(
+    ("positions", "text"),
+    [
+        ({"b1": LOST, "b2": replace(LOST, leader_id="a1")}, "the site a answers and takes writes"),
+        (dict.fromkeys(("a1", "a2", *B), LOST), "a majority of the voters answers"),
+        ({"b1": LOST, "b2": replace(LOST, can_lead=False)}, "only 1 of the 3 members .* b2:1, b3:1"),
+    ],
+)
+def test_forced_promotion_is_refused(positions: dict[str, Position], text: str) -> None:
+    with pytest.raises(MembershipRefused, match=text):
+        choose_successor(SITES, "b", positions)
+
+
+def test_forced_promotion_takes_the_newest_log_of_its_site() -> None:
+    positions = {"a1": Position(4, 99, 0), "b1": LOST, "b2": Position(3, 9, 0), "b3": Position(3, 8, 0)}
+    assert choose_successor(SITES, "b", positions) == "b2"
