@@ -66,6 +66,7 @@ NEWER_COMMANDS = {
     "scheduling a change without a [review](review.md). Until then a changed value does not outdate a request": (
         "review.schedule review.due.checked"
     ),
+    "a minimum for [nearest first](sites-discovery.md#nearest-first)": "nearest.set",
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
 

@@ -1037,6 +1037,8 @@ class Naming:
         Return how many became unhealthy, how many were removed, and whether more are overdue.
         """
     def clean_empty_services(self, now_ms: int, unchanged_for_ms: int) -> int: ...
+    def set_nearest(self, minimums: Sequence[tuple[tuple[str, str, str], int]]) -> None:
+        """Replace the minimums for "nearest first". A key without a name stands for its namespace."""
     def set_client_timing(
         self, *, light_beat: bool, ephemeral_default: bool, beat_interval_ms: int, cache_ms: int
     ) -> None:
@@ -1407,6 +1409,15 @@ class Distro:
 
         Before the first call, and without other nodes, this node owns all addresses. `own_id` is required in the first
         call with nodes (else ValueError) and keeps its value if omitted later.
+        """
+    def set_present(self, owners: Sequence[tuple[str, int]]) -> None:
+        """Report the other owners that answer, by id and incarnation. Operators may remove instances of the rest."""
+    def set_sites(
+        self, names: tuple[str, str], far_members: Sequence[tuple[str, int]], *, is_standby: bool, is_cut_off: bool
+    ) -> None:
+        """Set the own and the other site. Lists that may differ afterwards count as changed.
+
+        `far_members` has the members of the other site, each with its newest incarnation that is out of reach, or 0.
         """
     def responsible(self, ip: str, port: int) -> str:
         """Return the id of the node that owns an address; "" until members are set."""

@@ -97,6 +97,7 @@ DISTRO_LOAD_SECONDS: Final = 300.0
 """A starting node serves clients after this time, even if no peer could supply the instances."""
 DISTRO_CONNECTION_GRACE_SECONDS: Final = 15.0
 DISTRO_ADDRESS_GRACE_SECONDS: Final = 30.0
+DISTRO_SITE_GRACE_SECONDS: Final = 900.0
 DISTRO_BATCH_BYTES_MAX: Final = 1024 * 1024
 """Size of the records in one message. A single record may be larger."""
 

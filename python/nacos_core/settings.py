@@ -270,6 +270,13 @@ class Settings:
         "MS",
         "time allowed without beats after another node has taken over an instance registered over HTTP",
     )
+    distro_site_grace_ms: int = _CLUSTER.option(
+        round(limits.DISTRO_SITE_GRACE_SECONDS * 1000),
+        number(0, 86_400_000),
+        "MS",
+        "remove the instances of the other site after it has been unreachable for this long",
+        more="Until then, clients get them only for services in which no other instance serves",
+    )
     distro_load_timeout_ms: int = _CLUSTER.option(
         round(limits.DISTRO_LOAD_SECONDS * 1000),
         number(0, 3_600_000),

@@ -32,7 +32,7 @@ class Nodes:
         self._nursery = nursery
         self.machines = {name: self._make_machine(name, name) for name in NAMES}
 
-    def _make_machine(self, name: str, node_id: str) -> Machine:
+    def _make_machine(self, name: str, node_id: str, join: str | None = None) -> Machine:
         return Machine(
             node_id=node_id,
             host_name=name,
@@ -40,7 +40,8 @@ class Nodes:
             nursery=self._nursery,
             profile=self._profile,
             owner=self,
-            cluster=",".join(f"{each}:8848" for each in NAMES),
+            cluster=None if join else ",".join(f"{each}:8848" for each in NAMES),
+            join=join,
         )
 
     def __getitem__(self, name: str) -> Node:
@@ -66,6 +67,13 @@ class Nodes:
         self.machines[name] = self._make_machine(name, f"new-{name}")
         self.machines[name].start()
 
+    async def add_standby(self, *names: str) -> None:
+        """Start the nodes of the site "b". The first three need the option ``site``."""
+        for name in names:
+            self.machines[name] = self._make_machine(name, name, join=f"{NAMES[0]}:8848")
+            self.machines[name].settings = {"site": "b", "standby": True}
+        await self.start(*names)
+
     def isolate(self, name: str) -> None:
         for other in NAMES:
             if other != name:
@@ -76,8 +84,8 @@ class Nodes:
         self.wiring.cut(other, one)
 
     def heal(self) -> None:
-        for one in NAMES:
-            for other in NAMES:
+        for one in self.machines:
+            for other in self.machines:
                 self.wiring.mend(one, other)
 
     def _is_ready(self, name: str) -> bool:

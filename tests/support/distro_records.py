@@ -271,6 +271,14 @@ class FakeRecords:
     def report_state(self, is_current: bool, now_ms: int, valid_ms: int) -> None:
         self._current_until_ms = now_ms + valid_ms if is_current else 0
 
+    def set_present(self, owners: Sequence[tuple[str, int]]) -> None:
+        pass
+
+    def set_sites(
+        self, names: tuple[str, str], far_members: Sequence[tuple[str, int]], *, is_standby: bool, is_cut_off: bool
+    ) -> None:
+        pass
+
     def set_pause_grace(self, grace_ms: int) -> None:
         pass  # these records keep no closed connections
 

@@ -1,7 +1,7 @@
 //! Replicated ephemeral publications for Python: opaque bytes for other nodes, and figures for operators.
 
-use nacos_core::registry::Registry;
 use nacos_core::registry::distro::{Applied, Differences, DistroError, OwnerView, PublisherName, PublisherView};
+use nacos_core::registry::{Registry, Sites};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
@@ -294,6 +294,16 @@ impl Distro {
         }
         hub.registry_mut().set_members(&own_id, node_ids.iter().map(String::as_str));
         Ok(())
+    }
+
+    fn set_present(&self, owners: Vec<(String, u64)>) {
+        self.lock().registry_mut().distro_set_present(owners);
+    }
+
+    #[pyo3(signature = (names, far_members, *, is_standby, is_cut_off))]
+    fn set_sites(&self, names: (String, String), far_members: Vec<(String, u64)>, is_standby: bool, is_cut_off: bool) {
+        let sites = Sites { own: names.0, other: names.1, far_members, is_standby, is_cut_off };
+        self.lock().registry_mut().set_sites(sites);
     }
 
     fn responsible(&self, ip: &str, port: u16) -> String {

@@ -227,6 +227,11 @@ impl Naming {
         Ok(PyBytes::new(py, &out))
     }
 
+    fn set_nearest(&self, minimums: Vec<(Key, u32)>) {
+        let borrowed = minimums.iter().map(|(key, minimum)| ((&*key.0, &*key.1, &*key.2), *minimum));
+        self.lock().registry_mut().set_nearest(borrowed);
+    }
+
     fn expire(&self, now_ms: u64) -> (usize, usize, bool) {
         let expired = self.lock().registry_mut().expire(now_ms, true);
         (expired.unhealthy, expired.removed, expired.more)

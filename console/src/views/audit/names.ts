@@ -77,6 +77,7 @@ export const ACTIONS: Record<string, Name> = {
   "token.add": "tokenAdd",
   "token.remove": "tokenRemove",
   "lock.release": "lockRelease",
+  "nearest.set": "nearestSet",
   "switch.set": "switchSet",
   "logger.set": "loggerSet",
   "backup.read": "backupRead",

@@ -85,6 +85,7 @@ export const t = textsOf({
   serviceDelete: ["Remove service", "删除服务"],
   serviceUpdate: ["Change service", "修改服务"],
   snapshot: ["Take snapshot", "创建快照"],
+  nearestSet: ["Set nearest first", "设置就近优先"],
   switchSet: ["Set switch", "设置开关"],
   time: ["Time", "时间"],
   title: ["Audit log", "审计日志"],

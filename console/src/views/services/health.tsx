@@ -9,8 +9,15 @@ export function isServing({ enabled, healthy, weight }: State): boolean {
   return enabled && healthy && weight > 0;
 }
 
+/** Return how many instances serve. Those of an unreachable site get requests only if no other one serves. */
+export function countServing(instances: readonly Instance[]): number {
+  const serving = instances.filter(isServing);
+  return serving.filter((each) => !(each.site && each.unreachable)).length || serving.length;
+}
+
 /** The state of an instance: the first reason why it gets no requests, if there is one. */
-export function StateTag({ instance }: { instance: State & Pick<Instance, "metadata"> }) {
+export function StateTag({ instance }: { instance: State & Pick<Instance, "metadata" | "unreachable"> }) {
+  if (instance.unreachable) return <span class="tag warn">{t("unreachable")}</span>;
   if (!instance.enabled) return <span class="tag bad">{t(instance.metadata["preserved.drained"] ? "drained" : "off")}</span>;
   if (!instance.healthy) return <span class="tag bad">{t("unhealthy")}</span>;
   if (!isServing(instance)) return <span class="tag bad">{t("weightless")}</span>;

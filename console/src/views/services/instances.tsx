@@ -25,12 +25,12 @@ function placeOf(instance: Instance): string {
 
 function textOf(instance: Instance): string {
   const pairs = Object.entries(instance.metadata).map(([name, value]) => `${name}=${value}`);
-  return [addressOf(instance), instance.clusterName, ...pairs].join("\n").toLowerCase();
+  return [addressOf(instance), instance.clusterName, instance.site ?? "", ...pairs].join("\n").toLowerCase();
 }
 
 const STATES: Record<string, (instance: Instance) => boolean> = {
   serving: isServing,
-  trouble: (instance) => !isServing(instance),
+  trouble: (instance) => !isServing(instance) || Boolean(instance.unreachable),
   healthy: (instance) => instance.healthy,
   unhealthy: (instance) => !instance.healthy,
   off: (instance) => !instance.enabled,
@@ -61,6 +61,7 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
   const openedInstance = opened ? instances.find((each) => keyOf(each) === opened) : undefined;
   const mayWrite = may("w", "naming");
+  const hasSites = useMemo(() => instances.some((each) => each.site), [instances]);
 
   const change = async (changed: readonly Instance[], enabled: boolean) => {
     const isDone = await changeInstances(serviceKey, changed, { enabled }).finally(reload);
@@ -90,7 +91,7 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
       {mayWrite && <SelectionBar serviceKey={serviceKey} selection={selection} change={change} reload={reload} />}
       <Table
         label={t("instances")}
-        columns={columnsOf(mayWrite ? (instance, enabled) => change([instance], enabled).catch(toastError) : undefined)}
+        columns={columnsOf(hasSites, mayWrite ? (instance, enabled) => change([instance], enabled).catch(toastError) : undefined)}
         rows={rows}
         rowKey={keyOf}
         rowName={addressOf}
@@ -122,14 +123,17 @@ export function InstanceTable({ serviceKey, instances, reload }: Props) {
 
 function valueOf(instance: Instance, column: string): string | number {
   if (column === "weight") return instance.weight;
+  if (column === "site") return instance.site ?? "";
   if (column === "health") return Number(isServing(instance));
   if (column === "enabled") return Number(instance.enabled);
   return column === "cluster" ? instance.clusterName : placeOf(instance);
 }
 
-function columnsOf(change?: (instance: Instance, enabled: boolean) => void): Column<Instance>[] {
+function columnsOf(hasSites: boolean, change?: (instance: Instance, enabled: boolean) => void): Column<Instance>[] {
+  const site: Column<Instance> = { name: "site", title: t("site"), width: "minmax(60px, 0.7fr)", cell: (row) => row.site, isSortable: true };
   return [
     { name: "address", title: t("address"), width: "minmax(130px, 1.3fr)", cell: addressOf, isSortable: true },
+    ...(hasSites ? [site] : []),
     {
       name: "cluster",
       title: t("cluster"),
@@ -141,7 +145,7 @@ function columnsOf(change?: (instance: Instance, enabled: boolean) => void): Col
     {
       name: "health",
       title: t("state"),
-      width: "92px",
+      width: "104px",
       cell: (row) => <StateTag instance={row} />,
       isSortable: true,
     },

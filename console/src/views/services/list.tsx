@@ -13,6 +13,7 @@ import { type Column, Table } from "../../components/table";
 import { may } from "../../session";
 import { ServiceForm } from "./form";
 import { ServingTag } from "./health";
+import { NearestButton } from "./nearest";
 import { t } from "./texts";
 
 type Service = Data<"/nacos/v3/console/ns/service/overview">["serviceList"][number];
@@ -47,6 +48,7 @@ export default function ServiceList() {
       <header>
         <h1>{t("services")}</h1>
         <span class="space" />
+        <NearestButton scope={{ namespaceId: where, groupName: "", serviceName: "" }} />
         {may("w", "naming") && (
           <button type="button" class="primary" onClick={create}>
             <Icon name="add" />

@@ -87,6 +87,7 @@ function explain(of: Registration): string {
   const heard = of.heardMsAgo === null ? "" : distance(-of.heardMsAgo);
   if (of.state === "replaced") return t("whyReplaced");
   if (of.state === "stale") return t("whyStale");
+  if (of.departure === "site unreachable") return t("whySite", { removed });
   if (of.state === "departed") {
     const reason = of.departure === "superseded" ? t("restarted") : of.departure === "down" ? t("failed") : t("left");
     return removed ? t("whyDeparted", { reason, removed }) : t("whyDepartedBeats", { reason });

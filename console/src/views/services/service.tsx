@@ -14,8 +14,9 @@ import { may } from "../../session";
 import { Timeline } from "../timeline/timeline";
 import { ClusterTable } from "./clusters";
 import { ServiceForm, type ServiceDetail } from "./form";
-import { isServing, ServingTag } from "./health";
+import { countServing, ServingTag } from "./health";
 import { InstanceTable } from "./instances";
+import { NearestButton } from "./nearest";
 import { RegisterForm } from "./register";
 import { SubscriberTable } from "./subscribers";
 import { t } from "./texts";
@@ -86,7 +87,7 @@ interface ServiceProps {
 
 function Service({ service, serviceKey, instances, reload }: ServiceProps) {
   const [shown, setShown] = useState<"settings" | "register">();
-  const servingCount = instances.filter(isServing).length;
+  const servingCount = countServing(instances);
   const online = instances.filter((each) => each.enabled); // clients never get the others
   const healthyCount = online.filter((each) => each.healthy).length;
   const threshold = service?.protectThreshold ?? 0;
@@ -124,6 +125,7 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
         <span class="muted">{groupName}</span>
         {service ? <ServingTag count={instances.length} servingCount={servingCount} /> : <span class="tag warn">{t("absent")}</span>}
         <span class="space" />
+        <NearestButton scope={serviceKey} />
         {mayWrite && service && (
           <>
             {!instances.length && <ActionButton text={t("remove")} icon="trash" onClick={remove} />}

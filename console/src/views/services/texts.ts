@@ -50,6 +50,22 @@ export const t = textsOf({
     "每行一个 name=value。注册时的键值可以修改，但不能删除。",
   ],
   name: ["Name", "名称"],
+  nearest: ["Nearest first", "就近优先"],
+  nearestMinimum: ["Minimum of serving instances", "最少可用实例数"],
+  nearestOff: ["Nearest first: off", "就近优先：关闭"],
+  nearestOfNamespace: [
+    "For all services of the namespace that have no minimum of their own. Empty or 0: clients get all sites.",
+    "适用于此命名空间中未单独设置的所有服务。留空或 0：客户端获取所有站点的实例。",
+  ],
+  nearestOfService: [
+    "0: clients get all sites. Empty: the minimum of the namespace applies.",
+    "0：客户端获取所有站点的实例。留空：使用命名空间的设置。",
+  ],
+  nearestOn: ["Nearest first: at least {minimum}", "就近优先：至少 {minimum} 个"],
+  nearestText: [
+    "Clients get only the instances of their own site while enough of them serve, and otherwise all.",
+    "本站点的可用实例足够时，客户端只获取本站点的实例，否则获取全部实例。",
+  ],
   newService: ["New service", "新建服务"],
   noCheck: ["None", "无"],
   noInstances: ["This service has no instances", "此服务没有实例"],
@@ -108,6 +124,7 @@ export const t = textsOf({
   ],
   servingOf: ["{serving} of {count} serving", "{serving}/{count} 可用"],
   settings: ["Settings", "设置"],
+  site: ["Site", "站点"],
   state: ["State", "状态"],
   stopService: ["Leave {name} without a serving instance?", "让 {name} 没有任何可用实例？"],
   subscribers: ["Subscribers", "订阅者"],
@@ -125,6 +142,7 @@ export const t = textsOf({
   turnOffAnyway: ["Take offline anyway", "仍然下线"],
   turnOn: ["Bring online", "上线"],
   unhealthy: ["Unhealthy", "不健康"],
+  unreachable: ["Unreachable", "不可达"],
   unused: ["No instances", "无实例"],
   user: ["User", "用户"],
   usesInstancePort: ["Check the port of the instance", "检查实例自身的端口"],
@@ -174,6 +192,10 @@ export const t = textsOf({
   whyReplaced: [
     "This is an older registration. The instance was registered again since.",
     "这是较早的注册。此后该实例已重新注册。",
+  ],
+  whySite: [
+    "Its site does not answer. Clients get it only if no other instance serves. It disappears {removed} unless the site returns.",
+    "其站点没有响应。仅当没有其他可用实例时，客户端才会获取它。若站点不恢复，实例将在{removed}消失。",
   ],
   whyStale: [
     "The node of its client is gone. The instance is kept as long as this node does not see a majority of the cluster.",

@@ -1,6 +1,6 @@
 /** Services and instances, and how requests name them. */
 
-import { fields, isFlag, isNumber, isText, listOf, mapOf } from "../../api/shapes";
+import { fields, isFlag, isNumber, isText, listOf, mapOf, optional } from "../../api/shapes";
 import type { Metadata } from "./metadata";
 
 export interface ServiceKey {
@@ -18,6 +18,10 @@ export interface Instance {
   enabled: boolean;
   ephemeral: boolean;
   metadata: Metadata;
+  /** Absent for a persistent instance, and in a cluster without sites. */
+  site?: string | null | undefined;
+  /** The member of its client does not answer. */
+  unreachable?: boolean | null | undefined;
 }
 
 export const areInstances = listOf(
@@ -30,15 +34,17 @@ export const areInstances = listOf(
     enabled: isFlag,
     ephemeral: isFlag,
     metadata: mapOf(isText),
+    site: optional(isText),
+    unreachable: optional(isFlag),
   }),
 );
 
 /** Metadata of ephemeral instances that stay without heartbeats. */
 export const STAYS: Metadata = { enableClientBeat: "true" };
 
-/** Return whether an instance stays until someone removes it. Clients would register others again. */
+/** Return whether a removal lasts. Running clients would register their instances again. */
 export function isRemovable(instance: Instance): boolean {
-  return !instance.ephemeral || instance.metadata["enableClientBeat"] === "true";
+  return !instance.ephemeral || Boolean(instance.unreachable) || instance.metadata["enableClientBeat"] === "true";
 }
 
 export function addressOf({ ip, port }: { ip: string; port: number }): string {

@@ -1,7 +1,7 @@
 """Catching up after a pause or a partition.
 
 Meanwhile, clients have moved to other members and have sent their heartbeats there. So this node first fetches the
-records of all members that it reaches. Only then may it conclude that an instance is gone.
+records of all members of its site that it reaches. Only then may it conclude that an instance is gone.
 """
 
 from nacos_core.consensus.distro.effects import Effect
@@ -48,7 +48,7 @@ class CatchUp:
             return []
         if self._began_at is None:
             self._began_at = now
-        sources = [each for each in self._members.others if each.is_serving and self._members.is_seen(each, now)]
+        sources = [each for each in self._members.near if each.is_serving and self._members.is_seen(each, now)]
         unfinished = [member for member in sources if not self._has_finished(member)]
         # Members return one after the other, and so do the clients that were paused together with this node.
         wait_seconds = self._timing.down_seconds if unfinished else self._timing.suspicious_seconds

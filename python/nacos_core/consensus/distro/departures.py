@@ -12,6 +12,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.consensus.distro.effects import Effect, ListsChanged, OwnerDeparted, OwnerForgotten
+from nacos_core.consensus.distro.far_site import FarSite
 from nacos_core.consensus.distro.limits import DISTRO_BEAT_DELETE_SECONDS
 from nacos_core.consensus.distro.members import Liveness, Members
 from nacos_core.consensus.distro.records import Owner, Records
@@ -31,6 +32,8 @@ class Reason(Enum):
     SUPERSEDED = "superseded"
     """The node has been restarted since."""
     UNLISTED = "not a member"
+    SITE = "site unreachable"
+    """No member of its site answers. Its clients may be alive behind a cut link."""
 
 
 class Absence(msgspec.Struct, frozen=True):
@@ -45,7 +48,10 @@ class Absence(msgspec.Struct, frozen=True):
 class DepartedOwners:
     """The departed owners, and the cleanup of their records."""
 
-    def __init__(self, *, node_id: str, incarnation: int, records: Records, members: Members, timing: Timing) -> None:
+    def __init__(
+        self, *, node_id: str, incarnation: int, records: Records, members: Members, far_site: FarSite, timing: Timing
+    ) -> None:
+        self._far_site = far_site
         self._node_id = node_id
         self._incarnation = incarnation
         self._records = records
@@ -71,6 +77,8 @@ class DepartedOwners:
         majority_since = self._members.majority_since
         if majority_since is None:
             return inf
+        if absence.reason is Reason.SITE:
+            return max(absence.since, majority_since) + self._timing.site_grace_seconds
         periods_count = SILENT_GRACE_PERIODS_COUNT if absence.is_silent else 1
         since, grace_seconds = max(absence.since, majority_since), self._timing.connection_grace_seconds
         awaited_until = min(self._awaited_until, since + AWAITED_GRACE_PERIODS_COUNT * grace_seconds)
@@ -91,17 +99,18 @@ class DepartedOwners:
         effects: list[Effect] = []
         for owner in self._update_absences(now):
             absence = self._absences[owner.node_id, owner.incarnation]
-            if absence.reason is Reason.SUPERSEDED:
+            if absence.reason in (Reason.SUPERSEDED, Reason.SITE):
                 # The clients have reconnected. If they now deregister, their old publications must not be listed again.
                 self._records.drop_replaced(owner.node_id, owner.incarnation, now_ms)
             if not is_current:
                 continue
-            if self._may_adopt(now) and self._adopt(owner, now_ms):
+            if self._may_adopt(now) and not self._far_site.has(owner.node_id) and self._adopt(owner, now_ms):
                 effects.append(ListsChanged())
             if now >= self.ends_at(absence):
                 # The responsible node adopts an address. Addresses that it does not know, or has seen expire, are
                 # adopted by no node and end here.
-                is_abandoned = now >= self.ends_at(absence) + self._timing.address_grace_seconds
+                adoption_seconds = 0.0 if absence.reason is Reason.SITE else self._timing.address_grace_seconds
+                is_abandoned = now >= self.ends_at(absence) + adoption_seconds
                 dropped = self._records.drop_owner(
                     owner.node_id, owner.incarnation, now_ms, with_addresses=is_abandoned
                 )
@@ -138,6 +147,8 @@ class DepartedOwners:
             if found is not None:
                 key = (owner.node_id, owner.incarnation)
                 known = self._absences.get(key)
+                if known is not None and known.reason is Reason.SITE:  # its members return one after the other
+                    found = Absence(found.reason, now)
                 absences[key] = known if known is not None and known.reason is found.reason else found
                 departed.append(owner)
         self._absences = absences
@@ -149,6 +160,8 @@ class DepartedOwners:
             return Absence(Reason.SUPERSEDED, now)
         if member is None:
             return Absence(Reason.UNLISTED, now)
+        if self._far_site.is_cut_off and self._far_site.has(owner.node_id):
+            return Absence(Reason.SITE, member.heard_at)
         if member.left_at is not None:
             return Absence(Reason.LEFT, member.left_at)
         if member.liveness is Liveness.DOWN:

@@ -20,6 +20,7 @@ from nacos_core.consensus.distro.effects import (
     Save,
     Send,
     Serve,
+    SiteChanged,
 )
 from nacos_core.consensus.distro.events import (
     Event,
@@ -32,6 +33,7 @@ from nacos_core.consensus.distro.events import (
     Received,
     Receiving,
     Refusing,
+    Sites,
     Stopping,
     Tick,
     Unlinked,
@@ -190,7 +192,11 @@ class DistroDriver:
         """Set the current members."""
         node_ids = tuple(member.node_id for member in configuration.members)
         self._fixed_ids = tuple(member.node_id for member in configuration.members if _is_fixed(member.address))
-        self._step(MembersListed(node_ids, configuration.find_local_quorum(self._machine.node_id)))
+        own_id = self._machine.node_id
+        own = configuration.site_of(own_id)
+        other = next((site for site in configuration.sites if site != own), "")
+        sites = Sites(own, other, configuration.find_far(own_id), is_standby=own != configuration.primary_site)
+        self._step(MembersListed(node_ids, configuration.find_local_quorum(own_id), sites))
 
     def stand_alone(self, now_ms: int) -> None:
         """Start as a single node, with the registrations saved by its last run."""
@@ -326,6 +332,10 @@ class DistroDriver:
                 _logger.log(level, "member state changed: node=%s state=%s", node_id, liveness.value)
             case RouteChanged(node_id, detour):
                 _logger.debug("route changed: node=%s via=%s", node_id, ",".join(detour) or "none")
+            case SiteChanged(site, True):
+                _logger.warning("the other site is unreachable, so its instances are listed last: site=%s", site)
+            case SiteChanged(site):
+                _logger.info("the other site is no longer cut off: site=%s", site)
             case OwnerForgotten():
                 self._saved.rewrite()
             case OwnerDeparted(node_id, incarnation, records):
@@ -376,6 +386,7 @@ def make_driver(
     timing = Timing(
         connection_grace_seconds=settings.distro_connection_grace_ms / 1000,
         address_grace_seconds=settings.distro_address_grace_ms / 1000,
+        site_grace_seconds=settings.distro_site_grace_ms / 1000,
         load_seconds=settings.distro_load_timeout_ms / 1000,
         gather_seconds=DISTRO_GATHER_SECONDS if gathers_changes else 0.0,
     )

@@ -55,6 +55,13 @@ class RouteChanged(msgspec.Struct, frozen=True):
     detour: tuple[str, ...]
 
 
+class SiteChanged(msgspec.Struct, frozen=True):
+    """The other site has fallen silent, or answers again."""
+
+    site: str
+    is_cut_off: bool
+
+
 class OwnerDeparted(msgspec.Struct, frozen=True):
     """Records of a departed owner were dropped after the grace period."""
 
@@ -71,5 +78,14 @@ class OwnerForgotten(msgspec.Struct, frozen=True):
 
 
 Effect: TypeAlias = (
-    Send | Save | RequestPage | Serve | ListsChanged | MemberChanged | RouteChanged | OwnerDeparted | OwnerForgotten
+    Send
+    | Save
+    | RequestPage
+    | Serve
+    | ListsChanged
+    | MemberChanged
+    | RouteChanged
+    | SiteChanged
+    | OwnerDeparted
+    | OwnerForgotten
 )

@@ -7,11 +7,22 @@ import msgspec
 from nacos_core.consensus.distro.messages import DistroMessage, Page
 
 
+class Sites(msgspec.Struct, frozen=True):
+    """The site of this node and the other one. Names are empty if there is no such site."""
+
+    own: str = ""
+    other: str = ""
+    far_ids: frozenset[str] = frozenset()
+    """The members of the other site."""
+    is_standby: bool = False
+
+
 class MembersListed(msgspec.Struct, frozen=True):
     """The current members, including this node unless it was removed. Majorities are counted among ``voters``."""
 
     node_ids: tuple[str, ...]
     voters: tuple[str, ...]
+    sites: Sites = Sites()
 
 
 class Linked(msgspec.Struct, frozen=True):

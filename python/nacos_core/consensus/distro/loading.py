@@ -7,6 +7,7 @@ A silent member may be serving clients, so silence is no reason to go on without
 them, the node that has saved the records last restores them, and the others load from it (docs/development/distro.md).
 """
 
+from collections.abc import Sequence
 from math import inf
 
 import msgspec
@@ -59,6 +60,12 @@ class Loading:
         """When ``look`` is due if no event happens before; seconds."""
         return inf if self.is_serving else self._wake_at
 
+    @property
+    def _sources(self) -> Sequence[Member]:
+        """The owners to compare with. A member of this site has supplied all that the site knows of the other one."""
+        near = self._members.near
+        return near if any(each.node_id == self._loaded_from for each in near) else self._members.others
+
     def look(self, now: float) -> list[Effect]:
         """Return the next actions."""
         if self.is_serving or not self._members.is_listed:
@@ -74,7 +81,7 @@ class Loading:
         if self._page_request is not None:
             return []
         if self._loaded_from:
-            return self._compare([member for member in others if member.is_serving and member.has_route], now)
+            return self._compare([member for member in self._sources if member.is_serving and member.has_route], now)
         able = [member for member in others if member.is_serving and member.is_linked]
         self.reason = "loading from another member" if able else _explain_wait(patience_seconds)
         if able and now >= self._retry_at:
@@ -122,10 +129,10 @@ class Loading:
 
     def _find_patience(self) -> tuple[float, str]:
         """Return how long after its start this node serves without a complete load, and the reason for serving then."""
-        timing, others = self._timing, self._members.others
-        starting = [member for member in others if member.is_starting]
-        absent = [member for member in others if not member.is_starting]
-        is_supplied = any(member.is_serving and member.liveness is not Liveness.DOWN for member in absent)
+        timing, near = self._timing, self._members.near
+        starting = [member for member in near if member.is_starting]
+        absent = [member for member in near if not member.is_starting]
+        is_supplied = any(each.is_serving and each.liveness is not Liveness.DOWN for each in self._members.others)
         is_first = not is_supplied and all(member.saved_ms <= self.saved_ms for member in starting)
         if is_first and not absent:
             seconds, reason = 0.0, "all other members are starting, too"
@@ -137,11 +144,19 @@ class Loading:
             seconds, reason = timing.silent_minority_seconds, "a majority is starting, and the others are silent"
         else:
             seconds, reason = timing.load_seconds, f"nobody gave all records within {timing.load_seconds:g} s"
+        if seconds < (far_seconds := self._find_far_patience()):
+            seconds, reason = far_seconds, "no member of this site serves, and the other site has given no records"
         return min(seconds, timing.load_seconds), reason
+
+    def _find_far_patience(self) -> float:
+        """Return how long the other site may take to offer its records. Its silence must not keep this site down."""
+        if any(each.is_starting and each.saved_ms > self.saved_ms for each in self._members.far):
+            return self._timing.stopped_peers_seconds
+        return self._timing.site_seconds if any(each.status is None for each in self._members.far) else 0.0
 
     def _compare(self, able: list[Member], now: float) -> list[Effect]:
         effects: list[Effect] = []
-        is_equal = not self._is_member_expected_back(now)
+        is_equal = not self._is_member_expected_back(now) and not self._is_far_site_unknown(now)
         for member in able:
             key = (member.node_id, member.incarnation)
             progressed_at = self._repairs.progressed_at(member.node_id)
@@ -166,15 +181,21 @@ class Loading:
 
     def _is_member_expected_back(self, now: float) -> bool:
         """Return whether to wait for a member that was alive a moment ago but has no connection."""
-        heard = [member.heard_at for member in self._members.others if member.is_serving and not member.has_route]
+        heard = [member.heard_at for member in self._sources if member.is_serving and not member.has_route]
         until = max(heard, default=-inf) + self._timing.suspicious_seconds
         if now >= until:
             return False
         self._wake_at = min(self._wake_at, until)
         return True
 
-    def _rank(self, member: Member) -> tuple[int, str]:
-        return self._attempts.get(member.node_id, 0), member.node_id
+    def _is_far_site_unknown(self, now: float) -> bool:
+        """Return whether it is too early to know if clients may get the instances of the other site."""
+        far = self._members.far
+        is_heard = any(each.incarnation for each in far)
+        return not is_heard and any(now < each.heard_at + self._timing.site_seconds for each in far)
+
+    def _rank(self, member: Member) -> tuple[int, bool, str]:
+        return self._attempts.get(member.node_id, 0), member in self._members.far, member.node_id
 
     def _ask(self, member: Member, after: bytes) -> RequestPage:
         self._attempts[member.node_id] = self._attempts.get(member.node_id, 0) + 1

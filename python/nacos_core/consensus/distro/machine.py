@@ -22,6 +22,7 @@ from nacos_core.consensus.distro.events import (
     Tick,
     Unlinked,
 )
+from nacos_core.consensus.distro.far_site import FarSite
 from nacos_core.consensus.distro.forwarding import Forward
 from nacos_core.consensus.distro.loading import Loading
 from nacos_core.consensus.distro.members import Liveness, Member, Members
@@ -83,15 +84,21 @@ class Machine:
         self.incarnation = incarnation
         self.timing = timing = timing or Timing()
         self.records = records
-        """Read-only for others, like the next five."""
+        """Read-only for others, like the next six."""
         records.set_pause_grace(_milliseconds(SILENT_GRACE_PERIODS_COUNT * timing.connection_grace_seconds))
         self._wall_clock = wall_clock
         self._changes_bytes_max = changes_bytes_max
         self.members = Members(node_id, timing)
-        self.departures = DepartedOwners(
-            node_id=node_id, incarnation=incarnation, records=records, members=self.members, timing=timing
-        )
         self.repairs = Repairs(records, timing)
+        self.far_site = FarSite(records, self.members, self.repairs, timing)
+        self.departures = DepartedOwners(
+            node_id=node_id,
+            incarnation=incarnation,
+            records=records,
+            members=self.members,
+            far_site=self.far_site,
+            timing=timing,
+        )
         self.loading = Loading(records, self.members, self.repairs, timing)
         self.catch_up = CatchUp(self.members, self.repairs, timing)
         self._effects: list[Effect] = []
@@ -216,8 +223,9 @@ class Machine:
                 self._set_refusing(is_refusing)
             case Tick():
                 self._tick(now)
-            case MembersListed(node_ids, voters):
-                self.members.set(node_ids, voters, now)
+            case MembersListed(node_ids, voters, sites):
+                self.members.set(node_ids, voters, sites.far_ids, now)
+                self.far_site.set(sites)
                 self._beat_at = min(self._beat_at, now)
                 self._tick(now)
             case Linked(node_id):
@@ -270,6 +278,7 @@ class Machine:
         if (responsible := self.members.responsible()) != self._responsible:
             self._responsible = responsible
             self.records.set_members(responsible, own_id=self.node_id)
+        self._effects += self.far_site.look(now, is_serving=self.is_serving)
         self._add(self.loading.look(now))
         if self.is_serving:
             self._add(self.catch_up.look(now))
@@ -285,6 +294,8 @@ class Machine:
         self._is_reported_current = self.is_current
         valid_ms = _milliseconds(self.timing.suspicious_seconds) if self.members.others else _FOREVER_MS
         self.records.report_state(self.is_current, self._wall_clock(), valid_ms)
+        seen = [each for each in self.members.others if each.has_route and self.members.is_seen(each, self._now)]
+        self.records.set_present([(it.node_id, it.incarnation) for it in seen if self.far_site.is_reachable(it)])
         if self.members.hold_up_clients(self._now):
             self.records.excuse_beats(self._wall_clock())
 

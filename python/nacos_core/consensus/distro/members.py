@@ -1,7 +1,7 @@
 """Liveness of the members, as this node sees it. A slow node is not treated as a dead one."""
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from enum import Enum
 from typing import Final
 
@@ -125,6 +125,9 @@ class Members:
         self.majority_since: float | None = None
         """When a majority became visible without interruption since; None: no majority is visible."""
         self.routes = Routes(node_id, timing)
+        self.near: Sequence[Member] = ()
+        """The other members of this node's site; without sites, all others."""
+        self.far: Sequence[Member] = ()
         self._timing = timing
         self._others: dict[str, Member] = {}
         self._connected: set[str] = set()
@@ -139,8 +142,8 @@ class Members:
         """Return a member, or None if the id is unknown or is this node's."""
         return self._others.get(node_id)
 
-    def set(self, node_ids: Sequence[str], voters: Sequence[str], now: float) -> None:
-        """Set the current members."""
+    def set(self, node_ids: Sequence[str], voters: Sequence[str], far_ids: Collection[str], now: float) -> None:
+        """Set the current members. ``far_ids`` are those of the other site."""
         self.is_listed = True
         self._voters = tuple(voters)
         others = sorted(set(node_ids) - {self.node_id})
@@ -148,6 +151,8 @@ class Members:
             node_id: self._others.get(node_id) or Member(node_id, now, is_linked=node_id in self._connected)
             for node_id in others
         }
+        self.near = [each for each in self._others.values() if each.node_id not in far_ids]
+        self.far = [each for each in self._others.values() if each.node_id in far_ids]
 
     def link(self, node_id: str, is_linked: bool, now: float) -> Member | None:
         """Record whether there is a connection to a node, and return the member."""
@@ -189,10 +194,10 @@ class Members:
 
     def hold_up_clients(self, now: float) -> bool:
         """Return whether heartbeats may be missing because their clients wait for a paused member."""
-        return any(member.holds_up_clients(now, self._timing) for member in self._others.values())
+        return any(member.holds_up_clients(now, self._timing) for member in self.near)
 
     def responsible(self) -> list[str]:
-        """Return the nodes that share the responsibility for addresses: this one, and all that serve and are not DOWN.
+        """Return the nodes that share the responsibility for addresses: this one, and the live ones of its site.
 
         Members with a broken link are left out if others remain: requests are not forwarded over detours, and such a
         member may be unable to send the results of its health checks to the leader.
@@ -201,10 +206,9 @@ class Members:
         """
         if not self._others:
             return []
-        able = [
-            each.node_id for each in self._others.values() if each.is_serving and each.liveness is not Liveness.DOWN
-        ]
-        troubled = {node_id for link in self.routes.broken_links for node_id in link}
+        able = [each.node_id for each in self.near if each.is_serving and each.liveness is not Liveness.DOWN]
+        far_ids = {each.node_id for each in self.far}
+        troubled = {node_id for link in self.routes.broken_links if far_ids.isdisjoint(link) for node_id in link}
         if not troubled.issuperset([self.node_id, *able]):
             able = [node_id for node_id in able if node_id not in troubled]
         return sorted([self.node_id, *able])

@@ -156,6 +156,14 @@ class Records(Protocol):
     def set_members(self, node_ids: Sequence[str], *, own_id: str) -> None:
         """Set the nodes that share the responsibility for addresses; none: this node is responsible for all."""
 
+    def set_present(self, owners: Sequence[tuple[str, int]]) -> None:
+        """Report the other owners that answer, by id and incarnation. Operators may remove instances of the rest."""
+
+    def set_sites(
+        self, names: tuple[str, str], far_members: Sequence[tuple[str, int]], *, is_standby: bool, is_cut_off: bool
+    ) -> None:
+        """Set the own and the other site, and for each far member its newest incarnation that is out of reach."""
+
     def forget_removals(self, now_ms: int, up_to_revision: int) -> int:
         """Forget own removals up to a revision that all members know, and old removals of other nodes."""
 

@@ -16,6 +16,8 @@ DISTRO_STOPPED_PEERS_SECONDS: Final = 10.0
 """A starting node waits this long for members whose processes have certainly ended."""
 DISTRO_SILENT_MINORITY_SECONDS: Final = 30.0
 """A starting majority waits this long for silent members. A running one keeps their instances for the same time."""
+DISTRO_SITE_SECONDS: Final = 5.0
+"""The other site is cut off when all its members are silent for this long. A shorter hiccup changes no list."""
 DISTRO_LOAD_RETRY_SECONDS: Final = 0.2
 DISTRO_COMPARE_RETRY_SECONDS: Final = 1.0
 """A starting node repeats a comparison if the other member does not respond within this time."""
@@ -39,3 +41,5 @@ class Timing(msgspec.Struct, frozen=True):
     load_retry_seconds: float = DISTRO_LOAD_RETRY_SECONDS
     connection_grace_seconds: float = limits.DISTRO_CONNECTION_GRACE_SECONDS
     address_grace_seconds: float = limits.DISTRO_ADDRESS_GRACE_SECONDS
+    site_seconds: float = DISTRO_SITE_SECONDS
+    site_grace_seconds: float = limits.DISTRO_SITE_GRACE_SECONDS

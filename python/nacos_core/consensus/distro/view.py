@@ -5,7 +5,7 @@ from math import isinf
 
 import msgspec
 
-from nacos_core.consensus.distro.departures import Absence
+from nacos_core.consensus.distro.departures import Absence, Reason
 from nacos_core.consensus.distro.machine import Machine
 from nacos_core.consensus.distro.members import Member
 from nacos_core.consensus.distro.records import Owner, Publisher
@@ -144,7 +144,7 @@ def _why(machine: Machine, found: Publisher, absence: Absence | None, now: float
     ends_at = machine.departures.ends_at(absence)
     if isinf(ends_at):
         return f"{gone}, and nothing is dropped as long as this node does not see a majority of the voters"
-    if is_connection:
+    if is_connection or absence.reason is Reason.SITE:
         return f"{gone}; it is dropped in {max(0, _ms(ends_at - now))} ms unless its client is heard of"
     return f"{gone}; the node that is responsible now adopts it and waits for its beats"
 

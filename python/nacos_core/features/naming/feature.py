@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from nacos_core import _core
-from nacos_core.features.naming import commands, instance_log
+from nacos_core.features.naming import commands, instance_log, nearest
 from nacos_core.features.naming.api import (
     drain,
     instances,
@@ -94,10 +94,12 @@ def _measure(context: Context) -> Iterator[Family]:
         yield single("health_failures_total", "counter", "Failed health checks since the start.", health.failures_count)
 
 
-_RARE_MODULES: Final = "console clusters batches catalog clients subscribers explanations connected history callers"
+_RARE_MODULES: Final = (
+    "console clusters batches catalog clients subscribers explanations connected history callers nearest"
+)
 FEATURE: Final = Feature(
-    state=[lambda state: ClusterSwitches(state.hub)],
-    commands=(*commands.COMMANDS, *instance_log.COMMANDS),
+    state=[lambda state: ClusterSwitches(state.hub), lambda state: nearest.Minimums(state.hub)],
+    commands=(*commands.COMMANDS, *instance_log.COMMANDS, *nearest.COMMANDS),
     endpoints=[registration, services, instances, operations, targets, drain],
     rare_endpoints=[f"{__package__}.api.{each}" for each in _RARE_MODULES.split()],
     open=_open,

@@ -2,6 +2,7 @@
 
 import argparse
 import sys
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -11,7 +12,7 @@ from nacos_core.client.errors import ClientError, NoSuchRoute
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.naming.model import Instance
-from nacos_core.tools.naming import drain, past
+from nacos_core.tools.naming import drain, nearest, past
 from nacos_core.tools.naming.addresses import format_address, parse_address
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.parser import Parser
@@ -29,6 +30,13 @@ class _Details(msgspec.Struct, rename="camel"):
     cluster_map: dict[str, object]
 
 
+class _Stored(Instance, frozen=True, kw_only=True):
+    """An instance as operators see it."""
+
+    site: str | msgspec.UnsetType = msgspec.UNSET
+    unreachable: bool | msgspec.UnsetType = msgspec.UNSET
+
+
 def build_parser() -> Parser:
     """Build a parser with one subcommand per operation."""
     parser = Parser(
@@ -38,14 +46,14 @@ def build_parser() -> Parser:
     )
     common = remote.common_options()
     commands = parser.add_subparsers(
-        dest="command", required=True, metavar="register|deregister|list|subscribe|watch|history|callers|drain"
+        dest="command", required=True, metavar="register|deregister|list|subscribe|watch|history|callers|drain|nearest"
     )
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
         return commands.add_parser(name, parents=[common], help=help, description=help, epilog=remote.EPILOG)
 
     register = command("register", "register an instance until interrupted; a persistent instance stays registered")
-    deregister = command("deregister", "remove a persistent instance")
+    deregister = command("deregister", "remove a persistent instance, or one whose member is unreachable")
     for each in (register, deregister):
         each.add_argument("service", metavar="SERVICE")
         each.add_argument("address", metavar="IP:PORT")
@@ -71,6 +79,7 @@ def build_parser() -> Parser:
     watch.add_argument("service", metavar="SERVICE", nargs="?", default="*", help=named)
     past.add_parsers(command)
     drain.add_parser(commands)
+    nearest.add_parser(command)
     return parser
 
 
@@ -86,6 +95,7 @@ def main(arguments: list[str]) -> int:
         "history": past.show_history,
         "callers": past.show_callers,
         "drain": drain.run,
+        "nearest": nearest.run,
     }[args.command]
     is_endless = args.command in ("register", "subscribe", "watch")
     return remote.run(f"naming {args.command}", partial(handler, args), is_endless=is_endless)
@@ -123,13 +133,32 @@ async def _deregister(args: argparse.Namespace) -> int:
     ip, port = parse_address(args.address)
     async with connect(args) as client:
         current = await client.naming.list(args.service, group=args.group, clusters=args.cluster)
-        if any((each.ip, each.port, each.ephemeral) == (ip, port, True) for each in current.hosts):
+        with suppress(ClientError, msgspec.ValidationError):  # the admin API may be closed to this user
+            current = await _add_stored(current, args, args.cluster)
+        ephemeral = [each for each in current.hosts if (each.ip, each.port, each.ephemeral) == (ip, port, True)]
+        if any(not _is_unreachable(each) for each in ephemeral):
             why = f"{args.address} is ephemeral: it stays until the client that registered it disconnects"
             remote.print_message("naming deregister", why)
             return REFUSED
-        await client.naming.deregister(args.service, ip, port, group=args.group, cluster=args.cluster, ephemeral=False)
+        if ephemeral:
+            await _remove_unreachable(args, ip, port)
+        else:
+            await client.naming.deregister(
+                args.service, ip, port, group=args.group, cluster=args.cluster, ephemeral=False
+            )
     print_json({"deregistered": args.address}) if args.json else print_line("done")
     return DONE
+
+
+async def _remove_unreachable(args: argparse.Namespace, ip: str, port: int) -> None:
+    namespace = namespace_of(args.namespace)
+    query = {"namespaceId": namespace, "groupName": args.group, "serviceName": args.service, "ephemeral": "true"}
+    async with remote.administer(args, namespace) as admin:
+        await admin.request("DELETE", "/nacos/v3/admin/ns/instance", query | {"ip": ip, "port": str(port)})
+
+
+def _is_unreachable(instance: Instance) -> bool:
+    return isinstance(instance, _Stored) and bool(instance.unreachable)
 
 
 async def _list(args: argparse.Namespace) -> int:
@@ -160,16 +189,21 @@ async def _list(args: argparse.Namespace) -> int:
 
 
 async def _with_disabled(service: "Service", args: argparse.Namespace) -> "Service":
-    """Add the data that clients do not get: disabled instances, and the health that the protection threshold hides."""
-    namespace, key = namespace_of(args.namespace), (args.group, args.service)
-    wanted = [name for part in args.clusters.split(",") if (name := part.strip())]
-    found: list[Instance] = []
+    """Like ``_add_stored``, with a warning if that fails."""
     try:
-        async with remote.administer(args, namespace) as admin:
-            found = msgspec.convert(await _list_stored(admin, namespace, key, wanted), list[Instance])
+        return await _add_stored(service, args, args.clusters)
     except (ClientError, msgspec.ValidationError) as error:
         lack = "disabled instances are missing, and a protection threshold may hide unhealthy ones"
         remote.print_message("naming list", f"{lack}, because the admin API failed: {error}")
+        return service
+
+
+async def _add_stored(service: "Service", args: argparse.Namespace, clusters: str) -> "Service":
+    """Add the data that clients do not get: sites, hidden instances, and the health that protection hides."""
+    namespace, key = namespace_of(args.namespace), (args.group, args.service)
+    wanted = [name for part in clusters.split(",") if (name := part.strip())]
+    async with remote.administer(args, namespace) as admin:
+        found = msgspec.convert(await _list_stored(admin, namespace, key, wanted), list[_Stored])
     by_place = {(each.ip, each.port, each.cluster): each for each in (*service.hosts, *found)}
     return msgspec.structs.replace(service, hosts=tuple(by_place.values()))
 
@@ -256,12 +290,15 @@ def _print_service(service: "Service", args: argparse.Namespace, *, is_line: boo
     if args.json:
         print_json(msgspec.to_builtins(service), is_line=is_line)
         return
-    rows = []
-    for each in sorted(service.hosts, key=lambda each: (each.ip, each.port, each.cluster)):
+    hosts = sorted(service.hosts, key=lambda each: (each.ip, each.port, each.cluster))
+    sites = [each.site or "" if isinstance(each, _Stored) else "" for each in hosts]
+    has_sites, rows = any(sites), []
+    for each, site in zip(hosts, sites, strict=True):
         *first, metadata = _row(each)
+        state = "unreachable" if _is_unreachable(each) else "" if each.enabled else "disabled"
         # Scripts split rows at spaces, so the state must never take the place of empty metadata.
-        rows.append((*first, metadata, "") if each.enabled else (*first, metadata or "-", "disabled"))
-    print_table(("ADDRESS", "CLUSTER", "WEIGHT", "HEALTHY", "METADATA", "STATE"), rows)
+        rows.append((*first, *[site or "-"] * has_sites, metadata or ("-" if state else ""), state))
+    print_table(("ADDRESS", "CLUSTER", "WEIGHT", "HEALTHY", *["SITE"] * has_sites, "METADATA", "STATE"), rows)
     if is_line:
         print_line("")
 

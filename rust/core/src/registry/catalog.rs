@@ -6,12 +6,14 @@ use super::key::{KeyParts, ResourceKey};
 use super::model::Instance;
 use super::overlay::{Pairs, write_id};
 use super::protect::is_reached;
-use super::render::write_one;
+use super::render::{write_located, write_one};
 use super::service_metadata::{ClusterRecord, Selector, ServiceRecord};
+use super::sites::Distance;
 use crate::configs::Pattern;
 use crate::limits::SERVICE_SCAN_COUNT;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::repeat;
 
 type Overrides = (Option<bool>, Option<f64>, Pairs);
 
@@ -154,11 +156,11 @@ impl Registry {
     /// Protection is not applied.
     pub fn write_all_instances(&self, key: KeyParts<'_>, out: &mut Vec<u8>) {
         out.push(b'[');
-        for (at, instance) in self.effective_instances(key).iter().enumerate() {
+        for (at, (link, instance)) in self.effective_instances(key).iter().enumerate() {
             if at > 0 {
                 out.push(b',');
             }
-            write_one(out, key, instance);
+            write_located(out, key, instance, self.site_of(*link), self.is_owner_lost(*link));
         }
         out.push(b']');
     }
@@ -197,7 +199,7 @@ impl Registry {
         let instances = self.effective_instances(key);
         let (no_pairs, default_cluster) = (Pairs::new(), ClusterRecord::default());
         let mut clusters: BTreeMap<&str, &ClusterRecord> =
-            instances.iter().map(|instance| (instance.cluster.as_str(), &default_cluster)).collect();
+            instances.iter().map(|(_, instance)| (instance.cluster.as_str(), &default_cluster)).collect();
         clusters.extend(record.iter().flat_map(|record| &record.clusters).map(|(name, of)| (name.as_str(), of)));
         let detail = ServiceDetail {
             ephemeral,
@@ -283,15 +285,19 @@ impl Registry {
             service_metadata.and_then(|of| of.service.as_ref()).map_or(0.0, ServiceRecord::protect_threshold);
         let links = self.publications.of_subject(id);
         let (mut clusters, mut count, mut healthy_count, mut place) = (BTreeSet::new(), 0, 0, String::new());
-        let mut serving_count = 0;
-        for entry in links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link)) {
+        let (mut serving_count, mut unreachable_count) = (0, 0);
+        for (link, entry) in
+            links.flat_map(|link| repeat(link).zip(visible(&self.publications, self.distro.as_deref(), link)))
+        {
             let overlaid =
                 service_metadata.and_then(|service_metadata| service_metadata.overlaid(&entry.instance, &mut place));
             clusters.insert(entry.instance.cluster.as_str());
             count += 1;
             let instance: &Instance = overlaid.as_ref().unwrap_or(&entry.instance);
             healthy_count += usize::from(instance.healthy);
-            serving_count += usize::from(instance.healthy && instance.enabled && instance.weight > 0.0);
+            let is_reachable = self.distance(link) != Distance::Unreachable;
+            serving_count += usize::from(instance.is_serving() && is_reachable);
+            unreachable_count += usize::from(instance.is_serving() && !is_reachable);
         }
         ServiceView {
             name: key.name().to_owned(),
@@ -300,20 +306,23 @@ impl Registry {
             ip_count: count,
             healthy_instance_count: healthy_count,
             trigger_flag: if is_reached(healthy_count, count, threshold) { "true" } else { "false" },
-            serving_count: Some(serving_count),
+            serving_count: Some(if serving_count > 0 { serving_count } else { unreachable_count }),
         }
     }
 
-    /// Return all instances with their overlays, the newest publication first.
-    fn effective_instances(&self, key: KeyParts<'_>) -> Vec<Instance> {
+    /// Return all instances with their publications and their overlays, the newest publication first.
+    fn effective_instances(&self, key: KeyParts<'_>) -> Vec<(u32, Instance)> {
         let Some(service) = self.services.find(key) else { return Vec::new() };
         let service_metadata = self.services.get(service).service_metadata.as_deref();
         let links = self.publications.of_subject(service);
         let mut id = String::new();
-        let entries = links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link).rev());
+        let entries =
+            links.flat_map(|link| repeat(link).zip(visible(&self.publications, self.distro.as_deref(), link).rev()));
         let mut overlaid = |instance: &Instance| {
             service_metadata.and_then(|service_metadata| service_metadata.overlaid(instance, &mut id))
         };
-        entries.map(|entry| overlaid(&entry.instance).unwrap_or_else(|| entry.instance.clone())).collect()
+        entries
+            .map(|(link, entry)| (link, overlaid(&entry.instance).unwrap_or_else(|| entry.instance.clone())))
+            .collect()
     }
 }

@@ -5,12 +5,10 @@
 
 use super::Registry;
 use super::digest::Digest;
-use super::distro::visible;
 use super::history::{Kind, Place, Reason};
 use super::key::KeyParts;
 use super::model::{ClusterName, PublisherRef};
 use super::overlay::{Overlay, OverlayField, Pairs, Presence, id_of, write_id};
-use super::publication;
 use super::service_metadata::{ClusterRecord, Selector, ServiceMetadata, ServiceRecord};
 use super::services::Service;
 use crate::limits::{METADATA_CHARACTERS_MAX, OVERLAYS_COUNT_MAX};
@@ -316,9 +314,7 @@ impl Registry {
             self.services.get_mut(service).service_metadata = Some(Box::new(service_metadata));
             self.services_with_metadata.insert(key, service);
         }
-        let before = self.services.get(service).digest;
-        let after = self.list_digest(service);
-        self.services.replace_digest(service, before, after, now_ms);
+        self.renew_list_digest(service, now_ms);
         // The metadata may contain new heartbeat timeouts.
         for link in self.publications.of_subject(service).collect::<Vec<_>>() {
             self.reschedule_beat(link);
@@ -326,16 +322,13 @@ impl Registry {
         self.remove_if_unused(service);
     }
 
-    /// Compute the digest of a service's instance list from scratch.
-    fn list_digest(&mut self, service: u32) -> Digest {
-        let links = self.publications.of_subject(service);
-        let entries = links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link));
-        match &self.services.get(service).service_metadata {
-            None => publication::shown_digest(entries),
-            Some(service_metadata) => {
-                service_metadata.digest(&self.digester) + service_metadata.shown_digest(entries, &mut self.digester)
-            }
-        }
+    /// Compute the digest of a service's instance list from scratch. If it differs, the list counts as changed.
+    pub(super) fn renew_list_digest(&mut self, service: u32, now_ms: u64) {
+        let links: Vec<_> = self.publications.of_subject(service).collect();
+        let of_instances: Digest = links.into_iter().map(|link| self.shown_digest(link)).sum();
+        let entry = self.services.get(service);
+        let of_metadata = entry.service_metadata.as_ref().map(|of| of.digest(&self.digester)).unwrap_or_default();
+        self.services.replace_digest(service, entry.digest, of_metadata + of_instances, now_ms);
     }
 }
 

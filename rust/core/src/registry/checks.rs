@@ -31,9 +31,9 @@ impl CheckedInstance<'_> {
 impl Registry {
     /// Scan up to `scan_count` publishers, starting at position `from`. Return the instances that this node checks and
     /// the next position, or `None` at the end. A node that is cut off checks none: its own network may be the cause
-    /// of a failure.
+    /// of a failure. Neither does a standby site, whose results could contradict those of the primary.
     pub fn checked_instances(&self, from: usize, scan_count: usize) -> (Vec<CheckedInstance<'_>>, Option<usize>) {
-        if self.is_behind() {
+        if self.is_behind() || self.sites.is_standby {
             return (Vec::new(), None);
         }
         let (persistent, next) = self.publishers.scan_persistent(from, scan_count);

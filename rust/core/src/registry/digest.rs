@@ -22,6 +22,13 @@ impl Digest {
         // Truncation is intended: these are the two halves.
         Self([(value >> 64) as u64, value as u64])
     }
+
+    /// Return another digest for each `variant`; 0 keeps this one. The result for a sum is the sum of the results.
+    pub(super) fn varied(self, variant: u64) -> Self {
+        // Any large even number will do: the factor is then odd, so different digests stay different.
+        const STEP: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c836;
+        Self::from_u128(self.to_u128().wrapping_mul(STEP.wrapping_mul(variant.into()) + 1))
+    }
 }
 
 impl Add for Digest {

@@ -139,7 +139,7 @@ impl Registry {
         true
     }
 
-    fn instances_in(&self, link: u32) -> impl Iterator<Item = &Instance> {
+    pub(super) fn instances_in(&self, link: u32) -> impl Iterator<Item = &Instance> {
         self.publications.get(link).value.entries.as_slice().iter().map(|entry| &entry.instance)
     }
 

@@ -13,6 +13,7 @@ use std::collections::HashSet;
 impl Registry {
     /// Return the metadata whose service or instance has been missing for `after_ms`, grouped by service. Call this
     /// every few seconds. A node that is not current finds none: the instances may have returned at other nodes.
+    /// For the same reason, the time does not count while the other site is cut off.
     ///
     /// `has_full_view`: this node knows the instances of all nodes, so an instance that it does not know does not
     /// exist.
@@ -33,6 +34,9 @@ impl Registry {
             let record = service_metadata.service.as_mut().filter(|record| !record.created);
             let is_expired = |presence: &mut Presence, is_here, awaited_ms| {
                 presence.observe(is_here, has_full_view, now_ms);
+                if self.sites.is_cut_off {
+                    presence.wait_anew(now_ms);
+                }
                 presence.is_expired(now_ms, after_ms, awaited_ms)
             };
             if let Some(record) = record {

@@ -39,6 +39,7 @@ mod sampling;
 mod select;
 mod service_metadata;
 mod services;
+mod sites;
 mod snapshot;
 mod snapshot_metadata;
 mod store;
@@ -69,6 +70,7 @@ pub use render::{Form, View};
 pub use sampling::SampledInstance;
 pub use select::in_clusters;
 pub use service_metadata::{ClusterRecord, HealthChecker, Selector};
+pub use sites::Sites;
 pub use snapshot_metadata::DecodedMetadata;
 
 /// The key of a service.
@@ -84,6 +86,7 @@ use publishers::Publishers;
 use recording::Recording;
 use responsible::Responsible;
 use services::Services;
+use sites::Nearest;
 use std::collections::{BTreeMap, BTreeSet};
 use subscribers::Subscribers;
 use watchers::Watchers;
@@ -99,6 +102,8 @@ pub struct Registry {
     subscribers: Subscribers,
     watchers: Watchers,
     responsible: Responsible,
+    sites: Sites,
+    nearest: Nearest,
     names: NameHash,
     /// Replication state of ephemeral publications; `None` before `distro_open`.
     distro: Option<Box<Distro>>,
@@ -146,6 +151,8 @@ impl Registry {
             subscribers: Subscribers::default(),
             watchers: Watchers::default(),
             responsible: Responsible::new(&digest_key),
+            sites: Sites::default(),
+            nearest: Nearest::default(),
             names,
             distro: None,
             beats: Deadlines::default(),

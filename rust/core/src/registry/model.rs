@@ -73,6 +73,11 @@ impl Instance {
         }
     }
 
+    /// Return whether clients send it requests.
+    pub fn is_serving(&self) -> bool {
+        self.healthy && self.enabled && self.weight > 0.0
+    }
+
     /// Return whether this registration was taken offline before its process stops.
     pub fn is_drained(&self) -> bool {
         !self.enabled && self.metadata.get(DRAINED_KEY).is_some()

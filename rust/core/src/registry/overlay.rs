@@ -70,6 +70,13 @@ impl Presence {
         };
     }
 
+    /// Count the time for which the service or instance is missing from `now_ms`.
+    pub(super) fn wait_anew(&mut self, now_ms: u64) {
+        if let Self::GoneSince(since_ms) | Self::AwaitedSince(since_ms) = self {
+            *since_ms = now_ms;
+        }
+    }
+
     /// Return whether the service or instance has been gone for `gone_ms`, or awaited for `awaited_ms`.
     pub(super) fn is_expired(self, now_ms: u64, gone_ms: u64, awaited_ms: u64) -> bool {
         match self {

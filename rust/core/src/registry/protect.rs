@@ -4,7 +4,6 @@
 use super::digest::Digest;
 use super::model::Instance;
 use super::publication::Entry;
-use super::service_metadata::ServiceMetadata;
 
 /// An instance in a response: as its publisher registered it, or modified for this response.
 #[derive(Debug)]
@@ -42,12 +41,10 @@ pub(super) fn is_reached(healthy: usize, total: usize, threshold: f64) -> bool {
 
 /// Set all instances to healthy if the protection threshold is reached. Return whether it is. Only services with
 /// metadata from operators have a threshold.
-pub(super) fn protect(entries: &mut [ResponseInstance<'_>], service_metadata: Option<&ServiceMetadata>) -> bool {
-    let Some(record) = service_metadata.and_then(|service_metadata| service_metadata.service.as_ref()) else {
-        return false;
-    };
+pub(super) fn protect(entries: &mut [ResponseInstance<'_>], threshold: Option<f64>) -> bool {
+    let Some(threshold) = threshold else { return false };
     let healthy = entries.iter().filter(|shown| shown.instance().healthy).count();
-    if !is_reached(healthy, entries.len(), record.protect_threshold()) {
+    if !is_reached(healthy, entries.len(), threshold) {
         return false;
     }
     for shown in entries.iter_mut().filter(|shown| !shown.instance().healthy) {

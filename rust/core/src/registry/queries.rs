@@ -6,6 +6,8 @@ use super::model::{Instance, Publisher, PublisherRef};
 use super::protect::{ResponseInstance, protect};
 use super::render::{View, write_head, write_hosts, write_tail};
 use super::select::select;
+use super::service_metadata::ServiceMetadata;
+use super::sites::Distance;
 use super::{Registry, RegistryError};
 use std::sync::atomic::Ordering;
 
@@ -154,8 +156,8 @@ impl Registry {
         })
     }
 
-    /// Return the digest of the instance list that clients receive. Equal lists have equal digests on all nodes of the
-    /// cluster.
+    /// Return the digest of the instance list that clients receive. Equal lists have equal digests on all nodes of a
+    /// site.
     pub fn service_digest(&self, key: KeyParts<'_>) -> Option<u128> {
         Some(self.services.get(self.services.find(key)?).digest.to_u128())
     }
@@ -231,12 +233,31 @@ impl Registry {
 
     /// Return the instances that clients receive, and whether protection sets them all to healthy.
     pub(super) fn visible_instances(&mut self, id: u32, view: &View<'_>) -> (Vec<ResponseInstance<'_>>, bool) {
-        let links = self.publications.of_subject(id);
-        let entries = links.flat_map(|link| visible(&self.publications, self.distro.as_deref(), link).rev());
+        let distance = self.listed_distance(id, view.clusters);
+        self.visible_within(id, view, distance)
+    }
+
+    /// Like `visible_instances`, for the instances up to a distance.
+    pub(super) fn visible_within(
+        &mut self,
+        id: u32,
+        view: &View<'_>,
+        distance: Distance,
+    ) -> (Vec<ResponseInstance<'_>>, bool) {
         let service_metadata = self.services.get(id).service_metadata.as_deref();
-        let mut entries = select(entries, service_metadata, &mut self.digester, view);
-        let is_protected = protect(&mut entries, service_metadata);
+        let threshold = service_metadata.and_then(ServiceMetadata::protect_threshold);
+        let mut entries = self.select_within(id, view, distance);
+        let is_protected = protect(&mut entries, threshold);
         (entries, is_protected)
+    }
+
+    /// Return the instances of a view up to a distance, without protection.
+    pub(super) fn select_within(&mut self, id: u32, view: &View<'_>, distance: Distance) -> Vec<ResponseInstance<'_>> {
+        let (sites, distro) = (&self.sites, self.distro.as_deref());
+        let is_within = |link: &u32| distance == Distance::Unreachable || sites.distance(distro, *link) <= distance;
+        let links = self.publications.of_subject(id).filter(is_within);
+        let entries = links.flat_map(|link| visible(&self.publications, distro, link).rev());
+        select(entries, self.services.get(id).service_metadata.as_deref(), &mut self.digester, view)
     }
 }
 

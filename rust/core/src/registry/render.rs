@@ -154,6 +154,23 @@ pub(super) fn write_one(out: &mut Vec<u8>, (_, group, name): KeyParts<'_>, insta
     write_metadata(out, &instance.metadata);
 }
 
+/// Append an instance for operators: with its site, if it has one, and a mark if its owner does not answer.
+pub(super) fn write_located(
+    out: &mut Vec<u8>,
+    key: KeyParts<'_>,
+    instance: &Instance,
+    site: Option<&str>,
+    is_lost: bool,
+) {
+    write_one(out, key, instance);
+    out.pop();
+    if let Some(site) = site {
+        out.extend_from_slice(b",\"site\":");
+        write_string(out, site);
+    }
+    out.extend_from_slice(if is_lost { b",\"unreachable\":true}" } else { b"}" });
+}
+
 /// Append `group@@name` as a JSON string.
 fn write_grouped(out: &mut Vec<u8>, group: &str, name: &str) {
     out.push(b'"');

@@ -2,6 +2,7 @@
 
 use super::key::KeyParts;
 use super::render::View;
+use super::sites::Distance;
 use super::{Instance, Registry};
 use std::net::IpAddr;
 
@@ -46,10 +47,10 @@ impl Registry {
             .collect()
     }
 
-    /// Return whether a healthy instance of the service has this address.
+    /// Return whether a healthy instance of the service has this address, in any site: resolvers keep names for a while.
     pub fn has_address(&mut self, key: KeyParts<'_>, address: IpAddr) -> bool {
         let Some(id) = self.services.find(key) else { return false };
-        let (shown, _) = self.visible_instances(id, &View::default());
+        let (shown, _) = self.visible_within(id, &View::default(), Distance::Unreachable);
         let mut healthy = shown.iter().map(|each| each.instance()).filter(|instance| instance.healthy);
         healthy.any(|instance| address_of(instance) == Some(address))
     }

@@ -146,6 +146,11 @@ impl ServiceMetadata {
         self.service.as_ref().is_some_and(|record| record.created)
     }
 
+    /// Return the threshold, if operators have set any metadata of the service itself.
+    pub(super) fn protect_threshold(&self) -> Option<f64> {
+        self.service.as_ref().map(ServiceRecord::protect_threshold)
+    }
+
     /// Return the instance with its overlay, or `None` if it has no overlay. `id` is a reusable buffer.
     pub(super) fn overlaid(&self, instance: &Instance, id: &mut String) -> Option<Instance> {
         if self.overlays.is_empty() {

@@ -176,10 +176,11 @@ impl Registry {
     /// Return the share of a publication in the digest of its service's instance list.
     pub(super) fn shown_digest(&mut self, link: u32) -> Digest {
         let entries = visible(&self.publications, self.distro.as_deref(), link);
-        match &self.services.get(self.publications.get(link).subject).service_metadata {
+        let sum = match &self.services.get(self.publications.get(link).subject).service_metadata {
             None => publication::shown_digest(entries),
             Some(service_metadata) => service_metadata.shown_digest(entries, &mut self.digester),
-        }
+        };
+        self.placed(link, sum)
     }
 
     /// Save the state that `finish_change` needs. Call this before the entries of a publication change.

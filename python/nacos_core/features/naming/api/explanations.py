@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Literal
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.consensus.distro.departures import Reason
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.features.naming.api.parameters import CLUSTER, IP, PORT, SERVICE, Hosts
 from nacos_core.features.naming.model import DEFAULT_CLUSTER
@@ -61,7 +62,7 @@ class InstanceRegistration(msgspec.Struct, rename="camel", kw_only=True):
     ``departed``: its member is gone, and the instance is kept for a grace period. ``stale``: the same, but without an
     end, because this node sees no majority. ``replaced``: the instance was registered again since."""
     departure: str
-    """Why its member is gone: down, left, superseded (it was restarted) or not a member."""
+    """Why its member is gone: down, left, superseded (it was restarted), not a member or site unreachable."""
     registered_time: int | None = None
     """Time in ms."""
     heard_ms_ago: int | None = None
@@ -125,7 +126,7 @@ def _explain(call: Call, found: Registration, known: "dict[tuple[str, str], Row]
     if owner is not None and owner.gone is not None:
         shown.departure = owner.gone
         shown.state = "stale" if owner.is_stale else "departed"
-        if owner.drops_in_ms is not None and shown.kind != "beats":
+        if owner.drops_in_ms is not None and (shown.kind != "beats" or owner.gone == Reason.SITE.value):
             shown.removed_in_ms = owner.drops_in_ms
     elif row := known.get((record.node_id, record.publisher)):
         _, shown.client_id, heard, is_adopted, unhealthy, removed, ip, port, shown.version, shown.app_name = row

@@ -1,7 +1,7 @@
 """Endpoints that list instances as targets of Prometheus for ``http_sd_configs`` (protocol/http.md section 7).
 
 Labels are those of Nacos: the cluster as ``__meta_clusterName``, and the metadata of the instance under its own names,
-so that ``__metrics_path__`` in the metadata sets the path. This server adds namespace, group, service and health.
+so that ``__metrics_path__`` in the metadata sets the path. This server adds namespace, group, service, health and site.
 """
 
 import re
@@ -34,6 +34,7 @@ class _Instance(msgspec.Struct, rename="camel"):
     enabled: bool
     cluster_name: str
     metadata: dict[str, str]
+    site: str = ""
 
 
 class Target(msgspec.Struct):
@@ -122,6 +123,8 @@ def _target(key: Key, instance: _Instance) -> Target:
         "__meta_serviceName": service,
         "__meta_healthy": "true" if instance.healthy else "false",
     }
+    if instance.site:
+        labels["__meta_site"] = instance.site
     return Target([f"{host}:{instance.port}"], labels)
 
 

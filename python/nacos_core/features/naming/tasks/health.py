@@ -1,7 +1,7 @@
 """Runs the health checks of persistent instances: TCP connections, HTTP requests and MySQL statements.
 
-One node of the cluster checks each instance: the one that would handle its heartbeats. A changed health is written to
-the log. All nodes therefore show the same health, and a new leader knows the current one.
+One node of the cluster checks each instance: the one of the primary site that would handle its heartbeats. A changed
+health is written to the log. All nodes therefore show the same health, and a new leader knows the current one.
 """
 
 import logging

@@ -21,6 +21,7 @@ mod differences;
 mod error;
 mod hash;
 mod instance_index;
+mod lost;
 mod moves;
 mod outgoing;
 mod owners;
@@ -67,6 +68,8 @@ pub(super) struct Distro {
     hidden: HashSet<(u32, u32), FixedState>,
     moves: Moves,
     awareness: Awareness,
+    /// The other owners that answer; `None` until the caller has reported them.
+    present: Option<Vec<(String, u64)>>,
     /// This node is about to stop.
     is_stopping: bool,
     /// No other node compares records with this one.
@@ -105,6 +108,7 @@ impl Registry {
             hidden: HashSet::default(),
             moves: Moves::default(),
             awareness: Awareness::default(),
+            present: None,
             is_stopping: false,
             is_standalone,
         }));
@@ -134,6 +138,12 @@ impl Distro {
     /// Return the node id of an owner.
     pub(super) fn node_id_of(&self, owner: u32) -> &str {
         &self.owners.get(owner).name.node_id
+    }
+
+    /// Return the node id and the incarnation of the owner of a publication, or `None` if it is not a record.
+    pub(super) fn owner_of(&self, link: u32) -> Option<(&str, u64)> {
+        let name = &self.owners.get(self.stamp(link)?.owner).name;
+        Some((&name.node_id, name.incarnation))
     }
 
     /// Return the publications that are records of an owner.

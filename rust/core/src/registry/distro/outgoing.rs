@@ -23,6 +23,8 @@ pub(super) struct Changes {
     own: BTreeMap<u64, Change>,
     /// Publications of other owners that go ahead of the changes.
     passed_on: BTreeSet<u32>,
+    /// Keys of records of lost owners that an operator has removed here.
+    passed_removals: Vec<Digest>,
 }
 
 impl Changes {
@@ -37,20 +39,32 @@ impl Changes {
     pub(super) fn pass_on(&mut self, link: u32) {
         self.passed_on.insert(link);
     }
+
+    pub(super) fn pass_on_removal(&mut self, key: Digest) {
+        self.passed_removals.push(key);
+    }
+
+    fn are_due(&self) -> bool {
+        !self.own.is_empty() || !self.passed_removals.is_empty()
+    }
 }
 
 impl Registry {
     /// Return whether `distro_take_changes` has work to do.
     pub fn distro_has_changes(&self) -> bool {
-        self.distro.as_ref().is_some_and(|distro| !distro.changes.own.is_empty())
+        self.distro.as_ref().is_some_and(|distro| distro.changes.are_due())
     }
 
     /// Return a batch of this node's records and removals that changed since the last call, in the order of their last
     /// change and with their current state. The batch contains at least one change and about `bytes_max` bytes. Return
     /// `None` if there are no changes.
     pub fn distro_take_changes(&mut self, bytes_max: usize) -> Option<Vec<u8>> {
-        let distro = self.distro.as_deref_mut().filter(|distro| !distro.changes.own.is_empty())?;
+        let distro = self.distro.as_deref_mut().filter(|distro| distro.changes.are_due())?;
         let mut batch = Batch::default();
+        while batch.is_below(bytes_max) {
+            let Some(key) = distro.changes.passed_removals.pop() else { break };
+            distro.removals.get(key).into_iter().for_each(|of| batch.removal(of));
+        }
         while batch.is_below(bytes_max) {
             let Some(link) = distro.changes.passed_on.pop_first() else { break };
             if distro.stamp(link).is_some_and(|stamp| stamp.owner != THIS_NODE) {

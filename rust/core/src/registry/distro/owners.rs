@@ -77,6 +77,10 @@ impl Owners {
         self.find(name).map_or_else(|| self.insert(name, digester), Ok)
     }
 
+    pub(super) fn slots(&self) -> impl Iterator<Item = u32> {
+        self.0.iter().map(|(slot, _)| id(slot))
+    }
+
     pub(super) fn count(&self) -> usize {
         self.0.len()
     }

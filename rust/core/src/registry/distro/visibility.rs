@@ -32,7 +32,7 @@ impl Registry {
     /// Update which entries of duplicate instances are hidden. Return the effect on the digest of the service's
     /// instance list, without the entries of `link`, which the caller handles.
     pub(super) fn update_visibility(&mut self, link: Option<u32>) -> DigestChange {
-        let mut change = DigestChange::default();
+        let (mut change, mut switched) = (DigestChange::default(), Vec::new());
         let Some(distro) = &mut self.distro else { return change };
         for hash in distro.instance_index.take_changed_duplicates() {
             let mut rest = distro.instance_index.of(hash);
@@ -52,11 +52,14 @@ impl Registry {
                         None => shown_digest(entry),
                         Some(service_metadata) => service_metadata.shown_digest(entry, &mut self.digester),
                     };
-                    let side = if hide { &mut change.removed } else { &mut change.added };
-                    *side = *side + digest;
+                    switched.push((of, hide, digest));
                 }
                 rest = others;
             }
+        }
+        for (of, hide, digest) in switched {
+            let side = if hide { &mut change.removed } else { &mut change.added };
+            *side = *side + self.placed(of, digest);
         }
         change
     }

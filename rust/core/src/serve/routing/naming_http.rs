@@ -12,8 +12,8 @@ use super::scalar;
 use super::snowflake::assign_id;
 use super::text::Text;
 use crate::limits;
-use crate::registry::history::Reason;
-use crate::registry::{Beat, Form, Publisher, View};
+use crate::registry::history::{Actor, Reason};
+use crate::registry::{Beat, Form, Instance, Publisher, View};
 use crate::serve::event::{Api, Event, InstanceRemoved, PersistentInstance, UdpSubscribed};
 use crate::serve::rights::{ANY, Action, Kind, Resource};
 use crate::serve::{Refusal, State};
@@ -247,9 +247,13 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
             let input = InstanceInput { ip: Some(ip.into()), port: i64::from(port), ..InstanceInput::default() };
             return delegate_persistent(state, call, api, &service, input, false);
         }
+        if remove_lost(state, call, &service, (ip, port)) {
+            return Ok(Some(()));
+        }
         let publisher = Publisher::address(ip, port, true);
         if let Some(operator) = call.operator() {
-            report_removal(state, &service, &publisher, operator);
+            let found = state.stores.registry.instances(service.key()).find(|(own, _)| **own == publisher);
+            state.events.extend(found.map(|(_, instance)| report_removal(&service, instance, operator)));
         }
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
@@ -262,16 +266,28 @@ fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
     acknowledge(state, call, api, result)
 }
 
-/// Notify Python that an operator removes the instance of a publisher, if it has one.
-fn report_removal(state: &mut State, service: &ServiceName<'_>, publisher: &Publisher, operator: String) {
-    let found = state.stores.registry.instances(service.key()).find(|(own, _)| *own == publisher);
-    if let Some((_, instance)) = found {
-        state.events.push(Event::InstanceRemoved(InstanceRemoved {
-            service: (service.namespace.to_owned(), service.group.to_owned(), service.name.to_owned()),
-            instance: (instance.ip.to_string(), instance.port, instance.cluster.as_str().to_owned()),
-            operator,
-        }));
+/// Remove an instance that was registered over a connection to a lost member. Return true if that was the only
+/// registration of the address. The route of version 1 counts, because scripts of operators use it.
+fn remove_lost(state: &mut State, call: &Call<'_>, service: &ServiceName<'_>, address: (&str, u16)) -> bool {
+    let (key, now_ms) = (service.key(), state.now_ms);
+    if !state.stores.registry.has_lost_owners() || call.request.path.starts_with("/nacos/v3/client/") {
+        return false;
     }
+    let Some(instance) = state.stores.registry.find_lost(key, address) else { return false };
+    state.events.extend(call.operator().map(|operator| report_removal(service, instance, operator)));
+    let actor = Actor { detail: call.sender.name().unwrap_or_default(), ..Actor::new(Reason::Operator) };
+    let registry = &mut state.stores.write().registry;
+    registry.recorded(actor, now_ms, |registry| registry.remove_lost(key, address, now_ms));
+    registry.instances(key).all(|(_, instance)| (&*instance.ip, instance.port) != address)
+}
+
+/// Return the event that notifies Python that an operator removes an instance.
+fn report_removal(service: &ServiceName<'_>, instance: &Instance, operator: String) -> Event {
+    Event::InstanceRemoved(InstanceRemoved {
+        service: (service.namespace.to_owned(), service.group.to_owned(), service.name.to_owned()),
+        instance: (instance.ip.to_string(), instance.port, instance.cluster.as_str().to_owned()),
+        operator,
+    })
 }
 
 /// Validate a persistent instance and delegate it to Python, because it must go through the log.

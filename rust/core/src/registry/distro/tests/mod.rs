@@ -8,6 +8,7 @@ mod invariants;
 mod moves;
 mod repair;
 mod simulation;
+mod sites;
 mod standalone;
 mod takeover;
 mod versions;

@@ -1,0 +1,79 @@
+//! Lets an operator remove the publication of a connection whose owner does not answer.
+//!
+//! This node writes the removal in the name of the owner, one revision after the record, and sends it to the others
+//! like a change of its own. An owner that is alive ignores it. Its record then returns with the first comparison after
+//! the others have forgotten the removal.
+
+use super::super::Registry;
+use super::super::key::KeyParts;
+use super::super::model::{Instance, Publisher};
+use super::Distro;
+use super::owners::THIS_NODE;
+use super::removals::{EXPLICIT_REMOVAL, PublisherId, Removal};
+
+impl Distro {
+    fn is_lost(&self, owner: u32) -> bool {
+        let name = &self.owners.get(owner).name;
+        let is_absent = |present: &[(String, u64)]| !present.iter().any(|(id, number)| name.is((id, *number)));
+        owner != THIS_NODE && self.present.as_deref().is_some_and(is_absent)
+    }
+}
+
+impl Registry {
+    /// Report the other owners that answer. Before the first report, all of them count as present.
+    pub fn distro_set_present(&mut self, owners: Vec<(String, u64)>) {
+        if let Some(distro) = &mut self.distro {
+            distro.present = Some(owners);
+        }
+    }
+
+    /// Return whether nobody can confirm a publication, because its owner does not answer.
+    pub(in super::super) fn is_owner_lost(&self, link: u32) -> bool {
+        let Some(distro) = self.distro.as_deref() else { return false };
+        distro.stamp(link).is_some_and(|stamp| distro.is_lost(stamp.owner))
+    }
+
+    /// Return whether any owner does not answer. This costs less than a search among the instances of a service.
+    pub fn has_lost_owners(&self) -> bool {
+        self.distro.as_deref().is_some_and(|distro| distro.owners.slots().any(|slot| distro.is_lost(slot)))
+    }
+
+    /// Return an instance with this address that `remove_lost` would remove.
+    pub fn find_lost(&self, key: KeyParts<'_>, address: (&str, u16)) -> Option<&Instance> {
+        let link = *self.lost_links(key, address).first()?;
+        self.instances_in(link).find(|instance| (&*instance.ip, instance.port) == address)
+    }
+
+    /// Remove the publications with this address that belong to connections of lost owners, here and on other nodes.
+    pub fn remove_lost(&mut self, key: KeyParts<'_>, address: (&str, u16), now_ms: u64) {
+        for link in self.lost_links(key, address) {
+            let (record_key, publication) = (self.record_key(link), self.publications.get(link));
+            let Publisher::Remote { number, .. } = self.publishers.get(publication.owner).publisher else { continue };
+            let Some(distro) = self.distro.as_deref_mut() else { return };
+            let stamp = distro.stamps[link as usize];
+            let removal = Removal {
+                service: self.services.get(publication.subject).key.clone(),
+                publisher: PublisherId::Connection(number),
+                owner: distro.owners.get(stamp.owner).name.clone(),
+                epoch: stamp.epoch,
+                revision: stamp.revision + 1,
+                last_seen_ms: EXPLICIT_REMOVAL | now_ms,
+                removed_ms: now_ms,
+            };
+            distro.removals.insert(record_key, removal);
+            distro.changes.pass_on_removal(record_key);
+            let publisher = self.discard_publication(link, now_ms);
+            self.retire_publisher(publisher, now_ms);
+        }
+    }
+
+    fn lost_links(&self, key: KeyParts<'_>, address: (&str, u16)) -> Vec<u32> {
+        let links = self.services.find(key).into_iter().flat_map(|service| self.publications.of_subject(service));
+        let is_remote = |link: &u32| {
+            matches!(self.publishers.get(self.publications.get(*link).owner).publisher, Publisher::Remote { .. })
+        };
+        let has_address =
+            |link: &u32| self.instances_in(*link).any(|instance| (&*instance.ip, instance.port) == address);
+        links.filter(is_remote).filter(has_address).filter(|link| self.is_owner_lost(*link)).collect()
+    }
+}
