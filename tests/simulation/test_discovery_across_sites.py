@@ -9,6 +9,7 @@ import trio
 
 from nacos_core import limits
 from nacos_core.consensus.distro.timing import DISTRO_SITE_SECONDS
+from nacos_core.features.naming.tasks.metadata import METADATA_KEPT_MS
 from nacos_core.simulation.nodes.http import Method, send_request
 from support.distro_nodes import NAMES, Nodes, play
 
@@ -260,5 +261,63 @@ def test_survivors_without_a_majority_remove_an_instance_of_a_lost_member() -> N
         history = await call(nodes, "s3", "GET", "/nacos/v3/admin/ns/history", serviceName="orders")
         left = {each["ip"]: each["reason"] for each in history["events"] if each["kind"] == "left"}
         assert left == {"10.0.0.1": "operator", "10.0.0.4": "operator"}
+
+    play_sites(story)
+
+
+def test_instances_go_with_the_removed_members_of_a_lost_site() -> None:
+    async def story(nodes: Nodes) -> None:
+        await register_addresses(nodes, "s1")
+        await trio.sleep(1)
+        for name in B:
+            nodes.kill(name)
+        await trio.sleep(limits.DISTRO_DOWN_SECONDS)
+        for name in B:
+            await call(nodes, "n1", "DELETE", "/nacos/v3/admin/core/cluster/member", member=name)
+        await trio.sleep(2)
+        assert lists(nodes, A) == {"1"}
+        assert await sites_of(nodes, "n3", "web") == dict.fromkeys(ADDRESSES, "b?")
+        await trio.sleep(limits.DISTRO_CONNECTION_GRACE_SECONDS + limits.DISTRO_ADDRESS_GRACE_SECONDS)
+        assert lists(nodes, A, "web") == lists(nodes, A, "stock") == {""}
+
+    play_sites(story)
+
+
+def test_instance_that_moves_behind_a_cut_link_stays_disabled() -> None:
+    async def story(nodes: Nodes) -> None:
+        await call(nodes, "n1", "PUT", INSTANCE, serviceName="orders", ip="10.0.0.1", port="80", enabled="false")
+        await trio.sleep(1)
+        cut(nodes)
+        await nodes["n1"].naming.deregister("orders", "10.0.0.1", 80)
+        await nodes["s2"].naming.register("orders", "10.0.0.1", 80)
+        await trio.sleep(METADATA_KEPT_MS / 1000 + 15)
+        nodes.heal()
+        await trio.sleep(8)
+        assert await sites_of(nodes, "n3", "orders") == {"10.0.0.1": "b", "10.0.0.2": "b"}
+        assert lists(nodes, A + B) == {"2"}
+
+    play_sites(story)
+
+
+def test_broken_link_to_the_other_site_moves_no_address() -> None:
+    async def story(nodes: Nodes) -> None:
+        nodes.separate("n1", "s1")
+        await trio.sleep(LOST_SECONDS)
+        assert {tuple(nodes[name]._distro.consistency().responsible) for name in A} == {A}
+        assert lists(nodes, A + B) == {"1 2"}
+
+    play_sites(story)
+
+
+def test_member_that_does_not_return_with_its_site_gets_a_grace_period() -> None:
+    async def story(nodes: Nodes) -> None:
+        cut(nodes)
+        nodes.kill("s1")
+        await trio.sleep(2 * limits.DISTRO_CONNECTION_GRACE_SECONDS + 5)
+        nodes.heal()
+        await trio.sleep(10)
+        assert (lists(nodes, A), lists(nodes, A, "stock")) == ({"1"}, {"3"})
+        await trio.sleep(2 * limits.DISTRO_CONNECTION_GRACE_SECONDS)
+        assert lists(nodes, A, "stock") == {""}
 
     play_sites(story)

@@ -59,7 +59,9 @@ def test_standby_lists_its_own_instances_first_and_those_of_a_lost_site_last(tmp
                 assert sorted(each["labels"]["__meta_site"] for each in targets) == ["a", "b"]
                 assert "is ephemeral" in commands.refused("naming", "deregister", SERVICE, f"{IN_A}:80")
 
-                commands.ok("naming", "nearest", SERVICE, "--unset")
+                assert commands.ok("naming", "nearest", SERVICE, "--min", "3").split()[-1] == "3"
+                assert commands.ok("naming", "nearest", SERVICE, "--unset").split()[3:] == ["*", "*", "1"]
+                assert "omit --group" in commands.refused("naming", "nearest", "--group", "G", "--off", code=2)
                 assert "from 0 to 10000" in commands.refused("naming", "nearest", SERVICE, "--min", "10001")
                 assert call_http(b.port, "PUT", NEAREST, {"groupName": "G", "minimum": "1"}).status == 400
                 assert commands.ok("naming", "nearest", SERVICE, "--off").split()[-1] == "off"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from nacos_core.consensus.distro.events import MembersListed, Sites
 from nacos_core.consensus.distro.messages import Digests
 from support.distro_cluster import Cluster
 
@@ -106,3 +107,16 @@ def test_missing_heartbeats_count_late_while_a_member_is_paused(fault: str, list
     assert cluster["b"].listed() == ["10.0.0.1:80"]
     cluster.run(3)
     assert cluster["b"].listed() == []
+
+
+def test_member_catches_up_without_the_answers_of_the_other_site() -> None:
+    cluster = Cluster()
+    cluster["a"].take(MembersListed(cluster.names, ("a", "b"), Sites("east", "west", frozenset("c"))))
+    cluster.run(6)
+    cluster.drop = lambda sender, to, message: sender == "c" and isinstance(message, Digests)
+    cluster.pause("a")
+    cluster.run(5)
+    cluster.resume("a")
+    assert not cluster["a"].machine.is_current
+    cluster.run(5)
+    assert cluster["a"].machine.is_current

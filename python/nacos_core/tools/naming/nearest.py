@@ -4,9 +4,10 @@ import argparse
 from collections.abc import Callable
 from typing import Final
 
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, namespace_of
+from nacos_core.errors import SettingsError
 from nacos_core.tools.shared import remote
-from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line, print_message, print_table
+from nacos_core.tools.shared.remote import DONE, print_json, print_line, print_message, print_table
 
 _PATH: Final = "/nacos/v3/admin/ns/nearest"
 
@@ -23,9 +24,8 @@ def add_parser(command: Callable[[str, str], argparse.ArgumentParser]) -> None:
 
 async def run(args: argparse.Namespace) -> int:
     """Change a minimum if asked to, and print those that apply. Return the exit code."""
-    if missing := await remote.find_missing_namespace(args):
-        print_message("naming nearest", missing)
-        return REFUSED
+    if args.service is None and args.group != DEFAULT_GROUP:
+        raise SettingsError("a minimum applies to a service or a whole namespace: name a service, or omit --group")
     query = {"namespaceId": namespace_of(args.namespace)}
     if args.service is not None:
         query |= {"groupName": args.group, "serviceName": args.service}
@@ -44,4 +44,6 @@ async def run(args: argparse.Namespace) -> int:
         print_line("no minimum is set, so clients get the instances of all sites")
     if rows and len(found["sites"]) < 2:
         print_message("naming nearest", "this has no effect until the cluster has two sites")
+    if missing := await remote.find_missing_namespace(args):  # only a warning: clients can register there anyway
+        print_message("naming nearest", missing)
     return DONE

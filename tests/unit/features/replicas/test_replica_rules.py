@@ -14,6 +14,7 @@ from nacos_core.features.config import commands as config
 from nacos_core.features.locks.commands import AcquireLock, ExpireLocks
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.naming import commands as naming
+from nacos_core.features.naming.nearest import SetNearest
 from nacos_core.features.replicas.verdicts import ComparisonResult, Report, judge
 from nacos_core.node.features import FEATURES, decode_command, make_state_machine
 from nacos_core.replication import versions
@@ -42,6 +43,7 @@ CHANGES: list[tuple[str, Command]] = [
     ("persistent_instances", naming.RegisterPersistent(*KEY, b'{"ip":"10.0.0.1","port":1,"ephemeral":false}')),
     ("service_metadata", naming.ChangeMetadata("public", "G", "b", b'{"change":"service.delete"}')),
     ("switches", naming.SetSwitch("clientBeatInterval", "7000")),
+    ("nearest_minimums", SetNearest(KEY, 2)),
     ("namespaces", CreateNamespace("dev", "Development")),
     ("locks", AcquireLock("nightly", 1000)),
     ("quotas", config.SetConfigQuota("dev", "", 5, None)),

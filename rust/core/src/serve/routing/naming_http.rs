@@ -275,7 +275,7 @@ fn remove_lost(state: &mut State, call: &Call<'_>, service: &ServiceName<'_>, ad
     }
     let Some(instance) = state.stores.registry.find_lost(key, address) else { return false };
     state.events.extend(call.operator().map(|operator| report_removal(service, instance, operator)));
-    let actor = Actor { detail: call.sender.name().unwrap_or_default(), ..Actor::new(Reason::Operator) };
+    let actor = Actor { detail: call.sender.name().unwrap_or_default(), ..call.actor(Reason::Operator) };
     let registry = &mut state.stores.write().registry;
     registry.recorded(actor, now_ms, |registry| registry.remove_lost(key, address, now_ms));
     registry.instances(key).all(|(_, instance)| (&*instance.ip, instance.port) != address)
