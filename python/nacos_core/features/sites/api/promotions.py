@@ -4,7 +4,7 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.errors import MembershipRefused
+from nacos_core.errors import MembershipRefused, OutcomeUnknown
 from nacos_core.features.sites.tasks.promotions import Promotions, Successor
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
@@ -89,11 +89,13 @@ async def promote_site(call: Call, asked: PromotedSite) -> Promotion:
     result = Promotion(site, is_needed=True) if successor is None else _describe(context, site, successor)
     if asked.is_dry_run:
         return result
-    if asked.is_forced:
-        await promotions.force(site, successor)
-    else:
-        await promotions.promote(site)
-    call.note("site.promote", f"site {site}", "forced" if asked.is_forced else "planned")
+    kind = "forced" if asked.is_forced else "planned"
+    try:
+        await (promotions.force(site, successor) if asked.is_forced else promotions.promote(site))
+    except OutcomeUnknown:
+        call.note("site.promote", f"site {site}", f"{kind}, not ended")
+        raise
+    call.note("site.promote", f"site {site}", kind)
     return result
 
 
