@@ -17,10 +17,12 @@ from support.cluster_process import ask
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
 
     from harness import ClientKind
     from support.network_namespaces import NamespaceCluster
+    from support.node_process import NodeProcess
 
 USER = "application"
 LOGIN_S = 3600.0
@@ -86,10 +88,17 @@ class Security:
         for node in self._cluster.nodes:
             node.headers = {"accessToken": token}
 
-    def servers(self, kind: ClientKind) -> str:
-        """Return the addresses of the members for a client. The Go program adds the scheme itself."""
+    def servers(self, kind: ClientKind, nodes: Sequence[NodeProcess] = ()) -> str:
+        """Return the addresses of these members, or of all, for a client. The Go program adds the scheme itself."""
         scheme = "https://" if self._certificates is not None and kind.name != "go" else ""
-        return ",".join(scheme + each for each in self._cluster.members.split(","))
+        return ",".join(scheme + self._cluster.advertised(each) for each in nodes or self._cluster.nodes)
+
+    def operator_environment(self) -> dict[str, str]:
+        """Return the variables with which commands reach the members."""
+        environment = {"NACOS_CORE_ADMIN_PASSWORD": self._admin_password} if self._has_auth else {}
+        if (folder := self._certificates) is not None:
+            environment["NACOS_CORE_CA_FILE"] = str(folder / "ca.pem")
+        return environment
 
     def client_environment(self) -> dict[str, str]:
         environment = {"CLIENT_USERNAME": USER, "CLIENT_PASSWORD": self._user_password} if self._has_auth else {}

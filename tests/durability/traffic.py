@@ -36,6 +36,7 @@ class Clients(ABC):
     """Threads that run inside a block."""
 
     def __init__(self, nodes: Sequence[NodeProcess], count: int) -> None:
+        self.failures_count = 0
         self._nodes = nodes
         self._numbers = itertools.count(1)
         self._is_over = threading.Event()
@@ -55,6 +56,7 @@ class Clients(ABC):
         rng = random.Random(client)
         while not self._is_over.is_set():
             if not self._act(client, rng.choice(self._nodes), rng):
+                self.failures_count += 1
                 self._is_over.wait(REST_S)
 
     @abstractmethod
@@ -109,8 +111,9 @@ class Publishers(Clients):
 class Registers(Clients):
     """Writes, compare-and-sets and linearizable reads of a few keys. The value 0 stands for no configuration."""
 
-    def __init__(self, nodes: Sequence[NodeProcess]) -> None:
+    def __init__(self, nodes: Sequence[NodeProcess], prefix: str = "r") -> None:
         super().__init__(nodes, 6)
+        self._prefix = prefix
         self.history = History()
         self._seen: dict[str, int] = {}
         self._began = time.monotonic()
@@ -118,7 +121,7 @@ class Registers(Clients):
     def _act(self, client: int, node: NodeProcess, rng: random.Random) -> bool:
         # New keys keep the search of the checker short.
         key, kind = (
-            f"r{len(self.history.calls) // 200}.{rng.randrange(3)}",
+            f"{self._prefix}{len(self.history.calls) // 200}.{rng.randrange(3)}",
             rng.choice(["write", "swap", "read", "read"]),
         )
         expected = self._seen.get(key, 0)
@@ -142,7 +145,7 @@ class Registers(Clients):
         call.value = next(self._numbers)
         condition = {"casMd5": hashlib.md5(str(call.expected).encode()).hexdigest()} if call.kind == "swap" else {}
         answer = publish(node, call.key, str(call.value), ANSWER_WITHIN_S, **condition)
-        if is_published(answer) or (answer is not None and "Cas publish fail" in answer.text):
+        if is_published(answer) or (answer is not None and (answer.status, answer.text) == (500, "false")):  # no match
             call.result, call.returned_at = int(is_published(answer)), self._now()
         call.is_refused = answer is not None and answer.status == 503
 

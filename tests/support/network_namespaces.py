@@ -123,11 +123,13 @@ class NamespaceCluster(ClusterProcess):
     def _port(self, node: NodeProcess) -> str:
         return f"port-{self.nodes.index(node)}"
 
+    def _membership(self, number: int) -> tuple[str, ...]:
+        return "--cluster", self.members
+
     def _new_node(self, number: int) -> NodeProcess:
         node = NodeProcess(
             self.folder / f"node-{number}",
-            "--cluster",
-            self.members,
+            *self._membership(number),
             "--host",
             "0.0.0.0",
             "--insecure",

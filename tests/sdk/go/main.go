@@ -272,6 +272,9 @@ func connect(addresses, folder string) (program, error) {
 	if err != nil {
 		return program{}, err
 	}
+	if os.Getenv("CLIENT_USES_ENDPOINT") != "" {
+		settings.Endpoint, servers = addresses, nil
+	}
 	param := vo.NacosClientParam{ClientConfig: settings, ServerConfigs: servers}
 	naming, err := clients.NewNamingClient(param)
 	if err != nil {

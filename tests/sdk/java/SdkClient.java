@@ -48,7 +48,12 @@ public final class SdkClient {
     private SdkClient(String address, PrintStream out) throws Exception {
         this.out = out;
         Properties properties = new Properties();
-        properties.setProperty("serverAddr", address);
+        if (System.getenv("CLIENT_USES_ENDPOINT") == null) {
+            properties.setProperty("serverAddr", address);
+        } else {
+            properties.setProperty("endpoint", address.split(":")[0]);
+            properties.setProperty("endpointPort", address.split(":")[1]);
+        }
         properties.setProperty("namingPushEmptyProtection", "false");
         for (String name : new String[] {"username", "password", "namespace"}) {
             String value = System.getenv("CLIENT_" + name.toUpperCase());
