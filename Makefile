@@ -6,7 +6,7 @@ SHELL := /bin/sh
 .NOTPARALLEL:
 .DEFAULT_GOAL := build
 .PHONY: build test-build optimized serve verify fix bench compare threads cluster-bench scale load notices api clean
-.PHONY: generator tls-bench encryption-bench restart-bench site-bench client-bench
+.PHONY: generator tls-bench encryption-bench restart-bench site-bench sites-bench client-bench
 
 # The first suitable interpreter on PATH: new enough, with TLS for downloads and with venv.
 PYTHON ?= $(shell IFS=:; for folder in $$PATH; do \
@@ -284,6 +284,10 @@ restart-bench: build
 ## client-bench: measure the Python client beside another version and nacos-sdk-python
 client-bench: build
 	$(BIN)/python benches/client.py $(ARGS)
+
+## sites-bench: measure writes and the lag with a standby site behind a slow link; needs root and ip
+sites-bench: build generator
+	$(BIN)/python benches/two_sites.py $(ARGS)
 
 ## cluster-bench: measure leader failures, writes and recovery of a three-node cluster
 cluster-bench: build generator

@@ -3,6 +3,7 @@
 Without options: 4,000 clients on both servers, then 10,000 and 18,000 clients on one node and on three. This also draws
 docs/site.svg. With --clients or --largest, there is a single run. Together they play that load at another size.
 With --beside PYTHON, another version plays each run too, and a table shows the ratios of both.
+With --standby, half of the clients use a standby site 40 ms away, and a table shows the traffic on the link (as root).
 Other options are passed to `nacos-load site`, for example `--gzip off` or `--slow-every 20`.
 """
 
@@ -27,11 +28,11 @@ from typing import TYPE_CHECKING
 import compare
 import site_report
 from cluster_nodes import this_cluster
-from compare_servers import Address, find_load, find_rnacos, machine_facts, raise_open_files_limit, rnacos, this_server
+from compare_servers import find_load, find_rnacos, machine_facts, raise_open_files_limit, rnacos, this_server
 from site_report import Result
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
 CHART = compare.CHECKOUT / "docs" / "site.svg"
 COMPARED_CLIENTS = 4_000
@@ -55,6 +56,17 @@ class Run:
     python: str = sys.executable
     """The interpreter whose version of nacos_core runs."""
     name: str = "nacos-core"
+    has_standby: bool = False
+    """There is a second site with as many nodes."""
+
+
+@dataclass(frozen=True)
+class Servers:
+    name: str
+    members: list[tuple[str, int | None]]
+    """The HTTP address and the process id of each member, with the leader first."""
+    link_bytes: Callable[[], tuple[int, int]] = lambda: (0, 0)
+    """Returns the traffic so far, to the standby and from it."""
 
 
 def main() -> int:
@@ -70,6 +82,8 @@ def main() -> int:
     tables = site_report.tables(results)
     if isinstance(arguments.beside, str):
         tables += [site_report.ratios(ours, other) for ours, other in zip(results[::2], results[1::2], strict=True)]
+    if arguments.standby:
+        tables += map(site_report.link_traffic, results)
     if arguments.clients or options:
         print(*tables, sep="\n")
     elif arguments.largest:
@@ -93,6 +107,7 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
     parser.add_argument("--clients", type=int, help="a single run with this number of clients")
     parser.add_argument("--nodes", type=int, help="nodes of that run (1; with --largest, 3 or as many as it needs)")
     parser.add_argument("--kill", action="store_true", help="kill the leader at the end of that run")
+    parser.add_argument("--standby", action="store_true", help="add a standby site with as many nodes to that run")
     parser.add_argument(
         "--beside",
         nargs="?",
@@ -104,6 +119,8 @@ def parse_arguments() -> tuple[argparse.Namespace, list[str]]:
     arguments, options = parser.parse_known_args()
     if arguments.clients is None and (arguments.nodes is not None or arguments.kill):
         parser.error("--nodes and --kill need --clients")
+    if arguments.standby and (arguments.clients is None or arguments.beside):
+        parser.error("--standby needs --clients, and does not go with --beside")
     if arguments.beside and not (arguments.clients or arguments.largest):
         parser.error("--beside needs --clients or --largest")
     if arguments.nodes is None:
@@ -132,6 +149,7 @@ def chosen_runs(arguments: argparse.Namespace) -> list[Run]:
     """Return the runs. With --beside, each is followed by that of the other server."""
     if arguments.clients is not None:
         runs = [Run(arguments.clients, arguments.nodes, LARGEST_OPTIONS if arguments.largest else (), arguments.kill)]
+        runs = [replace(runs[0], has_standby=arguments.standby)]
     elif arguments.largest:
         runs = largest_runs(open_files_limit())
     else:
@@ -178,26 +196,35 @@ def largest_method(runs: list[Run]) -> str:
 
 
 @contextlib.contextmanager
-def running(run: Run, folder: Path) -> Iterator[tuple[str, list[tuple[Address, int | None]]]]:
-    """Run the servers. Yield their name, and the address and process id of each member, with the leader first."""
+def running(run: Run, folder: Path) -> Iterator[Servers]:
+    if run.has_standby:
+        from two_sites import SiteCluster  # with the helpers of the tests, which the other runs do not need
+
+        with SiteCluster(folder, site_count=run.nodes_count) as sites:
+            sites.start()
+            sites.wait_in_order("a")
+            members = sorted(sites.nodes, key=lambda node: node is not sites.leader())
+            yield Servers(run.name, [(node.address, node.process.pid) for node in members], sites.link_bytes)
+        return
     if run.nodes_count > 1:
         with this_cluster(folder, members_count=run.nodes_count, python=run.python) as cluster:
             cluster.start()
             leader = cluster.leader()
             nodes = sorted(cluster.nodes, key=lambda node: node is not leader)
-            yield run.name, [(node.address, node.pid) for node in nodes]
+            yield Servers(run.name, [(node.address.http, node.pid) for node in nodes])
         return
     server = rnacos(run.rnacos, folder) if run.rnacos else this_server(folder, python=run.python)
     with compare.running_and_consistent(server):
         time.sleep(compare.SETTLE_SECONDS if run.rnacos else 0)
-        yield server.name if run.rnacos else run.name, [(server.address, server.pid)]
+        yield Servers(server.name if run.rnacos else run.name, [(server.address.http, server.pid)])
 
 
 def measure(run: Run, generator: Path) -> Result:
     """Play the load and show each phase when it ends. The generator limits the duration of each phase."""
-    with tempfile.TemporaryDirectory(prefix="nacos-site-") as folder, running(run, Path(folder)) as (name, members):
+    with tempfile.TemporaryDirectory(prefix="nacos-site-") as folder, running(run, Path(folder)) as servers:
+        name, members, earlier_bytes = servers.name, servers.members, servers.link_bytes()
         command = [str(generator), "site", "--clients", str(run.clients_count), *run.options]
-        command += ["--http", ",".join(address.http for address, _pid in members)]
+        command += ["--http", ",".join(address for address, _pid in members)]
         command += ["--pid", ",".join(str(pid) for _address, pid in members)]
         command += ["--kill", "0"] if run.kills_leader else []
         compare.progress(f"{name}: {' '.join(command[1:])}")
@@ -208,13 +235,15 @@ def measure(run: Run, generator: Path) -> Result:
                 for line in process.stdout:
                     compare.progress(line.rstrip())
                     phase = json.loads(line)
-                    phases[phase["phase"]] = phase
+                    link_bytes = servers.link_bytes()
+                    phase["link_mb"] = [(now - then) / 1e6 for now, then in zip(link_bytes, earlier_bytes, strict=True)]
+                    phases[phase["phase"]], earlier_bytes = phase, link_bytes
             except BaseException:
                 process.kill()
                 raise
     if process.returncode == 2:  # the generator has reported an invalid option
         raise SystemExit(2)
-    return Result(name, run.clients_count, run.nodes_count, phases, is_clean=process.returncode == 0)
+    return Result(name, run.clients_count, len(members), phases, is_clean=process.returncode == 0)
 
 
 def save_chart(results: list[Result]) -> None:

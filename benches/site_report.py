@@ -103,6 +103,16 @@ def phase_cells(phase: Phase) -> list[str]:
     return cells + [f"{count:,}" for count in (phase["timeouts"], phase["repeated_connections"], wrong_count)]
 
 
+def link_traffic(result: Result) -> str:
+    """Return a table of the traffic between two sites, with the headers of all frames."""
+    rows = [
+        [name, *map(number, (phase["seconds"], *phase["link_mb"], phase["received_mb"]))]
+        for name, phase in result.phases.items()
+    ]
+    head = ["Phase", "seconds", "MB to the standby", "MB from it", "MB to all clients"]
+    return f"### Traffic on the link\n\n{table(head, rows)}"
+
+
 def ratios(ours: Result, other: Result) -> str:
     """Return a table of the phases of two equal runs: each value of both, and the first divided by the second."""
 
