@@ -51,13 +51,31 @@ impl Loads {
     pub fn heaviest(self, count: usize) -> Vec<(String, AddressLoad)> {
         let mut all: Vec<_> = self.0.into_iter().collect();
         let bytes = |each: &AddressLoad| each.load.sent_bytes + each.unsent_bytes as u64;
-        all.sort_unstable_by(|(a, of_a), (b, of_b)| (Reverse(bytes(of_a)), a).cmp(&(Reverse(bytes(of_b)), b)));
-        let mut others = all.split_off(count.min(all.len()));
-        others.sort_by_key(|(_, each)| Reverse(each.load.requests_count));
-        all.extend(others.into_iter().take(count));
+        let requests = |each: &AddressLoad| each.load.requests_count;
+        // Only the first few of many thousands need an order.
+        let mut others = split_after(&mut all, count, |each| (bytes(each), 0));
+        split_after(&mut others, count, |each| (requests(each), bytes(each)));
+        all.append(&mut others);
         all.sort_by_key(|(_, each)| Reverse(each.load.requests_count));
         all
     }
+}
+
+/// Keep the `count` addresses with the highest weight, in falling order. Return the others.
+fn split_after(
+    all: &mut Vec<(String, AddressLoad)>,
+    count: usize,
+    weight: impl Fn(&AddressLoad) -> (u64, u64),
+) -> Vec<(String, AddressLoad)> {
+    let compare = |(a, of_a): &(String, AddressLoad), (b, of_b): &(String, AddressLoad)| {
+        weight(of_b).cmp(&weight(of_a)).then_with(|| a.cmp(b))
+    };
+    if count < all.len() {
+        all.select_nth_unstable_by(count, compare);
+    }
+    let others = all.split_off(count.min(all.len()));
+    all.sort_unstable_by(compare);
+    others
 }
 
 /// Requests per second. 0 means no limit.
@@ -119,6 +137,7 @@ impl Hub {
         for (address, closed) in std::mem::take(&mut self.closed_loads).0 {
             loads.add(&address, &closed.load);
         }
+        loads.0.reserve(self.connections.len());
         for (_, connection) in &mut self.connections {
             let (load, unsent_bytes) = (std::mem::take(&mut connection.load), connection.queued_bytes());
             let sum = loads.add(connection.remote_ip(), &load);
