@@ -119,6 +119,10 @@ class Platform(ABC):
         """Make the allocator return larger buffers to the system when they are freed. Return False if it cannot."""
         return False
 
+    def prefer_huge_pages(self) -> None:
+        """Ask for huge pages for the heaps that this process has now, if the system needs that."""
+        return
+
     def processors_count(self) -> int:
         """Return the number of processors that this process may use."""
         return os.cpu_count() or 1

@@ -58,6 +58,11 @@ class Linux(Unix):
         mallopt = getattr(ctypes.CDLL(None), "mallopt", None)  # only glibc has it
         return mallopt is not None and mallopt(_M_MMAP_THRESHOLD, bytes_count) == 1
 
+    def prefer_huge_pages(self) -> None:
+        from nacos_core.system.platforms.huge_pages import prefer_huge_pages
+
+        prefer_huge_pages(_read("/proc/self/maps"))
+
     def processors_count(self) -> int:
         return min([len(os.sched_getaffinity(0)), *find_processor_limits()])
 
