@@ -775,8 +775,8 @@ class Connections:
         """
     def push(self, connection: int, type: str, module: str, fields: bytes) -> int | None:
         """Send a push. `fields` is a JSON object. Return the request id, or None if the connection has no stream."""
-    def push_service(self, namespace: str, group: str, service: str, now_ms: int) -> tuple[int, int]:
-        """Push the service to all subscribers. Return their number and the total size of their messages.
+    def push_services(self, services: list[tuple[str, str, str]], now_ms: int) -> list[tuple[int, int]]:
+        """Push services to all subscribers. For each, return their number and the total size of their messages.
 
         A subscriber that has not acknowledged the last list gets the newest one once it has.
         """
@@ -786,8 +786,9 @@ class Connections:
     def receipts_after(self, service: tuple[str, str, str], request_id: int) -> list[int]:
         """Return the connections, also closed ones, that have acknowledged a push with a higher id."""
     def has_new_subscribers(self) -> bool:
-        """Return whether there are subscriptions that have had no push yet."""
-    def push_to_new_subscribers(self, now_ms: int) -> None: ...
+        """Return whether there were subscriptions since `push_to_new_subscribers`."""
+    def push_to_new_subscribers(self, now_ms: int) -> None:
+        """Send the first pushes that have not gone with a response to their client."""
     def push_config_change(
         self, namespace: str, group: str, data_id: str, now_ms: int, *, listed_count: int
     ) -> list[tuple[int, int]]:
@@ -924,8 +925,8 @@ class Naming:
 
         With `only_subscribed`, changes of services without a subscriber over gRPC are dropped.
         """
-    def forget_new_subscribers(self) -> None:
-        """Leave the subscriptions so far without their first push."""
+    def set_pushes_lists(self, pushes_lists: bool) -> None:
+        """Set whether new subscribers get a first push."""
     @property
     def has_changes(self) -> bool:
         """Whether changed lists, appeared or disappeared services, or new subscriptions wait to be taken."""

@@ -134,7 +134,6 @@ fn changes() {
     measure("subscribe + unsubscribe", |number| {
         registry.subscribe(number as u64, key("orders"), "");
         registry.unsubscribe(number as u64, key("orders"));
-        registry.take_subscribed();
     });
 }
 

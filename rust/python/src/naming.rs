@@ -28,8 +28,8 @@ impl Naming {
         changed.iter().map(owned).collect()
     }
 
-    fn forget_new_subscribers(&self) {
-        self.lock().take_from_registry(Registry::has_subscribed, Registry::take_subscribed);
+    fn set_pushes_lists(&self, pushes_lists: bool) {
+        self.lock().set_pushes_lists(pushes_lists);
     }
 
     fn open_publisher(&self) -> u64 {
@@ -259,7 +259,7 @@ impl Naming {
     fn has_changes(&self) -> bool {
         let hub = self.lock();
         let registry = hub.registry();
-        registry.has_changed() || registry.has_presence_changes() || registry.has_subscribed()
+        registry.has_changed() || registry.has_presence_changes() || hub.has_new_subscribers()
     }
 
     fn take_presence_changes(&self) -> Vec<Key> {

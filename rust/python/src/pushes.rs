@@ -2,6 +2,7 @@
 
 use nacos_core::serve::{Budget, Budgets, Excess, Kind, Loads, RequestLimits, Retries};
 use pyo3::prelude::*;
+use pyo3::pybacked::PyBackedStr;
 
 use crate::hub::Connections;
 
@@ -19,13 +20,17 @@ fn retries((timeout_ms, pause_ms, pause_step_ms, tries_max): RetryRule) -> Retri
 
 #[pymethods]
 impl Connections {
-    fn push_service(&self, namespace: &str, group: &str, service: &str, now_ms: u64) -> (usize, usize) {
-        let offered = self.0.push_service((namespace, group, service), now_ms);
-        (offered.pushes.len(), offered.bytes)
+    fn push_services(
+        &self,
+        services: Vec<(PyBackedStr, PyBackedStr, PyBackedStr)>,
+        now_ms: u64,
+    ) -> Vec<(usize, usize)> {
+        let keys: Vec<_> = services.iter().map(|(namespace, group, name)| (&**namespace, &**group, &**name)).collect();
+        self.0.push_services(&keys, now_ms).iter().map(|offered| (offered.pushes.len(), offered.bytes)).collect()
     }
 
     fn has_new_subscribers(&self) -> bool {
-        self.lock().registry().has_subscribed()
+        self.lock().has_new_subscribers()
     }
 
     fn push_to_new_subscribers(&self, now_ms: u64) {

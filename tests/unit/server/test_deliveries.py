@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 import trio
 
 from nacos_core.server.push.metrics import PushCounts
@@ -30,6 +31,42 @@ async def test_new_subscriber_gets_one_push(autojump_clock) -> None:
         client.acknowledge()
         await trio.sleep(100)
         assert (client.times, client.lists) == ([0.1], [[1]])
+
+
+@pytest.mark.parametrize(("pause_s", "ports_count", "push_s"), [(0.01, 1, 0.01), (0, 1, 0.1), (0.01, 100, 0.1)])
+async def test_later_response_carries_a_small_first_push(
+    autojump_clock, pause_s: float, ports_count: int, push_s: float
+) -> None:
+    async with open_world() as world:
+        world.register(*range(1, ports_count + 1))
+        client = subscriber(world)
+        await trio.sleep(pause_s)
+        assert client.call("HealthCheckRequest", {})["success"]
+        await trio.sleep(1)
+        client.acknowledge()
+        await trio.sleep(100)
+        assert (client.times, list(map(len, client.lists))) == ([push_s], [ports_count])
+
+
+async def test_carried_first_push_is_repeated(autojump_clock) -> None:
+    async with open_world() as world:
+        client = subscriber(world)
+        await trio.sleep(0.01)
+        client.call("HealthCheckRequest", {})
+        await trio.sleep(7)
+        assert client.times == pytest.approx([0.01, 6.01])
+
+
+async def test_no_first_push_follows_an_unsubscription_or_while_pushes_are_off(autojump_clock) -> None:
+    async with open_world() as world:
+        leaving = subscriber(world)
+        world.hub.naming.set_pushes_lists(False)
+        staying = subscriber(world)
+        await trio.sleep(0.01)
+        leaving.call("SubscribeServiceRequest", phrases.subscribe("orders", subscribe=False))
+        staying.call("HealthCheckRequest", {})
+        await trio.sleep(100)
+        assert (leaving.lists, staying.lists) == ([], [])
 
 
 async def test_push_of_a_change_replaces_the_first_push(autojump_clock) -> None:

@@ -65,9 +65,10 @@ class Hub:
         self.watchers_asked.append(key)
         return []
 
-    def push_service(self, *key: Any) -> tuple[int, int]:
-        self._send("service")
-        return len(self.subscribers), 1000
+    def push_services(self, keys: list[Any], now_ms: int) -> list[tuple[int, int]]:
+        for _ in keys:
+            self._send("service")
+        return [(len(self.subscribers), 1000)] * len(keys)
 
     def push_config_change(self, *key: Any, listed_count: int) -> list[tuple[int, int]]:
         self._send("config")

@@ -200,6 +200,7 @@ class ClusterSwitches:
     def restore(self, saved: SavedSwitches) -> None:
         """Replace the state by that of a snapshot."""
         self.current = switches = saved.switches
+        self._hub.naming.set_pushes_lists(switches.push_enabled)
         self._hub.naming.set_client_timing(
             light_beat=switches.light_beat_enabled,
             ephemeral_default=switches.default_instance_ephemeral,

@@ -82,8 +82,8 @@ class Pushes:
         self._wall_clock = wall_clock
         self._schedule = PushSchedule(merge_seconds)
         self._new_subscribers_at = inf
-        """When new subscribers get their first push. Their response has the list, but the Java client ignores it when
-        it subscribes again after a reconnection."""
+        """When new subscribers get their first push at the latest. Their response has the list, but the Java client
+        ignores it when it subscribes again after a reconnection."""
         self._retry_at = inf
         self._metrics = {True: PushMetrics(), False: PushMetrics()}
         """Of services, and of configurations."""
@@ -156,8 +156,7 @@ class Pushes:
             return False
         self._schedule.advance(now := trio.current_time())
         if self._schedule.record_change(key):
-            self._push_service(key, now, self._wall_clock())
-            self._await_acknowledgements(retries.SERVICES, now)
+            self._push_services([key], now)
         self._has_new_deadlines = True
         return True
 
@@ -321,27 +320,24 @@ class Pushes:
 
     def _services_changed(self, now: float) -> None:
         if not self._is_enabled():
-            self._hub.naming.forget_new_subscribers()  # the response already contained the list
             return  # the registry collects changes until pushes are enabled again
         self._schedule.advance(now)
-        pushed_count, now_ms = 0, self._wall_clock()
+        due: list[Key] = []
         # The core knows only the subscribers over gRPC.
         for key in self._hub.naming.take_changed(only_subscribed=not (self._watchers or self._udp)):
             self._notify_watchers("service", key)
             if not self._schedule.record_change(key):
                 continue
-            if pushed_count < SERVICES_AT_ONCE_COUNT:
-                self._push_service(key, now, now_ms)
-                pushed_count += 1
+            if len(due) < SERVICES_AT_ONCE_COUNT:
+                due.append(key)
             else:
                 self._schedule.postpone(key, now)
+        self._push_services(due, now)
         for key in self._hub.naming.take_presence_changes():
             self._service_watches.notify_watchers(key, now)
             self._has_new_deadlines = True
         if self._new_subscribers_at == inf and self._hub.connections.has_new_subscribers():
             self._new_subscribers_at = now + self._schedule.merge_seconds
-        if pushed_count:
-            self._await_acknowledgements(retries.SERVICES, now)
         self._wake_by(min(self._schedule.next_deadline(), self._new_subscribers_at, self._retry_at))
 
     def _notify_listeners(self, key: Key, now: float, now_ms: int) -> None:
@@ -365,12 +361,16 @@ class Pushes:
         for request, listen_key in self._long_polls.take_changed(*key, has_changed):
             self._hub.connections.reply_long_poll(request.connection, request.call, [listen_key])
 
-    def _push_service(self, key: Key, now: float, now_ms: int) -> None:
-        count, size_bytes = self._hub.connections.push_service(*key, now_ms)
-        self._schedule.record_push(key, now, subscribers_count=count, size_bytes=size_bytes)
-        for subscriber in self._udp.of(key, now):
-            self._push_over_udp(key, subscriber, now)
-            self._has_new_deadlines = True
+    def _push_services(self, keys: list[Key], now: float) -> None:
+        if not keys:
+            return
+        pushed = self._hub.connections.push_services(keys, self._wall_clock())
+        self._await_acknowledgements(retries.SERVICES, now)
+        for key, (count, size_bytes) in zip(keys, pushed, strict=True):
+            self._schedule.record_push(key, now, subscribers_count=count, size_bytes=size_bytes)
+            for subscriber in self._udp.of(key, now):
+                self._push_over_udp(key, subscriber, now)
+                self._has_new_deadlines = True
 
     def _push_over_udp(self, key: Key, subscriber: Subscriber, now: float) -> None:
         if self._udp_port is None or not self._may_read(subscriber.user, "naming", key):
@@ -429,9 +429,7 @@ class Pushes:
 
     def _send_due(self, now: float) -> None:
         now_ms = self._wall_clock()
-        for key in self._schedule.take_due(now):
-            self._push_service(key, now, now_ms)
-            self._await_acknowledgements(retries.SERVICES, now)
+        self._push_services(self._schedule.take_due(now), now)
         if self._new_subscribers_at <= now:
             self._new_subscribers_at = inf
             self._hub.connections.push_to_new_subscribers(now_ms)

@@ -39,7 +39,16 @@ impl Grpc {
     /// Send a message like [`send`](Self::send) without a copy of its own. It may be compressed only if the call
     /// [`accepts_gzip`](Self::accepts_gzip).
     pub fn send_shared(&mut self, call: CallId, message: &SharedMessage) {
-        self.queue(call, message.0.clone(), true, false);
+        let framed = &message.0;
+        let fits_frame = framed.len() <= PAYLOAD_BYTES_MAX && self.output.len() + framed.len() <= self.ahead_bytes;
+        if let Some(found) = self.calls.get_mut(&call).filter(|found| found.is_started && found.outbox.is_none())
+            && fits_frame
+            && self.windows.take_whole(&mut found.window, framed.len())
+        {
+            write_head(&mut self.output, framed.len(), kind::DATA, 0, call);
+            return self.output.extend_from_slice(framed);
+        }
+        self.queue(call, framed.clone(), true, false);
     }
 
     /// Answer a call that [`accepts_gzip`](Self::accepts_gzip) like [`reply_payload`](Self::reply_payload). `compress`

@@ -46,7 +46,6 @@ const ACCEPTS_PER_TURN: usize = 64;
 /// Number of sockets to read before the responses are written. Each write may wake a client, which is expensive if it
 /// sleeps again before the next write. But clients that wait for a whole batch are idle in the meantime.
 const READS_PER_FLUSH: usize = 16;
-const SPARE_BUFFERS_COUNT_MAX: usize = 2 * READS_PER_FLUSH;
 /// Number of pushes to send before the sockets are polled again, and the number while clients wait to be accepted or
 /// answered. They come first: a late push only carries a newer list, while a late health check ends a connection.
 const PUSHES_PER_ROUND: usize = 32;
@@ -76,9 +75,6 @@ pub struct Reactor {
     lingering: Vec<usize>,
     /// The buffer for all reads. Sharing it means that idle connections need no buffer.
     scratch: Box<[u8]>,
-    /// Empty output buffers for the next connection with a response. An idle connection has none, so these few stay in
-    /// the processor cache, and large responses do not make the allocator request and release pages all the time.
-    spare: Vec<Vec<u8>>,
     /// The threads that get the accepted connections. `None`: this reactor serves them itself.
     threads: Option<Arc<Hubs>>,
     /// Where the reactor of a thread leaves events for the caller. `None`: this is the caller's own reactor.
@@ -130,7 +126,6 @@ impl Reactor {
             unfinished: VecDeque::new(),
             lingering: Vec::new(),
             scratch: vec![0; limits::READ_BYTES_PER_CALL].into_boxed_slice(),
-            spare: Vec::new(),
             threads: None,
             caller: None,
             process_id: std::process::id(),
@@ -337,17 +332,13 @@ impl Reactor {
         }
         match socket.read(&mut self.scratch, &self.registry) {
             Read::Some { bytes, is_drained } => {
-                if let Some(output) = hub.output(id).filter(|output| output.capacity() == 0)
-                    && let Some(spare) = self.spare.pop()
-                {
-                    *output = spare;
-                }
+                hub.lend_buffer(id);
                 #[cfg(test)]
                 assert!(self.scratch[..bytes] != *threads_tests::PANIC, "a test wants it");
                 hub.feed(id, &self.scratch[..bytes], now_ms);
                 let output_bytes = hub.output(id).map_or(0, |output| output.len());
-                if let Some(output) = hub.output(id).filter(|output| output.is_empty()) {
-                    recycle(&mut self.spare, output);
+                if output_bytes == 0 {
+                    hub.recycle_buffer(id);
                 }
                 if is_drained && output_bytes == 0 && !hub.has_just_delegated(id) {
                     socket.acknowledge();
@@ -379,7 +370,7 @@ impl Reactor {
             match socket.write(output, &self.registry) {
                 Ok(0) => break,
                 Ok(written) if written == output.len() => {
-                    recycle(&mut self.spare, output);
+                    hub.recycle_buffer(id);
                     hub.output_taken(id);
                     hub.pause();
                 }
@@ -508,15 +499,6 @@ impl Reactor {
             self.lingering.clear();
             self.sockets.drain().for_each(|socket| socket.shut_down());
         }
-    }
-}
-
-/// Take the output buffer from a connection that has sent all of it.
-fn recycle(spare: &mut Vec<Vec<u8>>, output: &mut Vec<u8>) {
-    let mut buffer = std::mem::take(output);
-    if spare.len() < SPARE_BUFFERS_COUNT_MAX && (1..=limits::SPARE_BUFFER_BYTES_MAX).contains(&buffer.capacity()) {
-        buffer.clear();
-        spare.push(buffer);
     }
 }
 

@@ -20,14 +20,18 @@ use parking_lot::{Mutex, MutexGuard};
 use super::{Accepted, LockWaits, PUSHES_PER_ROUND, Poller, Reactor};
 use crate::configs::KeyParts;
 use crate::platform::Scheduling;
-use crate::registry::{Registry, ResourceKey};
-use crate::serve::{ConnectionId, Event, Hub, HubSettings, Kind, Messages, Offered, describe_panic, hub_number};
+use crate::registry::ResourceKey;
+use crate::serve::{ConnectionId, Event, Hub, HubSettings, Messages, Offered, Receiver, describe_panic, hub_number};
 
 /// Few, because the caller may wait a whole round for a hub.
 const EVENTS_PER_ROUND: usize = 16;
 /// Changes, new clients, acknowledgements of pushes and outdated polls wake the caller at most this often. No response
 /// depends on them, and a wake-up costs as much as dozens of requests.
 const NEWS_INTERVAL_MS: i64 = 2;
+/// Each further round with news in an interval lengthens the next one by this time, up to the maximum. A busy node
+/// therefore handles more news with each wake-up, and a quiet one loses no time.
+const NEWS_STEP_MS: i64 = 8;
+const NEWS_INTERVAL_MS_MAX: i64 = 16;
 /// Up to this number of responses cost less than waking their thread, and arrive sooner.
 const OWN_WRITES_COUNT_MAX: usize = 2;
 /// The longest time that a thread pauses for a caller that starves.
@@ -41,8 +45,8 @@ pub struct Hubs {
     waits: Arc<LockWaits>,
     /// Events of all hubs but the first. They are added while their hub is locked, so they keep their order.
     events: Mutex<Vec<Event>>,
-    /// There are changes or acknowledgements for which the caller was not woken yet.
-    has_news: AtomicBool,
+    /// The rounds with changes or acknowledgements for which the caller was not woken yet.
+    news_count: AtomicI64,
     /// The earliest `elapsed_ms` at which they may wake it.
     news_due_ms: AtomicI64,
     has_woken_caller: AtomicBool,
@@ -170,7 +174,7 @@ impl Hubs {
             damage: Arc::clone(first.damage()),
             slots: std::iter::once(Slot::new(first)).chain(others).collect(),
             events: Mutex::default(),
-            has_news: AtomicBool::new(false),
+            news_count: AtomicI64::new(0),
             news_due_ms: AtomicI64::new(0),
             has_woken_caller: AtomicBool::new(false),
             waker: OnceLock::new(),
@@ -213,24 +217,23 @@ impl Hubs {
         self.slots.iter().map(|slot| self.lock_slot(slot))
     }
 
-    /// Push the current state of a service to its subscribers.
-    pub fn push_service(&self, key: KeyParts<'_>, now_ms: u64) -> Offered {
-        let subscribers: Vec<ConnectionId> = {
-            let mut hub = self.lock();
-            if hub.registry().has_subscribed() {
-                hub.registry_mut().forget_subscribed(key); // this push replaces their first one
-            }
-            hub.registry().subscribers(key).map(|(id, _)| id).collect()
+    /// Push the current state of services to their subscribers. Return the pushes of each.
+    pub fn push_services(&self, keys: &[KeyParts<'_>], now_ms: u64) -> Vec<Offered> {
+        let mut subscribers: Vec<Vec<Receiver>> = {
+            let hub = self.lock();
+            keys.iter().map(|key| hub.registry().subscriptions_to(*key).map(Receiver::from).collect()).collect()
         };
-        let key = ResourceKey::new(key);
-        self.offer(Kind::Naming, subscribers.into_iter().map(|id| (id, &key)).collect(), now_ms)
+        let mut offered: Vec<Offered> = keys.iter().map(|_| Offered::default()).collect();
+        let mut messages = Messages::default();
+        self.offer(&mut subscribers, |hub, at, own| hub.offer(own, &mut messages, &mut offered[at], now_ms));
+        offered
     }
 
-    /// Push the current state to the subscriptions that were made since the last call.
+    /// Push the current state to the subscriptions that have had no push yet.
     pub fn push_to_new_subscribers(&self, now_ms: u64) {
-        let mut made = self.lock().take_from_registry(Registry::has_subscribed, Registry::take_subscribed);
-        made.sort_by_key(|(id, _)| *id); // one write for all pushes to a connection
-        self.offer(Kind::Naming, made.iter().map(|(id, key)| (*id, key)).collect(), now_ms);
+        self.lock().forget_new_subscribers();
+        let mut messages = Messages::default();
+        self.each().for_each(|mut hub| hub.offer_first_pushes(&mut messages, now_ms));
     }
 
     /// Notify the gRPC listeners whose version of a config has changed.
@@ -239,22 +242,32 @@ impl Hubs {
         if listeners.is_empty() {
             return Offered::default();
         }
-        let key = ResourceKey::new(key);
-        self.offer(Kind::Config, listeners.into_iter().map(|id| (id, &key)).collect(), now_ms)
+        let (key, mut messages, mut offered) = (ResourceKey::new(key), Messages::default(), Offered::default());
+        let listeners = listeners.into_iter().map(|id| Receiver::listener(id, key.clone())).collect();
+        self.offer(&mut [listeners], |hub, _, own| hub.offer(own, &mut messages, &mut offered, now_ms));
+        self.wake_writers();
+        offered
     }
 
-    /// Queue pushes in the hubs of their connections. A thread sends them while the next hub gets its own.
-    fn offer(&self, kind: Kind, mut receivers: Vec<(ConnectionId, &ResourceKey)>, now_ms: u64) -> Offered {
-        let (mut messages, mut offered) = (Messages::default(), Offered::default());
-        receivers.sort_by_key(|(id, _)| hub_number(*id));
-        for of_hub in receivers.chunk_by(|(a, _), (b, _)| hub_number(*a) == hub_number(*b)) {
-            self.lock_for(of_hub[0].0).offer(kind, of_hub.iter().copied(), (&mut messages, &mut offered), now_ms);
-            // Small services change in batches, and the caller's `flush` wakes each thread once for all of them.
-            if kind != Kind::Naming || of_hub.len() >= PUSHES_PER_ROUND {
+    /// Call `offer` with each hub, the position of each group, and the receivers that they have in common. A hub is
+    /// locked only once, and its thread sends the pushes while the next hub gets its own.
+    fn offer(&self, groups: &mut [Vec<Receiver>], mut offer: impl FnMut(&mut Hub, usize, &[Receiver])) {
+        let number_of = |receiver: &Receiver| hub_number(receiver.connection);
+        let mut parts = Vec::new();
+        for (at, group) in groups.iter_mut().enumerate() {
+            group.sort_by_key(|each| (number_of(each), each.connection)); // one write for all pushes to a connection
+            parts.extend(group.chunk_by(|a, b| number_of(a) == number_of(b)).map(|own| (number_of(&own[0]), at, own)));
+        }
+        parts.sort_by_key(|(number, ..)| *number);
+        for of_hub in parts.chunk_by(|a, b| a.0 == b.0) {
+            let mut hub = self.lock_slot(&self.slots[of_hub[0].0]);
+            of_hub.iter().for_each(|(_, at, own)| offer(&mut hub, *at, own));
+            drop(hub);
+            // For few pushes, the caller's `flush` wakes each thread once.
+            if of_hub.iter().map(|(.., own)| own.len()).sum::<usize>() >= PUSHES_PER_ROUND {
                 self.wake_writers();
             }
         }
-        offered
     }
 
     fn lock_slot<'a>(&'a self, slot: &'a Slot) -> HubGuard<'a> {
@@ -308,8 +321,13 @@ impl Hubs {
     pub(super) fn add(&self, accepted: Accepted) {
         let Some(slot) = self.slots[1..].iter().min_by_key(|slot| slot.open_count()) else { return };
         slot.added_count.fetch_add(1, Ordering::Relaxed);
-        slot.accepted.lock().push(accepted);
-        slot.wake();
+        let mut waiting = slot.accepted.lock();
+        waiting.push(accepted);
+        let is_first = waiting.len() == 1; // the thread takes all at once
+        drop(waiting);
+        if is_first {
+            slot.wake();
+        }
     }
 
     /// Return the number of connections that the threads serve.
@@ -335,7 +353,7 @@ impl Hubs {
         slot.was_used.store(false, Ordering::Release);
         let written = catch_unwind(AssertUnwindSafe(|| self.work(number, &mut reactor, |_, _, _| true)));
         // Only a thread announces news, and a panic leaves the other responses in the mailbox.
-        if !matches!(written, Ok(false)) || self.has_news.load(Ordering::Acquire) {
+        if !matches!(written, Ok(false)) || self.news_count.load(Ordering::Acquire) > 0 {
             slot.wake();
         }
         if let Err(panic) = written {
@@ -474,7 +492,7 @@ impl Hubs {
             hub.note_panic(&thread_panic(describe_panic(panic))); // before another thread can get the hub or the stores
         }
         if hub.end() {
-            self.has_news.store(true, Ordering::Release);
+            self.news_count.fetch_add(1, Ordering::Release);
         }
         let is_urgent = self.collect_events(&mut hub);
         MutexGuard::unlock_fair(hub);
@@ -486,15 +504,17 @@ impl Hubs {
 
     /// Wake the caller for changes and acknowledgements. If that is too early, return when to try again.
     pub(super) fn announce_news(&self, elapsed_ms: i64) -> Option<Duration> {
-        if !self.has_news.load(Ordering::Acquire) {
+        if self.news_count.load(Ordering::Acquire) == 0 {
             return None;
         }
         let early_ms = self.news_due_ms.load(Ordering::Relaxed) - elapsed_ms;
         if early_ms > 0 {
             return Some(Duration::from_millis(early_ms.unsigned_abs()));
         }
-        if self.has_news.swap(false, Ordering::AcqRel) {
-            self.news_due_ms.store(elapsed_ms + NEWS_INTERVAL_MS, Ordering::Relaxed);
+        let count = self.news_count.swap(0, Ordering::AcqRel);
+        if count > 0 {
+            let interval_ms = ((count - 1) * NEWS_STEP_MS).clamp(NEWS_INTERVAL_MS, NEWS_INTERVAL_MS_MAX);
+            self.news_due_ms.store(elapsed_ms + interval_ms, Ordering::Relaxed);
             self.wake_caller();
         }
         None
@@ -519,7 +539,7 @@ impl Hubs {
         });
         self.acquire(&self.events).extend(events);
         if !is_urgent {
-            self.has_news.store(true, Ordering::Release);
+            self.news_count.fetch_add(1, Ordering::Release);
         }
         is_urgent
     }

@@ -12,7 +12,7 @@ pub type KeyParts<'a> = (&'a str, &'a str, &'a str);
 /// Namespace, group and name in one shared allocation: a clone only increments a counter.
 ///
 /// The text is the namespace followed by `group@@name`, so that the grouped name of Nacos is a slice of it.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, Eq)]
 pub struct ResourceKey {
     text: Arc<str>,
     namespace_end: u32,
@@ -62,6 +62,21 @@ impl ResourceKey {
     pub fn is(&self, parts: KeyParts<'_>) -> bool {
         let (namespace, group, name) = parts;
         same_text(self.name(), name) && same_text(self.group(), group) && same_text(self.namespace(), namespace)
+    }
+}
+
+impl PartialEq for ResourceKey {
+    /// Clones are equal without a look at their text, which is rarely in the processor cache.
+    fn eq(&self, other: &Self) -> bool {
+        (self.namespace_end, self.group_end) == (other.namespace_end, other.group_end)
+            && (Arc::ptr_eq(&self.text, &other.text) || self.text == other.text)
+    }
+}
+
+impl Hash for ResourceKey {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.text.hash(state);
+        (self.namespace_end, self.group_end).hash(state);
     }
 }
 

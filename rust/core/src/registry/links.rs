@@ -138,6 +138,11 @@ impl<T> Links<T> {
         &self.links[link as usize]
     }
 
+    /// Like `get`, for a link that may have been removed. Another link may have its id by now.
+    pub(crate) fn try_get(&self, link: u32) -> Option<&Link<T>> {
+        self.links.get(link as usize)
+    }
+
     pub(crate) fn value_mut(&mut self, link: u32) -> &mut T {
         &mut self.links[link as usize].value
     }

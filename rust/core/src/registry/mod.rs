@@ -72,6 +72,7 @@ pub use select::in_clusters;
 pub use service_metadata::{ClusterRecord, HealthChecker, Selector};
 pub use sites::Sites;
 pub use snapshot_metadata::DecodedMetadata;
+pub use subscribers::Subscription;
 
 /// The key of a service.
 pub type ServiceKey = ResourceKey;

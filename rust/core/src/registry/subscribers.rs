@@ -8,17 +8,21 @@ use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 use slab::Slab;
 
+/// A subscription that is to get a push.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Subscription {
+    pub connection: u64,
+    pub key: ResourceKey,
+    /// Where the registry has it now. With this, `subscription_at` needs no search.
+    pub place: u32,
+}
+
 /// Connections and their subscriptions. A subscription is a link from a connection to a service with a cluster filter.
 #[derive(Debug, Default)]
 pub(super) struct Subscribers {
     connections: Slab<u64>,
     index: HashMap<u64, u32, FixedState>,
     subscriptions: Links<Box<str>>,
-    /// New and changed subscriptions that the caller has not taken yet.
-    changed_subscriptions: Vec<(u64, u32)>,
-    /// By service: the position in that list before which its subscriptions are forgotten. Removing them at once would
-    /// cost a scan for each push.
-    forgotten_before: HashMap<u32, usize, FixedState>,
 }
 
 impl Subscribers {
@@ -43,6 +47,12 @@ impl Subscribers {
         self.subscriptions.find(*self.index.get(&connection)?, service)
     }
 
+    /// Return the service of a link, if the link exists and belongs to the connection.
+    fn service_at(&self, link: u32, connection: u64) -> Option<u32> {
+        let link = self.subscriptions.try_get(link)?;
+        (self.connections[link.owner as usize] == connection).then_some(link.subject)
+    }
+
     fn find_or_insert(&mut self, connection: u64) -> u32 {
         let connections = &mut self.connections;
         *self.index.entry(connection).or_insert_with(|| id(connections.insert(connection)))
@@ -58,19 +68,20 @@ impl Subscribers {
 
 impl Registry {
     /// Subscribe a connection to a service, which does not have to exist. A connection has one subscription per
-    /// service: new `clusters` replace the old ones.
-    pub fn subscribe(&mut self, connection: u64, key: KeyParts<'_>, clusters: &str) {
+    /// service: new `clusters` replace the old ones. Return the subscription if it is new or has changed.
+    pub fn subscribe(&mut self, connection: u64, key: KeyParts<'_>, clusters: &str) -> Option<Subscription> {
         let service = self.find_or_create_service(key);
         let subscribers = &mut self.subscribers;
         let owner = subscribers.find_or_insert(connection);
-        match subscribers.subscriptions.find(owner, service) {
-            Some(link) if same_text(&subscribers.subscriptions.get(link).value, clusters) => return,
-            Some(link) => *subscribers.subscriptions.value_mut(link) = clusters.into(),
-            None => {
-                subscribers.subscriptions.insert(owner, service, clusters.into());
+        let place = match subscribers.subscriptions.find(owner, service) {
+            Some(link) if same_text(&subscribers.subscriptions.get(link).value, clusters) => return None,
+            Some(link) => {
+                *subscribers.subscriptions.value_mut(link) = clusters.into();
+                link
             }
-        }
-        subscribers.changed_subscriptions.push((connection, service));
+            None => subscribers.subscriptions.insert(owner, service, clusters.into()),
+        };
+        Some(Subscription { connection, key: self.services.get(service).key.clone(), place })
     }
 
     /// Remove a subscription. Return false if it does not exist.
@@ -111,32 +122,31 @@ impl Registry {
         Some(&self.subscribers.subscriptions.get(link).value)
     }
 
+    /// Like `subscription`, but look at its last known place first.
+    pub fn subscription_at(&self, place: Option<u32>, connection: u64, key: &ResourceKey) -> Option<&str> {
+        let is_there = |link: &u32| {
+            self.subscribers.service_at(*link, connection).is_some_and(|id| self.services.get(id).key == *key)
+        };
+        match place.filter(is_there) {
+            Some(link) => Some(&self.subscribers.subscriptions.get(link).value),
+            None => self.subscription(connection, key.parts()),
+        }
+    }
+
+    /// Return the subscriptions to a service, the newest first.
+    pub fn subscriptions_to(&self, key: KeyParts<'_>) -> impl Iterator<Item = Subscription> {
+        let Subscribers { connections, subscriptions, .. } = &self.subscribers;
+        self.services.find(key).into_iter().flat_map(|id| subscriptions.of_subject(id)).map(|place| {
+            let link = subscriptions.get(place);
+            let key = self.services.get(link.subject).key.clone();
+            Subscription { connection: connections[link.owner as usize], key, place }
+        })
+    }
+
     /// Return the number of subscriptions of a connection, and of all.
     pub fn subscription_counts(&self, connection: u64) -> (usize, usize) {
         let Subscribers { index, subscriptions, .. } = &self.subscribers;
         (index.get(&connection).map_or(0, |owner| subscriptions.count_of_owner(*owner)), subscriptions.len())
-    }
-
-    /// Leave the subscriptions of a service out of the next `take_subscribed`.
-    pub fn forget_subscribed(&mut self, key: KeyParts<'_>) {
-        let Subscribers { changed_subscriptions, forgotten_before, .. } = &mut self.subscribers;
-        forgotten_before.extend(self.services.find(key).map(|service| (service, changed_subscriptions.len())));
-    }
-
-    /// Return whether `take_subscribed` has work to do.
-    pub fn has_subscribed(&self) -> bool {
-        !self.subscribers.changed_subscriptions.is_empty()
-    }
-
-    /// Return the subscriptions that were added or changed since the last call, in this order, without those that ended
-    /// meanwhile. A new subscriber always gets a push, even if the list did not change.
-    pub fn take_subscribed(&mut self) -> Vec<(u64, ResourceKey)> {
-        let changed_subscriptions = std::mem::take(&mut self.subscribers.changed_subscriptions);
-        let forgotten_before = std::mem::take(&mut self.subscribers.forgotten_before);
-        let active = changed_subscriptions.into_iter().enumerate().filter(|(at, (connection, id))| {
-            forgotten_before.get(id).is_none_or(|end| at >= end) && self.subscribers.find(*connection, *id).is_some()
-        });
-        active.map(|(_, (connection, id))| (connection, self.services.get(id).key.clone())).collect()
     }
 }
 
@@ -145,16 +155,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_earlier_subscriptions_of_the_service_are_forgotten() {
+    fn place_of_an_ended_subscription_is_not_mistaken() {
         let (key, other) = (("public", "g", "a"), ("public", "g", "b"));
         let mut registry = Registry::new([7; 16]);
-        registry.subscribe(1, key, "");
-        registry.subscribe(1, other, "");
-        registry.forget_subscribed(key);
-        registry.subscribe(2, key, "");
-        assert_eq!(registry.take_subscribed(), [(1, ResourceKey::new(other)), (2, ResourceKey::new(key))]);
-        registry.subscribe(3, key, "");
-        assert_eq!(registry.take_subscribed(), [(3, ResourceKey::new(key))]);
+        let made = registry.subscribe(1, key, "c1").expect("it is new");
+        let find = |registry: &Registry| registry.subscription_at(Some(made.place), 1, &made.key).map(str::to_owned);
+        assert_eq!(find(&registry).as_deref(), Some("c1"));
+        for (connection, key_in_its_place) in [(2, key), (1, other)] {
+            registry.drop_subscriber(1);
+            registry.drop_subscriber(2);
+            assert_eq!(registry.subscribe(connection, key_in_its_place, "c2").map(|new| new.place), Some(made.place));
+            assert_eq!(find(&registry), None);
+        }
+        registry.subscribe(1, key, "c3");
+        assert_eq!(find(&registry).as_deref(), Some("c3"));
     }
 
     #[test]

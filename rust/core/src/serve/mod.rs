@@ -22,7 +22,7 @@ pub use clients::{Client, ClientRow, ClientSummary, PublishedRow, PublisherRow, 
 pub use config_list::{ListFormat, to_json_list};
 pub use connections::budgets::{Budget, Budgets, Excess, OverBudget};
 pub use connections::connection::Owner;
-pub use connections::deliveries::{PushCounts, Retries};
+pub use connections::deliveries::{PushCounts, Receiver, Retries};
 pub use connections::encryption::TlsFailure;
 pub use connections::load::{AddressLoad, Load, Loads, RequestLimits};
 pub use connections::push::{Messages, Offered};
@@ -59,7 +59,7 @@ use crate::registry::{
 use crate::{gzip, limits};
 use connections::connection::Connection;
 use connections::encryption::Encryption;
-use connections::{deliveries, load, traffic};
+use connections::{deliveries, first_pushes, load, traffic};
 use rights::Sender;
 use rights::origins::Origins;
 use routing::route_set::RouteSet;
@@ -124,6 +124,7 @@ pub struct State {
     /// Wall-clock time of the current call.
     now_ms: u64,
     deliveries: deliveries::Deliveries,
+    first_pushes: first_pushes::FirstPushes,
     /// Python sees the acknowledgements of pushes before the deliveries do.
     delegates_acknowledgements: bool,
     budgets: Budgets,
@@ -208,6 +209,9 @@ pub struct Hub {
     /// Time of the last search for connections that hold too much of it.
     output_searched_ms: u64,
     closed_loads: Loads,
+    /// Empty output buffers for the next connection with output. An idle connection has none, so these few stay in the
+    /// processor cache, and large responses do not make the allocator request and release pages all the time.
+    spare_buffers: Vec<Vec<u8>>,
     input_bytes_max: usize,
     connections_count_max: usize,
     /// Connections with output to write or waiting to be closed, one list per driver.
@@ -266,6 +270,7 @@ impl Hub {
                 metrics: Metrics::default(),
                 now_ms: 0,
                 deliveries: deliveries::Deliveries::default(),
+                first_pushes: first_pushes::FirstPushes::default(),
                 delegates_acknowledgements: shows_traffic,
                 budgets: Budgets::default(),
                 request_limits: RequestLimits::default(),
@@ -285,6 +290,7 @@ impl Hub {
             output_bytes: 0,
             output_searched_ms: 0,
             closed_loads: Loads::default(),
+            spare_buffers: Vec::new(),
             input_bytes_max: limits::INPUT_BYTES_MAX,
             connections_count_max: limits::CONNECTIONS_COUNT_MAX,
             dirty_reactor: Vec::new(),
@@ -360,6 +366,11 @@ impl Hub {
         let stores = self.state.stores.write();
         (stores.light_beat, stores.ephemeral_default) = (light_beat, ephemeral_default);
         stores.registry.set_client_timing(timing);
+    }
+
+    /// Set whether new subscribers get a push. Python decides on all other pushes of lists.
+    pub fn set_pushes_lists(&mut self, pushes_lists: bool) {
+        self.state.stores.write().pushes_lists = pushes_lists;
     }
 
     /// Move all deadlines after the wall clock was set forward by `by_ms` (back if negative). Call this before passing

@@ -33,6 +33,10 @@ pub struct Stores {
     /// Whether gRPC clients may set up new connections.
     pub(super) admits_clients: bool,
     pub(super) light_beat: bool,
+    /// Whether new subscribers get a push.
+    pub(super) pushes_lists: bool,
+    /// Some hub has planned such a push since Python's timer for them has last ended.
+    pub(super) has_new_subscribers: bool,
     /// Whether instances registered over HTTP are ephemeral if the request does not specify it.
     pub(super) ephemeral_default: bool,
     /// `None`: Python handles each publication by itself.
@@ -52,6 +56,8 @@ impl Stores {
             keeps_alive: true,
             admits_clients: true,
             light_beat: true,
+            pushes_lists: true,
+            has_new_subscribers: false,
             ephemeral_default: true,
             publication_rules: None,
         }

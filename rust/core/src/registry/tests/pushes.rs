@@ -74,14 +74,10 @@ fn new_subscription_replaces_the_cluster_filter() {
 #[test]
 fn changed_subscriptions_are_returned_once() {
     let mut registry = registry();
-    registry.subscribe(1, KEY, "");
-    registry.subscribe(2, KEY, "");
-    registry.unsubscribe(2, KEY);
-    assert_eq!(registry.take_subscribed(), [(1, ServiceKey::new(KEY))]);
-    registry.subscribe(1, KEY, "");
-    assert_eq!(registry.take_subscribed(), [], "nothing new");
-    registry.subscribe(1, KEY, "c1");
-    assert_eq!(registry.take_subscribed(), [(1, ServiceKey::new(KEY))]);
+    let mut subscribe = |clusters| registry.subscribe(1, KEY, clusters).map(|made| (made.connection, made.key));
+    assert_eq!(subscribe(""), Some((1, ServiceKey::new(KEY))));
+    assert_eq!(subscribe(""), None, "nothing new");
+    assert_eq!(subscribe("c1"), Some((1, ServiceKey::new(KEY))));
 }
 
 #[test]

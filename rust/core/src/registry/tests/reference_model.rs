@@ -116,7 +116,6 @@ struct Model {
     overlays: BTreeMap<(usize, (String, String)), OverlayFields>,
     thresholds: BTreeMap<usize, f64>,
     subscribed: BTreeMap<(u64, usize), &'static str>,
-    changed_subscriptions: Vec<(u64, usize)>,
     /// The list when the changes were last taken. `changed` stores whether a response was sent since the first change
     /// after that.
     taken: BTreeMap<usize, Vec<String>>,
@@ -390,10 +389,9 @@ fn apply(registry: &mut Registry, model: &mut Model, step: Step) -> Result<(), T
             prop_assert_eq!(bytes, again);
         }
         Step::Subscribe(connection, key, clusters) => {
-            registry.subscribe(connection, KEYS[key], clusters);
-            if model.subscribed.insert((connection, key), clusters) != Some(clusters) {
-                model.changed_subscriptions.push((connection, key));
-            }
+            let made = registry.subscribe(connection, KEYS[key], clusters).map(|made| (made.connection, made.key));
+            let is_new = model.subscribed.insert((connection, key), clusters) != Some(clusters);
+            prop_assert_eq!(made, is_new.then(|| (connection, ServiceKey::new(KEYS[key]))));
         }
         Step::Unsubscribe(connection, key) => {
             let found = registry.unsubscribe(connection, KEYS[key]);
@@ -410,11 +408,6 @@ fn apply(registry: &mut Registry, model: &mut Model, step: Step) -> Result<(), T
             let changed = registry.take_changed();
             prop_assert_eq!(changed.iter().collect::<BTreeSet<_>>().len(), changed.len());
             prop_assert_eq!(changed.into_iter().collect::<BTreeSet<_>>(), model.take());
-            let changed_subscriptions: BTreeSet<_> =
-                std::mem::take(&mut model.changed_subscriptions).into_iter().collect();
-            let active = changed_subscriptions.into_iter().filter(|of| model.subscribed.contains_key(of));
-            let expected: BTreeSet<_> = active.map(|(of, key)| (of, ServiceKey::new(KEYS[key]))).collect();
-            prop_assert_eq!(registry.take_subscribed().into_iter().collect::<BTreeSet<_>>(), expected);
         }
         Step::AdvanceClock(time_ms) => model.now_ms += time_ms,
     }

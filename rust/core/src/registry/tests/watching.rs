@@ -172,7 +172,7 @@ proptest! {
                     registry.drop_publisher(&Publisher::Connection(connection), NOW_MS);
                 }
                 Step::ChangeService(service, kind) => change_service(&mut registry, keys[service], kind),
-                Step::Subscribe(service) => registry.subscribe(8, keys[service], ""),
+                Step::Subscribe(service) => drop(registry.subscribe(8, keys[service], "")),
                 Step::Clean => {
                     registry.clean_empty_services(NOW_MS, 0);
                 }

@@ -4,15 +4,17 @@
 //! skips versions and needs no memory for them.
 
 use std::collections::VecDeque;
+use std::hash::BuildHasher;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashTable};
+use slab::Slab;
 
 use super::receipts::Receipts;
 use crate::grpc::SharedMessage;
-use crate::registry::ResourceKey;
 use crate::registry::links::is_sparse;
+use crate::registry::{ResourceKey, Subscription};
 use crate::serve::ConnectionId;
 use crate::serve::rights::Kind;
 
@@ -24,17 +26,37 @@ pub(crate) struct Message {
 }
 
 /// A connection and the service or config that it is notified of.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Receiver {
+#[derive(Debug, Clone)]
+pub struct Receiver {
     pub connection: ConnectionId,
     pub kind: Kind,
     pub key: ResourceKey,
+    /// See `Subscription::place`.
+    pub place: Option<u32>,
+}
+
+impl Receiver {
+    pub fn listener(connection: ConnectionId, key: ResourceKey) -> Self {
+        Self { connection, kind: Kind::Config, key, place: None }
+    }
+
+    fn identity(&self) -> (ConnectionId, usize, &ResourceKey) {
+        (self.connection, self.kind as usize, &self.key)
+    }
+}
+
+impl From<Subscription> for Receiver {
+    fn from(Subscription { connection, key, place }: Subscription) -> Self {
+        Self { connection, kind: Kind::Naming, key, place: Some(place) }
+    }
 }
 
 /// When to send a message if the receiver has not acknowledged the last one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Turn {
     AfterAcknowledgement,
+    /// The same. But if nothing is open, the message goes ahead of those for other receivers.
+    Ahead,
     Now,
     /// Now, as another attempt.
     Retry,
@@ -72,6 +94,9 @@ enum Stage {
 
 #[derive(Debug)]
 struct Delivery {
+    receiver: Receiver,
+    /// Of the receiver.
+    hash: u64,
     stage: Stage,
     /// The newest message, if it was not sent yet.
     next: Option<Arc<Message>>,
@@ -94,10 +119,14 @@ pub(crate) struct Overdue {
 /// The deliveries to the connections of one hub.
 #[derive(Debug, Default)]
 pub(crate) struct Deliveries {
-    all: HashMap<Receiver, Delivery, RandomState>,
+    /// The other fields refer to a delivery by its slot here.
+    all: Slab<Delivery>,
+    by_receiver: HashTable<usize>,
+    hasher: RandomState,
     /// The sent ones, by connection and request id.
-    awaited: HashMap<(ConnectionId, u64), Receiver, RandomState>,
-    queue: VecDeque<Receiver>,
+    awaited: HashMap<(ConnectionId, u64), usize, RandomState>,
+    /// A slot whose delivery was cancelled stays here until its turn.
+    queue: VecDeque<usize>,
     /// For each kind: outcomes that were not taken yet, and the number of deliveries in the stage `Sent`.
     counts: [(PushCounts, usize); 2],
     pub receipts: Receipts,
@@ -105,26 +134,54 @@ pub(crate) struct Deliveries {
 
 impl Deliveries {
     /// Make a message the next one for a receiver.
-    pub fn offer(&mut self, receiver: Receiver, message: Arc<Message>, turn: Turn) {
-        let Some(delivery) = self.all.get_mut(&receiver) else {
-            self.all.insert(receiver.clone(), Delivery { next: Some(message), ..Delivery::new(Stage::Queued) });
-            return self.queue.push_back(receiver);
-        };
+    pub fn offer(&mut self, receiver: &Receiver, message: Arc<Message>, turn: Turn) {
+        let (slot, is_new) = self.find_or_insert(receiver, Stage::Queued);
+        let delivery = &mut self.all[slot];
         (delivery.next, delivery.is_outdated) = (Some(message), false);
-        if delivery.stage == Stage::Queued || turn == Turn::AfterAcknowledgement {
+        if is_new {
+            return if turn == Turn::Ahead { self.queue.push_front(slot) } else { self.queue.push_back(slot) };
+        }
+        if delivery.stage == Stage::Queued || matches!(turn, Turn::AfterAcknowledgement | Turn::Ahead) {
             return;
         }
         if turn == Turn::Now {
             delivery.failures_count = 0;
         }
         let (stage, request_id) = (std::mem::replace(&mut delivery.stage, Stage::Queued), delivery.request_id.take());
-        self.stop_awaiting(&receiver, stage, request_id);
-        self.queue.push_back(receiver);
+        self.stop_awaiting(receiver, stage, request_id);
+        self.queue.push_back(slot);
     }
 
     /// Note that a receiver needs a message. It gets it like a retry.
-    pub fn defer(&mut self, receiver: Receiver, now_ms: u64) {
-        self.all.entry(receiver).or_insert_with(|| Delivery::new(Stage::Failed { at_ms: now_ms })).is_outdated = true;
+    pub fn defer(&mut self, receiver: &Receiver, now_ms: u64) {
+        let (slot, _) = self.find_or_insert(receiver, Stage::Failed { at_ms: now_ms });
+        self.all[slot].is_outdated = true;
+    }
+
+    /// Return the hash of a receiver, and the slot of its delivery.
+    fn find(&self, receiver: &Receiver) -> (u64, Option<usize>) {
+        let hash = self.hasher.hash_one(receiver.identity());
+        let found = self.by_receiver.find(hash, |slot| self.all[*slot].receiver.identity() == receiver.identity());
+        (hash, found.copied())
+    }
+
+    /// Return the slot of a delivery, and whether it is new.
+    fn find_or_insert(&mut self, receiver: &Receiver, stage: Stage) -> (usize, bool) {
+        let (hash, found) = self.find(receiver);
+        if let Some(slot) = found {
+            return (slot, false);
+        }
+        let slot = self.all.insert(Delivery::new(receiver.clone(), hash, stage));
+        self.by_receiver.insert_unique(hash, slot, |slot| self.all[*slot].hash);
+        (slot, true)
+    }
+
+    fn remove(&mut self, slot: usize) -> Delivery {
+        let delivery = self.all.remove(slot);
+        if let Ok(entry) = self.by_receiver.find_entry(delivery.hash, |other| *other == slot) {
+            entry.remove();
+        }
+        delivery
     }
 
     pub fn has_queued(&self) -> bool {
@@ -132,29 +189,27 @@ impl Deliveries {
     }
 
     pub fn next_connection(&self) -> Option<ConnectionId> {
-        self.queue.front().map(|receiver| receiver.connection)
+        Some(self.all.get(*self.queue.front()?)?.receiver.connection)
     }
 
     /// Return the next message to send, and count it as sent.
     pub fn take_next(&mut self, now_ms: u64) -> Option<(Receiver, Arc<Message>)> {
-        while let Some(receiver) = self.queue.pop_front() {
-            let Some(delivery) = self.all.get_mut(&receiver).filter(|each| each.stage == Stage::Queued) else {
-                continue;
-            };
+        while let Some(slot) = self.queue.pop_front() {
+            let Some(delivery) = self.all.get_mut(slot).filter(|each| each.stage == Stage::Queued) else { continue };
             let message = delivery.next.take().expect("a queued delivery has a message");
             (delivery.stage, delivery.request_id) = (Stage::Sent { at_ms: now_ms }, Some(message.request_id));
-            self.awaited.insert((receiver.connection, message.request_id), receiver.clone());
-            self.counts[receiver.kind as usize].1 += 1;
-            return Some((receiver, message));
+            self.awaited.insert((delivery.receiver.connection, message.request_id), slot);
+            self.counts[delivery.receiver.kind as usize].1 += 1;
+            return Some((delivery.receiver.clone(), message));
         }
         None
     }
 
     /// Record a client's response. Return false if it belongs to no delivery.
     pub fn acknowledge(&mut self, connection: ConnectionId, request_id: u64, succeeded: bool, now_ms: u64) -> bool {
-        let Some(receiver) = self.awaited.remove(&(connection, request_id)) else { return false };
-        let delivery = self.all.get_mut(&receiver).expect("awaited deliveries exist");
-        let (counts, awaited_count) = &mut self.counts[receiver.kind as usize];
+        let Some(slot) = self.awaited.remove(&(connection, request_id)) else { return false };
+        let delivery = &mut self.all[slot];
+        let (counts, awaited_count) = &mut self.counts[delivery.receiver.kind as usize];
         delivery.request_id = None;
         if let Stage::Sent { at_ms } = delivery.stage {
             *awaited_count -= 1;
@@ -170,25 +225,30 @@ impl Deliveries {
         if !succeeded {
             return true;
         }
-        if receiver.kind == Kind::Naming {
-            self.receipts.record(&receiver.key, connection, request_id);
+        if delivery.receiver.kind == Kind::Naming {
+            self.receipts.record(&delivery.receiver.key, connection, request_id);
         }
         if delivery.next.is_some() {
             (delivery.stage, delivery.failures_count) = (Stage::Queued, 0);
-            self.queue.push_back(receiver);
+            self.queue.push_back(slot);
         } else if delivery.is_outdated {
             delivery.stage = Stage::Failed { at_ms: now_ms };
         } else {
-            self.all.remove(&receiver);
+            self.remove(slot);
         }
         true
     }
 
     /// End a delivery, because its client no longer wants it or may no longer get it.
     pub fn cancel(&mut self, receiver: &Receiver) {
-        if let Some(delivery) = self.all.remove(receiver) {
-            self.stop_awaiting(receiver, delivery.stage, delivery.request_id);
+        if let Some(slot) = self.find(receiver).1 {
+            self.end(slot);
         }
+    }
+
+    fn end(&mut self, slot: usize) {
+        let Delivery { receiver, stage, request_id, .. } = self.remove(slot);
+        self.stop_awaiting(&receiver, stage, request_id);
     }
 
     fn stop_awaiting(&mut self, receiver: &Receiver, stage: Stage, request_id: Option<u64>) {
@@ -200,10 +260,11 @@ impl Deliveries {
 
     /// End the deliveries to closed connections. Closing one does not search for them.
     pub fn retain(&mut self, is_open: impl Fn(ConnectionId) -> bool) {
-        let closed: Vec<Receiver> = self.all.keys().filter(|each| !is_open(each.connection)).cloned().collect();
-        closed.iter().for_each(|receiver| self.cancel(receiver));
+        let closed = self.all.iter().filter(|(_, each)| !is_open(each.receiver.connection)).map(|(slot, _)| slot);
+        closed.collect::<Vec<_>>().into_iter().for_each(|slot| self.end(slot));
         if is_sparse(self.all.len(), self.all.capacity()) {
             self.all.shrink_to_fit();
+            self.by_receiver.shrink_to_fit(|slot| self.all[*slot].hash);
             self.awaited.shrink_to_fit();
             self.queue.shrink_to_fit();
         }
@@ -212,12 +273,12 @@ impl Deliveries {
     /// Count missing acknowledgements as failures, and return the deliveries whose pause after a failure has ended.
     pub fn find_overdue(&mut self, now_ms: u64, retries_of: impl Fn(Kind) -> Retries) -> Overdue {
         let mut overdue = Overdue::default();
-        for (receiver, delivery) in &mut self.all {
-            let retries = retries_of(receiver.kind);
+        for (_, delivery) in &mut self.all {
+            let retries = retries_of(delivery.receiver.kind);
             if let Stage::Sent { at_ms } = delivery.stage
                 && now_ms >= at_ms + retries.timeout_ms
             {
-                let (counts, awaited_count) = &mut self.counts[receiver.kind as usize];
+                let (counts, awaited_count) = &mut self.counts[delivery.receiver.kind as usize];
                 *awaited_count -= 1;
                 delivery.fail(counts, at_ms + retries.timeout_ms);
             }
@@ -225,13 +286,13 @@ impl Deliveries {
                 Stage::Queued => now_ms + retries.timeout_ms,
                 Stage::Sent { at_ms } => at_ms + retries.timeout_ms,
                 Stage::Failed { .. } if delivery.failures_count >= retries.tries_max => {
-                    overdue.given_up.push(receiver.connection);
+                    overdue.given_up.push(delivery.receiver.connection);
                     now_ms + retries.timeout_ms
                 }
                 Stage::Failed { at_ms } => {
                     let due_ms = at_ms + retries.pause_ms + retries.pause_step_ms * u64::from(delivery.failures_count);
                     if due_ms <= now_ms {
-                        overdue.retries.push(receiver.clone());
+                        overdue.retries.push(delivery.receiver.clone());
                     }
                     // The caller may have to postpone the retry.
                     if due_ms <= now_ms { now_ms + retries.pause_ms.max(retries.pause_step_ms) } else { due_ms }
@@ -239,16 +300,14 @@ impl Deliveries {
             };
             overdue.next_ms = Some(overdue.next_ms.map_or(due_ms, |next_ms| next_ms.min(due_ms)));
         }
-        overdue.retries.sort_unstable_by(|a, b| {
-            (a.connection, a.kind as usize, &a.key).cmp(&(b.connection, b.kind as usize, &b.key))
-        });
+        overdue.retries.sort_unstable_by(|a, b| a.identity().cmp(&b.identity()));
         overdue.given_up.sort_unstable();
         overdue
     }
 
     /// Move all times after a step of the wall clock.
     pub fn postpone(&mut self, by_ms: i64) {
-        for delivery in self.all.values_mut() {
+        for (_, delivery) in &mut self.all {
             if let Stage::Sent { at_ms } | Stage::Failed { at_ms } = &mut delivery.stage {
                 *at_ms = at_ms.saturating_add_signed(by_ms);
             }
@@ -263,8 +322,8 @@ impl Deliveries {
 }
 
 impl Delivery {
-    fn new(stage: Stage) -> Self {
-        Self { stage, next: None, is_outdated: false, request_id: None, failures_count: 0 }
+    fn new(receiver: Receiver, hash: u64, stage: Stage) -> Self {
+        Self { receiver, hash, stage, next: None, is_outdated: false, request_id: None, failures_count: 0 }
     }
 
     fn fail(&mut self, counts: &mut PushCounts, at_ms: u64) {

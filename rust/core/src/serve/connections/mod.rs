@@ -4,6 +4,7 @@ pub(super) mod budgets;
 pub(super) mod connection;
 pub(super) mod deliveries;
 pub(super) mod encryption;
+pub(super) mod first_pushes;
 mod grpc_connection;
 mod leaving;
 #[cfg(test)]
@@ -22,6 +23,9 @@ use crate::limits;
 use crate::registry::Publisher;
 use crate::registry::history::{Actor, Reason};
 use connection::{Connection, Owner};
+
+/// Enough for the connections that a reactor answers or pushes to before it writes.
+const SPARE_BUFFERS_COUNT_MAX: usize = 32;
 
 impl Hub {
     /// Lower the limits for open connections and for unanswered input. Values above the built-in limits have no effect.
@@ -57,6 +61,7 @@ impl Hub {
     pub fn feed(&mut self, id: ConnectionId, bytes: &[u8], now_ms: u64) {
         self.state.now_ms = now_ms;
         self.with(id, |connection, state| connection.feed(bytes, state));
+        self.carry_first_pushes(id, now_ms);
         if self.totals.input_bytes() > self.input_bytes_max {
             self.with(id, Connection::close_if_over_budget);
         }
@@ -128,6 +133,25 @@ impl Hub {
         let slot = self.slot(id)?;
         self.connections[slot].is_dirty = false;
         Some(self.connections[slot].output())
+    }
+
+    /// Give a connection a spare buffer for its output, unless it has one.
+    pub fn lend_buffer(&mut self, id: ConnectionId) {
+        let Some(slot) = self.slot(id) else { return };
+        let output = self.connections[slot].output();
+        if output.capacity() == 0 {
+            *output = self.spare_buffers.pop().unwrap_or_default();
+        }
+    }
+
+    /// Take the output buffer from a connection after all of it was sent.
+    pub fn recycle_buffer(&mut self, id: ConnectionId) {
+        let Some(mut buffer) = self.output(id).map(std::mem::take) else { return };
+        let is_useful = (1..=limits::SPARE_BUFFER_BYTES_MAX).contains(&buffer.capacity());
+        if is_useful && self.spare_buffers.len() < SPARE_BUFFERS_COUNT_MAX {
+            buffer.clear();
+            self.spare_buffers.push(buffer);
+        }
     }
 
     pub fn output_taken(&mut self, id: ConnectionId) {

@@ -53,32 +53,44 @@ impl Hub {
     }
 
     /// Queue the current state of services, or notices of changed configs, for connections of this hub.
-    pub fn offer<'a>(
-        &mut self,
-        kind: Kind,
-        receivers: impl Iterator<Item = (ConnectionId, &'a ResourceKey)>,
-        (messages, offered): (&mut Messages, &mut Offered),
-        now_ms: u64,
-    ) {
+    pub fn offer(&mut self, receivers: &[Receiver], messages: &mut Messages, offered: &mut Offered, now_ms: u64) {
         self.state.now_ms = now_ms;
-        // The notice of a config is small. In tests of applications, a dropped push must not hold back the next one.
-        let waits = kind == Kind::Naming && !self.state.shows_traffic;
-        let turn = if waits { Turn::AfterAcknowledgement } else { Turn::Now };
-        let mut has_streams = false;
-        for (connection, key) in receivers {
-            let receiver = Receiver { connection, kind, key: key.clone() };
-            if self.lacks_memory_for(&receiver) {
-                self.state.deliveries.defer(receiver, now_ms);
-                continue;
+        for receiver in receivers {
+            self.state.first_pushes.forget(receiver);
+            if let Some(message) = self.queue_push(receiver, messages, self.turn_of(receiver)) {
+                offered.pushes.push((receiver.connection, message.request_id));
+                offered.bytes += message.encoded.wire_bytes();
             }
-            let Some(message) = self.message_for(&receiver, messages) else { continue };
-            offered.pushes.push((connection, message.request_id));
-            offered.bytes += message.encoded.wire_bytes();
-            self.state.deliveries.offer(receiver, message, turn);
-            has_streams |= self.owner(connection) == Some(Owner::Streams);
         }
-        if has_streams {
-            self.send_pushes(usize::MAX, now_ms); // no reactor does it for them
+        self.send_to_streams(receivers, now_ms);
+    }
+
+    /// Queue the current message for a receiver, and return it. `None`: it gets none, or none for now.
+    pub(super) fn queue_push(
+        &mut self,
+        receiver: &Receiver,
+        messages: &mut Messages,
+        turn: Turn,
+    ) -> Option<Arc<Message>> {
+        if self.lacks_memory_for(receiver) {
+            self.state.deliveries.defer(receiver, self.state.now_ms);
+            return None;
+        }
+        let message = self.message_for(receiver, messages)?;
+        self.state.deliveries.offer(receiver, Arc::clone(&message), turn);
+        Some(message)
+    }
+
+    fn turn_of(&self, receiver: &Receiver) -> Turn {
+        // The notice of a config is small. In tests of applications, a dropped push must not hold back the next one.
+        let waits = receiver.kind == Kind::Naming && !self.state.shows_traffic;
+        if waits { Turn::AfterAcknowledgement } else { Turn::Now }
+    }
+
+    /// Send all pushes if a receiver has no reactor that would do it. The hubs of threads have no such connections.
+    fn send_to_streams(&mut self, receivers: &[Receiver], now_ms: u64) {
+        if self.number == 0 && receivers.iter().any(|each| self.owner(each.connection) == Some(Owner::Streams)) {
+            self.send_pushes(usize::MAX, now_ms);
         }
     }
 
@@ -89,15 +101,23 @@ impl Hub {
             if sent_count >= count && self.state.deliveries.next_connection() != last {
                 break;
             }
-            let Some((receiver, message)) = self.state.deliveries.take_next(now_ms) else { break };
-            last = Some(receiver.connection);
-            self.state.now_ms = now_ms;
-            self.state.stores.begin();
-            if variant(&self.state, &receiver).is_none() || !self.send_message(&receiver, &message) {
-                self.state.deliveries.cancel(&receiver);
+            last = self.send_next_push(now_ms);
+            if last.is_none() {
+                break;
             }
         }
         self.state.deliveries.has_queued()
+    }
+
+    /// Send the first push of the queue, and return its connection.
+    pub(super) fn send_next_push(&mut self, now_ms: u64) -> Option<ConnectionId> {
+        let (receiver, message) = self.state.deliveries.take_next(now_ms)?;
+        self.state.now_ms = now_ms;
+        self.state.stores.begin();
+        if variant(&self.state, &receiver).is_none() || !self.send_message(&receiver, &message) {
+            self.state.deliveries.cancel(&receiver);
+        }
+        Some(receiver.connection)
     }
 
     fn send_message(&mut self, receiver: &Receiver, message: &Message) -> bool {
@@ -106,6 +126,7 @@ impl Hub {
             let payload = payload::Payload::decode(message.encoded.message()).expect("shown pushes are not compressed");
             return self.show_push(id, message.request_id, payload.kind, Some(receiver.key.parts()), payload.body);
         }
+        self.lend_buffer(id);
         self.with(id, |connection, state| connection.push_shared(state, &message.encoded)).unwrap_or(false)
     }
 
@@ -117,23 +138,20 @@ impl Hub {
         let retries_of = |kind| if kind == Kind::Naming { services } else { configs };
         let overdue = self.state.deliveries.find_overdue(now_ms, retries_of);
         overdue.given_up.into_iter().for_each(|id| self.close(id));
-        let (mut messages, mut has_streams) = (Messages::default(), false);
-        for receiver in overdue.retries {
+        let mut messages = Messages::default();
+        for receiver in &overdue.retries {
             // A client that has not taken its earlier pushes gains nothing from more.
             let has_backlog =
                 self.slot(receiver.connection).is_some_and(|slot| self.connections[slot].has_unsent_pushes());
-            if (has_backlog && variant(&self.state, &receiver).is_some()) || self.lacks_memory_for(&receiver) {
+            if (has_backlog && variant(&self.state, receiver).is_some()) || self.lacks_memory_for(receiver) {
                 continue;
             }
-            has_streams |= self.owner(receiver.connection) == Some(Owner::Streams);
-            match self.message_for(&receiver, &mut messages) {
+            match self.message_for(receiver, &mut messages) {
                 Some(message) => self.state.deliveries.offer(receiver, message, Turn::Retry),
-                None => self.state.deliveries.cancel(&receiver),
+                None => self.state.deliveries.cancel(receiver),
             }
         }
-        if has_streams {
-            self.send_pushes(usize::MAX, now_ms);
-        }
+        self.send_to_streams(&overdue.retries, now_ms);
         overdue.next_ms
     }
 
@@ -236,7 +254,7 @@ impl Hub {
 fn variant<'a>(state: &'a State, receiver: &Receiver) -> Option<&'a str> {
     let (stores, id, key) = (&*state.stores, receiver.connection, receiver.key.parts());
     let variant = match receiver.kind {
-        Kind::Naming => stores.registry.subscription(id, key),
+        Kind::Naming => stores.registry.subscription_at(receiver.place, id, &receiver.key),
         Kind::Config | Kind::Value => stores.configs.listener_tenant(id, key),
     };
     variant.filter(|_| stores.access.may_notify(id, Resource { kind: receiver.kind, key }))

@@ -360,12 +360,7 @@ mod tests {
         hub.configs_mut().put(("public", "G", "a"), Config { content: "2".into(), ..Config::default() });
         let (key, mut offered) =
             (crate::registry::ResourceKey::new(("public", "G", "a")), crate::serve::Offered::default());
-        hub.offer(
-            crate::serve::Kind::Config,
-            [(client.id, &key)].into_iter(),
-            (&mut Default::default(), &mut offered),
-            2_000,
-        );
+        hub.offer(&[crate::serve::Receiver::listener(client.id, key)], &mut Default::default(), &mut offered, 2_000);
         let sent = offered.pushes;
         assert_eq!(client.exchange(&mut hub), []);
         let events = hub.take_events();

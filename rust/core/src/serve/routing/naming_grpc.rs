@@ -201,9 +201,8 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
         Err(refusal) => return refuse(state, RESPONSE, refusal),
     };
     let connection = call.client.connection;
-    if request.subscribe {
+    let subscription = if request.subscribe {
         let registry = &state.stores.write_quietly().registry; // the counts must not change before the subscription
-        let is_first = !registry.has_subscribed(); // Python then sets the timer for the pushes to all new subscribers
         let counts @ (_, total_count) = registry.subscription_counts(connection);
         if state.budgets.is_within_reach(Budget::Subscriptions, total_count + 1)
             && registry.subscription(connection, service.key()).is_none()
@@ -211,16 +210,19 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
         {
             return refuse(state, RESPONSE, refusal.into());
         }
-        let stores = if is_first { state.stores.write() } else { state.stores.write_quietly() };
-        stores.registry.subscribe(connection, service.key(), clusters);
+        state.stores.write_quietly().registry.subscribe(connection, service.key(), clusters)
     } else {
         state.stores.write().unsubscribe(call.client, service.key(), state.now_ms);
-    }
+        None
+    };
     open_ok(&mut state.body, request.request_id.as_deref(), Some("success"));
     state.body.extend_from_slice(b",\"serviceInfo\":");
     let view = View { clusters, healthy_only: false, form: Form::Grpc };
     state.write_service_info(service.key(), &view);
     close_ok(&mut state.body);
+    if let Some(subscription) = subscription {
+        state.plan_first_push(subscription);
+    }
     Outcome::Response(RESPONSE)
 }
 
