@@ -18,7 +18,7 @@ from nacos_core.features.naming.nearest import Minimums, SetNearest
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed
-from nacos_core.server.response_styles import RequestError
+from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION
 
 _PATHS: Final = ("/nacos/v3/admin/ns/nearest", "/nacos/v3/console/ns/nearest")
@@ -42,13 +42,15 @@ class NearestRules(msgspec.Struct):
 
 
 def _read_scope(call: Call, name: str | None, namespace: str | None, group: str | None) -> Key:
-    if name or group:
-        return service_key(call, namespace or "", group or "", name or "")
+    if name:
+        return service_key(call, namespace or "", group or "", name)
     try:
         checked = _core.service_key(namespace or "", "", "any")[0]
     except ValueError as error:
         raise refusal_of_core(error) from None
     check_services(call, checked)
+    if group:  # the sender may have meant less than the namespace
+        raise MissingParameter("serviceName")
     return checked, "", ""
 
 
