@@ -5,13 +5,12 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.errors import MembershipRefused
 from nacos_core.features.backup.unmerged import TOPIC, Part, Question
 from nacos_core.features.backup.unmerged_list import UnmergedChange, Version, keep_latest
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.clients.members import ask_parts
-from nacos_core.server.endpoint import DELETE, GET, endpoint
+from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.response_styles import RequestError
 
@@ -33,7 +32,7 @@ class UnmergedChanges(msgspec.Struct, rename="camel"):
     """The members that have not answered. They may have further changes."""
 
 
-@endpoint(GET(_PATH), access="administrator", response=UnmergedChanges)
+@endpoint(GET(_PATH), access="reader", response=UnmergedChanges)
 async def list_unmerged(call: Call) -> UnmergedChanges:
     """Return the changes that only the former primary site had."""
     return await _collect(call, Question())
@@ -53,21 +52,21 @@ class UnmergedConfig(Parameters):
     data_id: str = text("dataId", "Data id.", required=ALWAYS)
 
 
-@endpoint(GET(f"{_PATH}/config"), access="administrator", response=Version, statuses=(404,))
-async def get_unmerged_config(call: Call, asked: UnmergedConfig) -> Version:
+@endpoint(POST(f"{_PATH}/reveal"), access="administrator", response=Version, statuses=(404,))
+async def reveal_unmerged_config(call: Call, asked: UnmergedConfig) -> Version:
     """Return the last version of a configuration that the former primary site had, with its secrets."""
     key = asked.namespace, asked.group, asked.data_id
     parts, _ = await _ask(call, Question(key))
     versions = [part.version for part in parts.values() if part.version is not None]
     if not versions:
         raise RequestError(404, responses.NOT_FOUND, "no member that answers has kept this configuration")
-    call.note("unmerged.read", "{}:{}:config/{}".format(*key))
+    call.note("unmerged.reveal", "{}:{}:config/{}".format(*key))
     return max(versions, key=lambda each: each.time_ms)
 
 
 async def _ask(call: Call, question: Question) -> tuple[dict[str, Part], list[str]]:
     if call.context.cluster.stands_alone:
-        raise MembershipRefused("this node stands alone, so it has no sites")
+        return {}, []
     return await ask_parts(call.context, TOPIC, question, Part)
 
 

@@ -75,7 +75,7 @@ async def _write_folder(admin: "Admin", found: Any, root: Path) -> int:
         if each["md5"] and tuple(each["key"]) not in equal:
             namespace, group, data_id = each["key"]
             fields = {"namespaceId": namespace, "groupName": group, "dataId": data_id}
-            kept = await admin.request("GET", f"{_PATH}/config", fields)
+            kept = await admin.request("POST", f"{_PATH}/reveal", fields)
             content = kept["content"], kept["type"], kept["encryptedDataKey"]
             configs[namespace, group, data_id] = Config(group, data_id, *content, **kept["attributes"])
     write_new_folder(root, configs)
