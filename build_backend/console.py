@@ -5,6 +5,7 @@ the console if its sources have changed; with `--check`, it checks their types i
 """
 
 import gzip
+import shutil
 import subprocess
 import sys
 from hashlib import sha256
@@ -46,7 +47,7 @@ def build() -> None:
             (fresh / f"{path.name}.gz").write_bytes(gzip.compress(path.read_bytes(), mtime=0))
         (fresh / "sources").write_text(digest)
         if SITE.exists():  # replace the folder at once: a node may be reading it
-            SITE.rename(Path(spare) / "old")
+            shutil.move(SITE, Path(spare) / "old")  # a container cannot rename a folder of an earlier layer
         fresh.rename(SITE)
 
 
