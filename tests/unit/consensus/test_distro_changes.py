@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import pytest
-from msgspec.structs import replace
 
 from nacos_core import limits
 from nacos_core.consensus.distro.events import OwnChanges, Received, Stopping
 from nacos_core.consensus.distro.messages import Changes, Heartbeat
-from nacos_core.consensus.distro.timing import DISTRO_BUSY_GATHER_SECONDS, DISTRO_GATHER_SECONDS
+from nacos_core.consensus.distro.timing import DISTRO_GATHER_SECONDS
 from support.distro_cluster import LATENCY_SECONDS, Cluster
 from support.distro_records import FakeRecords, Record, encode
 
@@ -38,19 +37,6 @@ def test_first_change_is_sent_at_once_and_a_burst_together() -> None:
     batches = [message for _, _, to, message in cluster.sent[before:] if isinstance(message, Changes) and to == "b"]
     assert len(batches) == 2
     assert len(cluster["b"].listed()) == 100
-
-
-def test_member_with_many_changes_gathers_longer_until_they_end() -> None:
-    cluster = cluster_of()
-    machine, now = cluster["a"].machine, cluster.now
-    machine.timing = replace(machine.timing, busy_gather_seconds=DISTRO_BUSY_GATHER_SECONDS)
-    for count, gather_seconds in [(100, DISTRO_BUSY_GATHER_SECONDS), (1, DISTRO_GATHER_SECONDS)]:
-        for number in range(count):
-            cluster["a"].records.register(f"orders-{count}", number, f"10.0.0.{number}:80")
-        assert machine.step(OwnChanges(), now)
-        assert not machine.step(OwnChanges(), now + 0.9 * gather_seconds)
-        assert machine.deadline == pytest.approx(now + gather_seconds)
-        now = machine.deadline
 
 
 def test_full_batches_are_sent_one_per_step_without_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -43,7 +43,7 @@ from nacos_core.consensus.distro.machine import Machine
 from nacos_core.consensus.distro.members import Liveness
 from nacos_core.consensus.distro.messages import DistroMessage, Load, Page, Relayed
 from nacos_core.consensus.distro.saved_instances import SAVED_INSTANCES_GATHER_SECONDS, SavedInstances
-from nacos_core.consensus.distro.timing import DISTRO_BUSY_GATHER_SECONDS, DISTRO_GATHER_SECONDS, Timing
+from nacos_core.consensus.distro.timing import DISTRO_GATHER_SECONDS, Timing
 from nacos_core.consensus.peers.addresses import parse_member
 from nacos_core.errors import FrameError, InvalidParameter, NacosCoreError, NotReady
 
@@ -389,7 +389,6 @@ def make_driver(
         site_grace_seconds=settings.distro_site_grace_ms / 1000,
         load_seconds=settings.distro_load_timeout_ms / 1000,
         gather_seconds=DISTRO_GATHER_SECONDS if gathers_changes else 0.0,
-        busy_gather_seconds=DISTRO_BUSY_GATHER_SECONDS if gathers_changes else 0.0,
     )
     machine = _make_machine(identity, hub, wall_clock, timing, limits.DISTRO_BATCH_BYTES_MAX)
     saved = SavedInstances(storage=storage, hub=hub, run_in_thread=run_in_thread, member_clock=wall_clock)

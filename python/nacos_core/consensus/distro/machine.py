@@ -47,7 +47,7 @@ from nacos_core.consensus.distro.messages import (
 )
 from nacos_core.consensus.distro.records import Records
 from nacos_core.consensus.distro.repairs import Repairs
-from nacos_core.consensus.distro.timing import DISTRO_GATHER_STEP_SECONDS, Timing
+from nacos_core.consensus.distro.timing import Timing
 from nacos_core.limits import DISTRO_BATCH_BYTES_MAX
 
 FORWARD_AGE_MS_MAX: Final = 900
@@ -115,7 +115,6 @@ class Machine:
         self._verify_at = -math.inf
         self._gathers_until = -math.inf
         self._has_gathered = False
-        self._gathered_revision = 0
         self._is_owner_check_due = False
 
     @property
@@ -345,14 +344,8 @@ class Machine:
         batch = self.records.take_changes(self._changes_bytes_max)
         self._has_gathered = batch is not None and len(batch) >= self._changes_bytes_max
         if batch is not None:
-            self._gathers_until = now if self._has_gathered else now + self._choose_gather_seconds()
+            self._gathers_until = now if self._has_gathered else now + self.timing.gather_seconds
             self._send_changes(batch)
-
-    def _choose_gather_seconds(self) -> float:
-        """Return how long to gather after the batch that was just taken."""
-        before, self._gathered_revision = self._gathered_revision, self.records.owners()[0].revision
-        busy_seconds = (self._gathered_revision - before) * DISTRO_GATHER_STEP_SECONDS
-        return max(self.timing.gather_seconds, min(busy_seconds, self.timing.busy_gather_seconds))
 
     def _flush_all(self) -> None:
         """Send batches until one is not full. Other threads may add new changes all the time."""

@@ -12,10 +12,6 @@ DISTRO_STALL_SECONDS: Final = 2.5
 """After a longer time without any event, this node itself was blocked, and other members are not to blame."""
 DISTRO_GATHER_SECONDS: Final = 0.01
 """The first change is sent at once. Further changes within this time are sent together."""
-DISTRO_BUSY_GATHER_SECONDS: Final = 0.04
-DISTRO_GATHER_STEP_SECONDS: Final = 0.006
-"""A message costs each member as much as several changes. So each change in a batch lets the next batch gather for a
-step, up to the time for a busy member. That is reached at about 170 changes per second."""
 DISTRO_STOPPED_PEERS_SECONDS: Final = 10.0
 """A starting node waits this long for members whose processes have certainly ended."""
 DISTRO_SILENT_MINORITY_SECONDS: Final = 30.0
@@ -37,8 +33,6 @@ class Timing(msgspec.Struct, frozen=True):
     stall_seconds: float = DISTRO_STALL_SECONDS
     verify_seconds: float = limits.DISTRO_VERIFY_SECONDS
     gather_seconds: float = DISTRO_GATHER_SECONDS
-    busy_gather_seconds: float = 0.0
-    """The limit to which many changes lengthen that time."""
     load_seconds: float = limits.DISTRO_LOAD_SECONDS
     """The longest wait of a starting node for the records of the others. It also limits the next two."""
     stopped_peers_seconds: float = DISTRO_STOPPED_PEERS_SECONDS
