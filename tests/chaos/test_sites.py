@@ -243,11 +243,11 @@ def test_clients_follow_their_endpoint_to_the_other_site(tmp_path: Path) -> None
         listeners = [client.listen("moved") for client in clients]
 
         def wait_for_all_at(node: NodeProcess) -> None:
-            began = time.monotonic()
+            began, address = time.monotonic(), cluster.advertised(node)
             wait_until(
-                lambda: len(connected(node)) == 5 and len(listed(node)) == len(clients),
+                lambda: count_users(node, address) == (2, 2) and listed(node) == [7000, 7001],
                 2 * PATIENCE_S,
-                lambda: f"{node.address} has {connected(node)} and lists {listed(node)}",
+                lambda: f"{node.address} has {count_users(node, address)} and lists {listed(node)}",
             )
             print(f"all clients were at {node.folder.name} after {time.monotonic() - began:.0f} s")
             assert is_published(publish(node, "moved", node.address))
@@ -262,11 +262,12 @@ def test_clients_follow_their_endpoint_to_the_other_site(tmp_path: Path) -> None
         wait_for_all_at(a)
 
 
-def connected(node: NodeProcess) -> list[str]:
-    """Return the client version of each connection. Java has three connections, and Go two."""
-    answer = ask(node, "GET", "/nacos/v3/admin/core/loader/current")
+def count_users(node: NodeProcess, address: str) -> tuple[int, int]:
+    """Return how many connections to a member have instances, and how many have listeners."""
+    answer = ask(node, "GET", "/nacos/v3/console/ns/client/list")
     assert answer is not None
-    return [each["metaInfo"]["version"] for each in answer.json["data"].values()]
+    own = [each for each in answer.json["data"]["pageItems"] if each["nodeAddress"] == address]
+    return sum(each["instances"] > 0 for each in own), sum(each["listeners"] > 0 for each in own)
 
 
 def listed(node: NodeProcess) -> list[int]:
