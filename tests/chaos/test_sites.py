@@ -149,6 +149,7 @@ def cut_the_link(stage: Stage) -> None:
     for node in standby:
         node.kill()
     launch(standby)
+    stage.b.restart_python().listen("cut")
     stage.b.wait_reading("cut", "old")
     stage.b.check_local_work("restarted", "old")
     assert all(map(is_ready, cluster.nodes))
@@ -189,6 +190,7 @@ def force(stage: Stage) -> None:
 def bring_the_primary_back(stage: Stage) -> None:
     stage.cluster.repair_link()
     launch(stage.cluster.sites["a"])
+    stage.a.restart_python()
     merge(stage)
 
 

@@ -89,16 +89,28 @@ class Applications:
 
     def __enter__(self) -> Self:
         with ExitStack() as stack:
-            for kind in KINDS:
-                servers, folder = self._security.servers(kind, self._nodes), self._folder / f"{self._site}-{kind.name}"
-                client = Client(kind, self._commands[kind.name], servers, folder, self._security.client_environment())
-                stack.callback(client.kill)
-                self.clients.append(client.wait_ready())
+            self.clients = [self._start(kind, stack) for kind in KINDS]
             self._running = stack.pop_all()
         return self
 
     def __exit__(self, *_exception: object) -> None:
         self._running.close()
+
+    def restart_python(self) -> Client:
+        """Replace the Python client after all its members were down. The Java client has to reconnect.
+
+        That client may reconnect twice at once. The second connection then cancels the open request of the first, and
+        with it the task that serves all listeners.
+        """
+        self.clients[-1].kill()
+        self.clients[-1] = self._start(KINDS[-1], self._running)
+        return self.clients[-1]
+
+    def _start(self, kind, stack: ExitStack) -> Client:
+        servers, folder = self._security.servers(kind, self._nodes), self._folder / unique(f"{self._site}-{kind.name}")
+        client = Client(kind, self._commands[kind.name], servers, folder, self._security.client_environment())
+        stack.callback(client.kill)
+        return client.wait_ready()
 
     @contextmanager
     def working(self) -> Iterator[tuple[list[str], list[float]]]:
