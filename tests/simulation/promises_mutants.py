@@ -14,6 +14,7 @@ from nacos_core.consensus.distro.routes import Routes
 from nacos_core.consensus.distro.saved_instances import SavedInstances
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.lookout_driver import Lookout
+from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft import driver, snapshots
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.pending_writes import PendingWrites
@@ -101,7 +102,7 @@ def store_commit_index_only_with_entries(patch: pytest.MonkeyPatch) -> None:
 
 
 def hide_troubles_of_members(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(troubles, "_troubles_of_members", lambda facts: ())
+    patch.setattr(troubles, "_troubles_of_members", lambda facts, is_cut_off: ())
 
 
 # --- members ----------------------------------------------------------------------------------------------------------
@@ -112,7 +113,7 @@ def trust_last_heartbeats(patch: pytest.MonkeyPatch) -> None:
 
 
 def leave_listed_members_without_vote(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, Enrolment._join, '"joining"', '"learner"')
+    rewrite(patch, Introduction.as_member, '"joining")  #', '"learner")  #')
     rewrite(patch, Enrolment._next_own_change, 'member.part == "learner"', "False")
 
 
