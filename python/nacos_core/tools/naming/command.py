@@ -133,8 +133,9 @@ async def _deregister(args: argparse.Namespace) -> int:
     ip, port = parse_address(args.address)
     async with connect(args) as client:
         current = await client.naming.list(args.service, group=args.group, clusters=args.cluster)
-        with suppress(ClientError, msgspec.ValidationError):  # the admin API may be closed to this user
-            current = await _add_stored(current, args, args.cluster)
+        if not any((each.ip, each.port, each.ephemeral) == (ip, port, False) for each in current.hosts):
+            with suppress(ClientError, msgspec.ValidationError):  # the admin API may be closed to this user
+                current = await _add_stored(current, args, args.cluster)
         ephemeral = [each for each in current.hosts if (each.ip, each.port, each.ephemeral) == (ip, port, True)]
         if any(not _is_unreachable(each) for each in ephemeral):
             why = f"{args.address} is ephemeral: it stays until the client that registered it disconnects"
