@@ -20,6 +20,7 @@ from nacos_core.features.namespaces import commands as namespaces
 from nacos_core.features.naming import commands as naming
 from nacos_core.features.naming import instance_log
 from nacos_core.features.naming.changes import CreateService, InstanceName, Selector, write_change
+from nacos_core.features.naming.nearest import SetNearest
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review import commands as review
 from nacos_core.features.review.state import Reviews
@@ -97,6 +98,7 @@ def tell_story(state: StateMachine) -> Iterator[Command]:
     )
     yield instance_log.NoteRemoval("ann", "", SERVICE, InstanceName("10.0.0.2", 80, "DEFAULT"))
     yield naming.SetSwitch("clientBeatInterval", "6000")
+    yield SetNearest(("public", "DEFAULT_GROUP", "orders"), 1)
     yield ShiftTime(1)
     yield FinishUpgrade(3)  # only the entry around it changes something
 

@@ -467,7 +467,8 @@ class Enrolment:
                 await trio.sleep(_WATCH_SECONDS)
 
     def _is_urgent(self) -> bool:
-        far = self._driver.replica.machine.far
+        configuration = self._state.configuration
+        far = frozenset[str]() if configuration is None else configuration.find_far(self._node_id)
         return not self._hears_leader() or (bool(far) and not any(map(self.is_reached, far)))
 
     def _is_in_order(self) -> bool:
