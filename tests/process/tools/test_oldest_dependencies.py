@@ -77,6 +77,4 @@ def test_oldest_dependencies_pass(tmp_path: Path) -> None:
     python.with_name("nacos-core").chmod(0o700)
     files = [file for some in find_tests().values() for file in some]
     options = ("-q", "-m", "not (slow or external)", "-W", "ignore::DeprecationWarning")
-    # Up to 4.14, anyio leaves a connection to the garbage collector if its caller is cancelled just as it opens.
-    options += ("-W", "ignore::ResourceWarning")
     subprocess.run([python, "-m", "pytest", *options, *files], cwd=ROOT, check=True)
