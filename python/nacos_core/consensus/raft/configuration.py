@@ -306,7 +306,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         return bytes((CONFIGURATION_BYTE,)) + msgspec.msgpack.encode(self.to_data())
 
     def to_data(self) -> object:
-        """Return what is stored. Without sites it is the form of 0.3.0, whose founders append the same first entry."""
+        """Return the stored form. Without sites it is that of 0.3.0, whose founders append the same first entry."""
         if self.primary_site or self.replaced_ids:
             return self
         members = [(each.node_id, each.address, each.peer_port, each.part) for each in self.members]

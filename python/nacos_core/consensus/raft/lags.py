@@ -16,7 +16,7 @@ _SCANNED_BYTES: Final = 64 * 1024
 
 
 class Lag(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """What a member lacks. None: it is unknown."""
+    """The lag of a member. None: it is unknown."""
 
     entries_count: int | None = None
     """Committed entries that it has not stored."""

@@ -43,7 +43,7 @@ class Visibility:
         wait_seconds: an entry becomes visible after this time even if a member has not applied it. Entries then no
             longer wait for that member until it has caught up.
         is_connected: returns whether there is a connection to a member.
-        rounds_count: a member has caught up if it has applied what was visible this many heartbeat rounds ago.
+        rounds_count: a member has caught up if it has reached the visible index of this many heartbeat rounds ago.
     """
 
     def __init__(self, wait_seconds: float, is_connected: IsConnected, rounds_count: int = 2) -> None:

@@ -9,7 +9,7 @@ from nacos_core.errors import MembershipRefused
 
 
 class Position(msgspec.Struct, frozen=True, array_like=True):
-    """Where the log of a member ends, and what it knows of a leader."""
+    """The end of a member's log, and its contact with a leader."""
 
     last_term: int
     last_index: int

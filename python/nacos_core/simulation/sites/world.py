@@ -190,7 +190,7 @@ class SitesSimulation(Runner):
     # --- the operator ----------------------------------------------------------------------------------------------
 
     async def _promote(self, site: str, process: Process, *, is_forced: bool) -> str:
-        """Do what the command does. Return why it failed; empty if it succeeded."""
+        """Promote a site like the command. Return why it failed; empty if it succeeded."""
         self._day.note(f"{'forces' if is_forced else 'plans'} the promotion of {site} at {process.node_id}")
         promotions = process.node._context.own(Promotions)
         current_process.set(process)

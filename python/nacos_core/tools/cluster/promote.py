@@ -28,7 +28,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 async def promote(admin: "Admin", args: argparse.Namespace) -> int:
-    """Run the command. A forced promotion first says what it may lose."""
+    """Run the command. A forced promotion first prints since when changes may be missing."""
     if not args.site.strip():
         raise SettingsError("SITE must name a site: `nacos-core cluster list` shows them")
     if args.force or args.dry_run:

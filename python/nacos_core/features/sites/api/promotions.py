@@ -15,7 +15,7 @@ _PATH: Final = "/nacos/v3/admin/core/cluster/sites"
 
 
 class StandbyLag(msgspec.Struct, rename="camel"):
-    """What a member of the standby site lacks."""
+    """The lag of a member of the standby site."""
 
     node_id: str
     address: str
