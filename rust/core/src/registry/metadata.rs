@@ -1,7 +1,11 @@
 //! The metadata of an instance and its reserved keys.
 
 use crate::limits::{BEAT_INTERVAL_MS_DEFAULT, BEAT_TIMEOUT_MS_DEFAULT, DELETE_TIMEOUT_MS_DEFAULT};
+use foldhash::fast::FixedState;
+use std::cell::RefCell;
 use std::fmt;
+use std::hash::BuildHasher;
+use std::sync::Arc;
 
 /// Milliseconds between two heartbeats.
 pub const BEAT_INTERVAL_KEY: &str = "preserved.heart.beat.interval";
@@ -18,15 +22,45 @@ pub const DRAINED_KEY: &str = "preserved.drained";
 /// The user who drained an instance, if one is known.
 pub const DRAINED_BY_KEY: &str = "preserved.drained.by";
 
+/// Number of recent metadata that a thread offers for sharing, and their maximum size.
+const RECENT_COUNT: usize = 64;
+const RECENT_BYTES_MAX: usize = 1024;
+
+thread_local! {
+    /// By the hash of their encoding. A collision only costs a copy.
+    static RECENT: RefCell<[Metadata; RECENT_COUNT]> = RefCell::new(std::array::from_fn(|_| Metadata::default()));
+}
+
 /// Text pairs, sorted by key and without duplicate keys: metadata with equal pairs is equal, whatever order the client
 /// sent.
 ///
 /// All pairs are in one allocation, each text after its length. A map per instance would double the memory of an
 /// instance. A lookup reads from the start, which is as fast as a search for the few pairs of an instance.
-#[derive(Clone, PartialEq, Eq, Default)]
-pub struct Metadata(Box<[u8]>);
+///
+/// Most instances of a service, and often of a whole site, have equal metadata. They share the allocation.
+#[derive(Clone, Eq, Default)]
+pub struct Metadata(Arc<[u8]>);
+
+impl PartialEq for Metadata {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0) || self.0 == other.0
+    }
+}
 
 impl Metadata {
+    fn shared(encoded: &[u8]) -> Self {
+        if encoded.len() > RECENT_BYTES_MAX {
+            return Self(encoded.into());
+        }
+        RECENT.with_borrow_mut(|recent| {
+            let known = &mut recent[FixedState::default().hash_one(encoded) as usize % RECENT_COUNT];
+            if *known.0 != *encoded {
+                *known = Self(encoded.into());
+            }
+            known.clone()
+        })
+    }
+
     /// Return the pairs in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.iter_bytes().map(|(key, value)| (as_text(key), as_text(value)))
@@ -138,12 +172,11 @@ impl<K: AsRef<str>, V: AsRef<str>> FromIterator<(K, V)> for Metadata {
             pairs.dedup_by(|later, first| later.0.as_ref() == first.0.as_ref());
         }
         let texts = pairs.iter().flat_map(|(key, value)| [key.as_ref(), value.as_ref()]);
-        // The exact size for short texts: growing and shrinking the buffer would fragment the heap.
         let mut encoded = Vec::with_capacity(texts.clone().map(|text| 1 + text.len()).sum());
         for text in texts {
             put_text(&mut encoded, text);
         }
-        Self(encoded.into())
+        if encoded.is_empty() { Self::default() } else { Self::shared(&encoded) }
     }
 }
 
@@ -156,6 +189,22 @@ impl fmt::Debug for Metadata {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn equal_metadata_shares_its_memory_unless_it_is_large() {
+        for (value_bytes, is_shared) in [(10, true), (RECENT_BYTES_MAX, false)] {
+            let [one, other] = [(); 2].map(|()| Metadata::from_iter([("a", "x".repeat(value_bytes))]));
+            assert_eq!((one == other, Arc::ptr_eq(&one.0, &other.0)), (true, is_shared));
+        }
+    }
+
+    #[test]
+    fn metadata_with_the_same_place_among_the_recent_ones_stays_apart() {
+        let all: Vec<_> = (0..3 * RECENT_COUNT).map(|at| Metadata::from_iter([("a", at.to_string())])).collect();
+        for (at, metadata) in all.iter().enumerate() {
+            assert_eq!(metadata.get("a"), Some(&*at.to_string()));
+        }
+    }
 
     #[test]
     fn order_is_ignored_and_last_duplicate_wins() {

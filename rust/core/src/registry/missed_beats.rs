@@ -69,7 +69,7 @@ impl Registry {
                 namespace_id: key.namespace().to_owned(),
                 group_name: key.group().to_owned(),
                 service_name: key.name().to_owned(),
-                ip: first.ip.as_ref().to_owned(),
+                ip: first.ip.to_string(),
                 port: first.port,
                 cluster_name: first.cluster.as_str().to_owned(),
                 healthy,

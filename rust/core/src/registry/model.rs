@@ -1,6 +1,7 @@
 //! Instances and their publishers.
 
 use super::metadata::{DRAINED_BY_KEY, DRAINED_KEY, Metadata};
+use compact_str::CompactString;
 use std::fmt;
 
 /// The cluster of instances that do not name one (protocol/semantics.md section 1).
@@ -39,7 +40,7 @@ impl fmt::Debug for ClusterName {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Instance {
     /// An IP address or host name. The registry does not parse it.
-    pub ip: Box<str>,
+    pub ip: CompactString,
     /// May be 0.
     pub port: u16,
     /// 0 to 10000 in the protocol, checked by the caller. Clients receive 0 for infinities and NaN.

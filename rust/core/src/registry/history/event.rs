@@ -2,6 +2,7 @@
 
 use super::super::model::{ClusterName, Instance};
 use crate::limits::EVENT_TEXT_BYTES_MAX;
+use compact_str::CompactString;
 use serde::Serialize;
 use std::sync::Arc;
 
@@ -128,7 +129,7 @@ pub(super) fn clip(text: &str) -> &str {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(in super::super) struct Place {
     pub(in super::super) port: u16,
-    pub(in super::super) ip: Box<str>,
+    pub(in super::super) ip: CompactString,
     pub(in super::super) cluster: ClusterName,
 }
 

@@ -113,9 +113,16 @@ impl History {
         for key in &self.events.unsaved {
             let events = &self.events.services[key].events;
             let new = events.range(events.partition_point(|event| event.serial <= self.events.saved_serial)..);
-            found.extend(new.filter(|event| event.kind.is_departure()).map(|event| view(key, event, 0)));
+            found.extend(new.filter(|event| event.kind.is_departure()).map(|event| (key, event)));
         }
-        FoundEvents::new(found, count_max, self.events.complete_since_ms)
+        let total_count = found.len();
+        if total_count > count_max {
+            found.select_nth_unstable_by_key(count_max, |(_, event)| Reverse(event.serial));
+            found.truncate(count_max);
+        }
+        found.sort_unstable_by_key(|(_, event)| event.serial);
+        let events = found.into_iter().map(|(key, event)| view(key, event, 0)).collect();
+        FoundEvents { total_count, ..FoundEvents::new(events, count_max, self.events.complete_since_ms) }
     }
 
     /// Return whether an entry of the log is applied for the first time. A restart or a repair applies entries again,

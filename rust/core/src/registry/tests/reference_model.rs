@@ -290,7 +290,7 @@ impl Model {
                     continue;
                 }
                 let mut host = serde_json::json!({
-                    "ip": instance.ip, "port": instance.port, "weight": instance.weight, "healthy": instance.healthy,
+                    "ip": *instance.ip, "port": instance.port, "weight": instance.weight, "healthy": instance.healthy,
                     "enabled": true, "ephemeral": instance.ephemeral, "clusterName": cluster,
                     "serviceName": format!("{}@@{}", KEYS[key].1, KEYS[key].2),
                     "metadata": instance.metadata.iter().collect::<BTreeMap<_, _>>(),
