@@ -787,8 +787,10 @@ class Connections:
         """Return the connections, also closed ones, that have acknowledged a push with a higher id."""
     def has_new_subscribers(self) -> bool:
         """Return whether there were subscriptions since `push_to_new_subscribers`."""
-    def push_to_new_subscribers(self, now_ms: int) -> None:
-        """Send the first pushes that have not gone with a response to their client."""
+    def count_new_subscribers(self) -> int:
+        """Return the number of connections that may wait for a first push."""
+    def push_to_new_subscribers(self, now_ms: int, *, patience_ms: int) -> None:
+        """Send the first pushes that no response has carried within `patience_ms`, and those that none can carry."""
     def push_config_change(
         self, namespace: str, group: str, data_id: str, now_ms: int, *, listed_count: int
     ) -> list[tuple[int, int]]:

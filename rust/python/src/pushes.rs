@@ -33,8 +33,13 @@ impl Connections {
         self.lock().has_new_subscribers()
     }
 
-    fn push_to_new_subscribers(&self, now_ms: u64) {
-        self.0.push_to_new_subscribers(now_ms);
+    fn count_new_subscribers(&self) -> usize {
+        self.0.each().map(|hub| hub.new_subscribers_count()).sum()
+    }
+
+    #[pyo3(signature = (now_ms, *, patience_ms))]
+    fn push_to_new_subscribers(&self, now_ms: u64, patience_ms: u64) {
+        self.0.push_to_new_subscribers(patience_ms, now_ms);
     }
 
     #[pyo3(signature = (namespace, group, data_id, now_ms, *, listed_count))]

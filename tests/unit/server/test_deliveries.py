@@ -48,6 +48,36 @@ async def test_later_response_carries_a_small_first_push(
         assert (client.times, list(map(len, client.lists))) == ([push_s], [ports_count])
 
 
+async def test_small_first_pushes_of_a_crowd_wait_longer_for_a_response(autojump_clock) -> None:
+    async with open_world() as world:
+        world.register(*range(1, 101), service="large")
+        *crowd, reader_of_large = (world.connect() for _ in range(400))
+        for client, service in [*((each, "orders") for each in crowd), (reader_of_large, "large")]:
+            client.start("SubscribeServiceRequest", phrases.subscribe(service))
+            client.exchange()
+        world.process()
+        await trio.sleep(0.25)
+        crowd[0].call("HealthCheckRequest", {})
+        await trio.sleep(1)
+        assert (reader_of_large.times, crowd[0].times) == ([0.1], [0.25])
+        assert all(len(each.times) == 1 and 0.39 <= each.times[0] <= 0.5 for each in crowd[1:])
+        await trio.sleep(6)
+        assert crowd[0].times == pytest.approx([0.25, 6.25], abs=0.25), "it is repeated like any push"
+
+
+async def test_change_does_not_wait_with_the_first_pushes_of_a_crowd(autojump_clock) -> None:
+    async with open_world() as world:
+        crowd = [world.connect() for _ in range(400)]
+        for client in crowd:
+            client.start("SubscribeServiceRequest", phrases.subscribe("orders"))
+            client.exchange()
+        world.process()
+        await trio.sleep(0.25)
+        world.register(1)
+        await trio.sleep(3)
+        assert all((each.times, each.lists) == ([0.25], [[1]]) for each in crowd)
+
+
 async def test_carried_first_push_is_repeated(autojump_clock) -> None:
     async with open_world() as world:
         client = subscriber(world)

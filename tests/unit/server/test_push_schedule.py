@@ -49,3 +49,11 @@ def test_merge_time_grows_while_many_services_change_but_not_for_a_large_one() -
     assert (seconds[0], seconds[20], seconds[100]) == (0.1, 0.5, 1.0)
     schedule.take_due(1.0)
     assert schedule.merge_seconds == 0.1
+
+
+@pytest.mark.parametrize(
+    ("merge_seconds", "count", "seconds"),
+    [(0.1, 100, 0), (0.1, 500, 0.5), (0.1, 50_000, 2), (3, 50_000, 0), (0, 500, 0), (None, 500, 0)],
+)
+def test_first_pushes_wait_longer_only_in_a_crowd(merge_seconds: float | None, count: int, seconds: float) -> None:
+    assert PushSchedule(merge_seconds).find_patience(count) == seconds

@@ -31,6 +31,8 @@ Watcher: TypeAlias = Callable[[], None]
 
 _RETRY_SCAN_SECONDS: Final = 0.25
 """Shortest time between two scans for missing acknowledgements."""
+_LOOKS_PER_PATIENCE_COUNT: Final = 4
+"""How often to look for first pushes that have waited long enough."""
 
 
 def _tracker(rule: retries.Retries) -> PushTracker[AnyKey]:
@@ -82,7 +84,7 @@ class Pushes:
         self._wall_clock = wall_clock
         self._schedule = PushSchedule(merge_seconds)
         self._new_subscribers_at = inf
-        """When new subscribers get their first push at the latest. Their response has the list, but the Java client
+        """When to send the first pushes of new subscribers. Their response has the list, but the Java client
         ignores it when it subscribes again after a reconnection."""
         self._retry_at = inf
         self._metrics = {True: PushMetrics(), False: PushMetrics()}
@@ -372,6 +374,13 @@ class Pushes:
                 self._push_over_udp(key, subscriber, now)
                 self._has_new_deadlines = True
 
+    def _push_to_new_subscribers(self, now: float, now_ms: int) -> None:
+        connections = self._hub.connections
+        patience_seconds = self._schedule.find_patience(connections.count_new_subscribers())
+        connections.push_to_new_subscribers(now_ms, patience_ms=round(patience_seconds * 1000))
+        self._new_subscribers_at = now + patience_seconds / _LOOKS_PER_PATIENCE_COUNT if patience_seconds else inf
+        self._await_acknowledgements(retries.SERVICES, now)
+
     def _push_over_udp(self, key: Key, subscriber: Subscriber, now: float) -> None:
         if self._udp_port is None or not self._may_read(subscriber.user, "naming", key):
             return
@@ -431,9 +440,7 @@ class Pushes:
         now_ms = self._wall_clock()
         self._push_services(self._schedule.take_due(now), now)
         if self._new_subscribers_at <= now:
-            self._new_subscribers_at = inf
-            self._hub.connections.push_to_new_subscribers(now_ms)
-            self._await_acknowledgements(retries.SERVICES, now)
+            self._push_to_new_subscribers(now, now_ms)
         if self._retry_at <= now:
             next_ms = self._hub.connections.retry_pushes(now_ms, services=retries.SERVICES, configs=retries.CONFIGS)
             self._retry_at = inf if next_ms is None else now + max((next_ms - now_ms) / 1000, _RETRY_SCAN_SECONDS)

@@ -6,6 +6,7 @@ It also grows while many services change, as when a whole site starts.
 """
 
 import heapq
+from itertools import count
 from math import inf
 from typing import Final
 
@@ -20,6 +21,9 @@ MERGE_SECONDS_MAX: Final = 5.0
 NODE_PUSHES_PER_SECOND: Final = 5000
 """Above this rate for all services together, the merge time grows up to ``NODE_MERGE_SECONDS_MAX``."""
 NODE_MERGE_SECONDS_MAX: Final = 1.0
+NEW_SUBSCRIBERS_PER_SECOND: Final = 1000
+"""First pushes wait one second for this number of connections that wait with them, up to ``PATIENCE_SECONDS_MAX``."""
+PATIENCE_SECONDS_MAX: Final = 2.0
 SERVICES_AT_ONCE_COUNT: Final = 16
 """Number of services to push before other tasks run. After the failure of a member, thousands change together."""
 _COUNTED_SUBSCRIBERS_MAX: Final = 500
@@ -36,11 +40,13 @@ class PushSchedule:
     def __init__(self, merge_seconds: float | None) -> None:
         self._merge_seconds = merge_seconds
         self._ends_at: dict[Key, float] = {}
-        self._merges: list[tuple[float, Key, int]] = []
+        self._serials = count()
+        """Order the entries of the heaps that have the same time, which is much cheaper than comparing their keys."""
+        self._merges: list[tuple[float, int, Key, int]] = []
         """A heap: end of each merge time, with its service and the subscribers that it counts for."""
         self._subscribers_count = 0
         self._changed: set[Key] = set()
-        self._pushes: list[tuple[float, Key]] = []
+        self._pushes: list[tuple[float, int, Key]] = []
         """A heap: when each changed service is pushed. A merge time without a change needs no timer."""
 
     @property
@@ -50,10 +56,15 @@ class PushSchedule:
             return 0.0
         return max(self._merge_seconds, min(self._subscribers_count / NODE_PUSHES_PER_SECOND, NODE_MERGE_SECONDS_MAX))
 
+    def find_patience(self, new_subscribers_count: int) -> float:
+        """Return how long a small first push may wait for a response that carries it; 0 unless many clients wait."""
+        seconds = min(new_subscribers_count / NEW_SUBSCRIBERS_PER_SECOND, PATIENCE_SECONDS_MAX)
+        return seconds if self._merge_seconds and seconds > self.merge_seconds else 0.0
+
     def advance(self, now: float) -> None:
         """End the merge times that are over. Call this before changes are recorded."""
         while self._merges and self._merges[0][0] <= now:
-            _, key, counted = heapq.heappop(self._merges)
+            _, _, key, counted = heapq.heappop(self._merges)
             self._subscribers_count -= counted
             self._ends_at.pop(key, None)
 
@@ -68,7 +79,7 @@ class PushSchedule:
     def postpone(self, key: Key, until: float) -> None:
         """Leave a push that ``record_change`` asked for to ``take_due``."""
         self._changed.add(key)
-        heapq.heappush(self._pushes, (until, key))
+        heapq.heappush(self._pushes, (until, next(self._serials), key))
 
     def record_push(self, key: Key, now: float, *, subscribers_count: int, size_bytes: int) -> None:
         """Begin the merge time after a push, whose messages have ``size_bytes`` in total."""
@@ -78,14 +89,14 @@ class PushSchedule:
         self._ends_at[key] = ends_at = now + max(self.merge_seconds, min(cost_seconds, MERGE_SECONDS_MAX))
         counted = min(subscribers_count, _COUNTED_SUBSCRIBERS_MAX)
         self._subscribers_count += counted
-        heapq.heappush(self._merges, (ends_at, key, counted))
+        heapq.heappush(self._merges, (ends_at, next(self._serials), key, counted))
 
     def take_due(self, now: float) -> list[Key]:
         """Return some services that changed within a merge time that has ended."""
         due: list[Key] = []
         self.advance(now)
         while self._pushes and self._pushes[0][0] <= now and len(due) < SERVICES_AT_ONCE_COUNT:
-            due.append(heapq.heappop(self._pushes)[1])
+            due.append(heapq.heappop(self._pushes)[-1])
         self._changed.difference_update(due)
         return due
 

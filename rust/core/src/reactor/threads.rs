@@ -229,11 +229,11 @@ impl Hubs {
         offered
     }
 
-    /// Push the current state to the subscriptions that have had no push yet.
-    pub fn push_to_new_subscribers(&self, now_ms: u64) {
+    /// Push the current state to the subscriptions that have had no push yet; see `Hub::offer_first_pushes`.
+    pub fn push_to_new_subscribers(&self, patience_ms: u64, now_ms: u64) {
         self.lock().forget_new_subscribers();
         let mut messages = Messages::default();
-        self.each().for_each(|mut hub| hub.offer_first_pushes(&mut messages, now_ms));
+        self.each().for_each(|mut hub| hub.offer_first_pushes(&mut messages, patience_ms, now_ms));
     }
 
     /// Notify the gRPC listeners whose version of a config has changed.

@@ -1,7 +1,8 @@
 //! The push that each new subscription gets, although its response has the list (protocol/grpc.md section 5).
 //!
 //! Python sets a timer for all of them. But a client that starts or connects again sends many requests in a row. Its
-//! small lists go with the next response, and so need no write of their own.
+//! small lists go with the next response, and so need no write of their own. When a whole site starts, clients take
+//! longer for their next request, and Python lets those lists wait for it.
 
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
@@ -19,6 +20,17 @@ struct Waiting {
     carried_from_ms: Option<u64>,
 }
 
+impl Waiting {
+    fn may_be_carried(&self, now_ms: u64) -> bool {
+        self.carried_from_ms.is_some_and(|from_ms| from_ms <= now_ms)
+    }
+
+    /// Return whether the push needs a write of its own now. A step of the clock in either direction ends the wait.
+    fn is_overdue(&self, patience_ms: u64, now_ms: u64) -> bool {
+        self.carried_from_ms.is_none_or(|from_ms| from_ms.abs_diff(now_ms) >= patience_ms)
+    }
+}
+
 /// The subscriptions of one hub that have had no push yet, by connection.
 #[derive(Debug, Default)]
 pub(crate) struct FirstPushes(HashMap<ConnectionId, Vec<Waiting>, RandomState>);
@@ -33,12 +45,25 @@ impl FirstPushes {
 
     fn take_carried(&mut self, connection: ConnectionId, now_ms: u64) -> Vec<Receiver> {
         let Some(waiting) = self.0.get_mut(&connection) else { return Vec::new() };
-        let is_due = |each: &mut Waiting| each.carried_from_ms.is_some_and(|from_ms| from_ms <= now_ms);
-        let carried = waiting.extract_if(.., is_due).map(|each| each.receiver).collect();
+        let carried = waiting.extract_if(.., |each| each.may_be_carried(now_ms)).map(|each| each.receiver).collect();
         if waiting.is_empty() {
             self.0.remove(&connection);
         }
         carried
+    }
+
+    fn take_overdue(&mut self, patience_ms: u64, now_ms: u64) -> Vec<Receiver> {
+        let mut overdue = Vec::new();
+        self.0.retain(|_, waiting| {
+            let taken = waiting.extract_if(.., |each| each.is_overdue(patience_ms, now_ms));
+            overdue.extend(taken.map(|each| each.receiver));
+            !waiting.is_empty()
+        });
+        if self.0.is_empty() {
+            self.0.shrink_to_fit();
+        }
+        overdue.sort_by_key(|each| each.connection);
+        overdue
     }
 }
 
@@ -71,11 +96,14 @@ impl Hub {
         self.state.stores.write_quietly().has_new_subscribers = false;
     }
 
-    /// Queue all first pushes that no response has carried.
-    pub fn offer_first_pushes(&mut self, messages: &mut Messages, now_ms: u64) {
-        let waiting = std::mem::take(&mut self.state.first_pushes).0.into_values().flatten();
-        let mut receivers: Vec<Receiver> = waiting.map(|each| each.receiver).collect();
-        receivers.sort_by_key(|each| each.connection);
+    /// Return the number of connections that may wait for a first push.
+    pub fn new_subscribers_count(&self) -> usize {
+        self.state.first_pushes.0.len()
+    }
+
+    /// Queue the first pushes that no response has carried within `patience_ms`, and those that none can carry.
+    pub fn offer_first_pushes(&mut self, messages: &mut Messages, patience_ms: u64, now_ms: u64) {
+        let receivers = self.state.first_pushes.take_overdue(patience_ms, now_ms);
         self.offer(&receivers, messages, &mut Offered::default(), now_ms);
     }
 
