@@ -7,12 +7,12 @@ Therefore only a node that has the event loop to itself lingers.
 
 Thousands of clients wake a node thousands of times a second. So the task of their reactor stays: it waits for the
 descriptors itself until trio has any work. That delays nothing, because it also watches trio's own epoll descriptor
-and its next deadline.
+and its next deadline. While events keep coming, it stays again as soon as trio has done its work.
 """
 
 from collections.abc import Callable
 from contextlib import suppress
-from math import ceil
+from math import ceil, inf
 from typing import Any, Final
 
 import trio
@@ -26,6 +26,8 @@ _IDLE_MS: Final = 1
 """Lingering ends after this time without an event."""
 _TURN_SECONDS: Final = 0.002
 """After this time, trio runs once."""
+_BUSY_SECONDS: Final = 0.05
+"""For this time after an event, a task that has given way stays again."""
 _STAY_SECONDS_MAX: Final = 60.0
 """A wait without a deadline needs some timeout."""
 
@@ -67,13 +69,17 @@ class _Lingering(trio.abc.Instrument):
         self._runnable: set[trio.lowlevel.Task] = set()
         self._stay_poll = stay_poll
         """Has trio's descriptor, and the readers that do not linger."""
+        self._busy_until = -inf
+        self._giving_way: trio.lowlevel.Task | None = None
+        """A task that is about to stay again. It has no work of its own, so it ends no lingering."""
         self._scheduler: _Scheduler | None = None
         with suppress(AttributeError):
             self._scheduler = _Scheduler()
             stay_poll.register(self._scheduler.descriptor, readable_event)
 
     def task_scheduled(self, task: trio.lowlevel.Task) -> None:
-        self._runnable.add(task)
+        if task is not self._giving_way:
+            self._runnable.add(task)
 
     def before_task_step(self, task: trio.lowlevel.Task) -> None:
         self._runnable.discard(task)
@@ -93,7 +99,7 @@ class _Lingering(trio.abc.Instrument):
                     while then_lingers and self._linger():
                         await trio.lowlevel.checkpoint()
                     if then_stays and self._scheduler is not None:
-                        self._stay(self._scheduler)
+                        await self._stay_while_busy(self._scheduler)
         finally:
             if self._readers.get(descriptor) is reader:  # a new connection may have got the number
                 del self._readers[descriptor]
@@ -117,19 +123,33 @@ class _Lingering(trio.abc.Instrument):
                 return True
         return False
 
+    async def _stay_while_busy(self, scheduler: _Scheduler) -> None:
+        self._stay(scheduler)
+        while monotonic_seconds() < self._busy_until:
+            self._giving_way = trio.lowlevel.current_task()
+            try:
+                await trio.lowlevel.checkpoint()
+            finally:
+                self._giving_way = None
+            if not self._runnable and scheduler.next_deadline() > trio.current_time():
+                self._stay(scheduler)
+            elif self._stay_poll.poll(0):
+                return  # trio must serve the descriptors in turn with its other work
+
     def _stay(self, scheduler: _Scheduler) -> None:
         """Call handlers until a task can run, a deadline is due, or another descriptor is ready."""
-        runnable, had_work = self._runnable, False
+        runnable, poll = self._runnable, self._stay_poll.poll
         while not runnable and (seconds := scheduler.next_deadline() - trio.current_time()) > 0:
-            ready = dict(self._stay_poll.poll(ceil(min(seconds, _STAY_SECONDS_MAX) * 1000)))
-            # Trio waits for the other readers too, so its descriptor may be ready only until they have read.
+            ready = dict(poll(ceil(min(seconds, _STAY_SECONDS_MAX) * 1000)))
             has_work = ready.pop(scheduler.descriptor, None) is not None
-            if has_work and (had_work or not ready):
-                return
-            had_work = has_work
+            if ready:
+                self._busy_until = monotonic_seconds() + _BUSY_SECONDS
             for descriptor in ready:
                 if not self._readers[descriptor].attempt() or runnable:
                     return
+            # Trio waits for the other readers too, so its descriptor may have been ready only until they have read.
+            if has_work and (not ready or scheduler.descriptor in dict(poll(0))):
+                return
 
 
 _lingering: Final = trio.lowlevel.RunVar[_Lingering | None]("lingering", default=None)

@@ -6,6 +6,7 @@ import os
 import sys
 from contextlib import suppress
 from functools import partial
+from types import SimpleNamespace
 
 import pytest
 import trio
@@ -175,3 +176,72 @@ async def test_task_that_stays_gives_way_to_descriptors_and_deadlines(pipes, is_
     await stay(clients, peer, main)
     os.close(other.reading)
     os.close(other.writing)
+
+
+@pytest.fixture
+def always_busy(monkeypatch):
+    monkeypatch.setattr(descriptors, "_BUSY_SECONDS", PATIENCE_S)
+
+
+async def test_busy_task_stays_again_and_through_events_of_other_readers(pipes, always_busy):
+    clients, peer = pipes
+    woken, done = trio.Event(), trio.Event()
+
+    def then():
+        (done if len(peer.readers) == 4 else woken).set()
+
+    async def main():
+        await woken.wait()
+        lingering = descriptors._lingering.get()
+        real = lingering._stay_poll
+
+        def poll(timeout_ms):
+            if timeout_ms and not done.is_set():
+                peer.send()  # while the task waits
+            return real.poll(timeout_ms)
+
+        lingering._stay_poll = SimpleNamespace(poll=poll)
+        await done.wait()
+
+    clients.then, peer.then = peer.send, then
+    await stay(clients, peer, main)
+    assert peer.readers == ["pump"] * 4
+
+
+async def test_busy_task_serves_clients_while_another_task_never_waits(pipes, always_busy):
+    clients, peer = pipes
+    woken = trio.Event()
+
+    async def main():
+        await woken.wait()
+        clients.send()
+        for _ in range(10):
+            await trio.lowlevel.checkpoint()
+        assert len(clients.readers) == 2
+
+    clients.then, peer.then = peer.send, woken.set
+    await stay(clients, peer, main)
+
+
+async def test_busy_task_lets_another_linger(pipes, always_busy, monkeypatch):
+    monkeypatch.setattr(descriptors, "_TURN_SECONDS", PATIENCE_S)
+    clients, peer = pipes
+    log, done = Pipe(), trio.Event()
+
+    def then():
+        if len(peer.readers) == 1:
+            log.send()
+        else:
+            done.set()
+
+    async def main():
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(log.serve, True, name="log")
+            await done.wait()
+            nursery.cancel_scope.cancel()
+
+    clients.then, peer.then, log.then = peer.send, then, peer.send
+    await stay(clients, peer, main)
+    os.close(log.reading)
+    os.close(log.writing)
+    assert peer.readers[1] == "log"
