@@ -1455,9 +1455,8 @@ class Distro:
         """Return whether records of this node would have expired if it had been current."""
     def leave(self) -> None:
         """Stop recording before this node shuts down. So the other nodes keep the publications of its connections."""
-    @property
-    def has_changes(self) -> bool:
-        """Whether `take_changes` has a batch."""
+    def has_due_changes(self) -> bool:
+        """Return whether `take_changes` has a batch, unless the threads are about to wake the caller anyway."""
     @property
     def records_bytes(self) -> int:
         """About the size of all pages of `load`."""

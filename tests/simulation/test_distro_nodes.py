@@ -69,6 +69,20 @@ async def consumers(nodes: Nodes, nursery: trio.Nursery, *names: str) -> AsyncIt
         yield consumer
 
 
+def test_subscribers_on_other_members_wait_for_no_heartbeat() -> None:
+    async def story(nodes: Nodes) -> None:
+        async with trio.open_nursery() as nursery:
+            watching = [each async for each in consumers(nodes, nursery, "n2", "n3")]
+            for count, ip in enumerate(ADDRESSES, 1):
+                await trio.sleep(0.13)
+                await nodes["n1"].naming.register("orders", ip, 80)
+                await trio.sleep(0.03)
+                assert [each.pushes[-1][1] for each in watching] == [ADDRESSES[:count]] * 2
+            nursery.cancel_scope.cancel()
+
+    play(story)
+
+
 def test_instances_of_killed_node_expire_after_grace_period() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:

@@ -486,6 +486,15 @@ class Node:
                 break  # otherwise a response was sent, and the next request of its connection has begun
         self._flush()
 
+    def _notify_subscribers(self) -> None:
+        """Do the part of ``_process_events`` that changed lists need."""
+        self._supervisor.attempt("pushes", self._pushes.process_events)
+        if events := self._hub.connections.take_events():
+            self._dispatch(events)
+            self._process_events()
+        else:
+            self._flush()
+
     def _tasks(self, name: str) -> Starter:
         return self._supervisor.tasks(self._nursery, name)
 
@@ -559,7 +568,7 @@ class Node:
             storage=self._storage,
             run_in_thread=self._runtime.run_in_thread,
             wall_clock=self._wall_clock,
-            process_events=self._process_events,
+            process_events=self._notify_subscribers,
             supervisor=self._supervisor,
         )
 

@@ -157,9 +157,8 @@ impl Distro {
         self.lock().registry_mut().distro_prepare_stop();
     }
 
-    #[getter]
-    fn has_changes(&self) -> bool {
-        self.lock().registry().distro_has_changes()
+    fn has_due_changes(&self) -> bool {
+        self.0.has_due_registrations()
     }
 
     #[getter]

@@ -226,15 +226,19 @@ class DistroDriver:
         self._step(Refusing(is_refusing), processes_events=False)
 
     def receive(self, sender_id: str, message: DistroMessage) -> None:
-        """Handle a message of another node. The caller must then call ``process_events``."""
+        """Handle a message of another node. The caller must then call ``notify_subscribers`` at least."""
         try:
             self._step(Received(sender_id, message), processes_events=False)
         except ValueError as error:
             _logger.error("invalid %s message: %s: node=%s", type(message).__name__, error, sender_id)
 
+    def notify_subscribers(self) -> None:
+        """Push the lists that messages have changed."""
+        self._process_events()
+
     def flush(self) -> None:
         """Send changes that clients may have made."""
-        if not self._machine.has_gathered and self._hub.distro.has_changes:
+        if not self._machine.has_gathered and self._hub.distro.has_due_changes():
             self._step(OwnChanges(), processes_events=False)
 
     def handle_load_request(self, peer: "Identity", request: Load) -> Page:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 import trio
 
 from nacos_core._core import LogError, LogFailed
-from nacos_core.consensus.distro.messages import Load, Message
+from nacos_core.consensus.distro.messages import Changes, Load, Message
 from nacos_core.consensus.membership.address_driver import AddressKeeper, ReachedAddresses
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.requests import (
@@ -91,6 +91,9 @@ class DistroPeer(Protocol):
     def receive(self, sender_id: str, message: "DistroMessage") -> None:
         """Handle a message."""
 
+    def notify_subscribers(self) -> None:
+        """Push the lists that messages have changed."""
+
     def handle_load_request(self, peer: "PeerIdentity", request: Load) -> "Page":
         """Return a page of records for a starting member."""
 
@@ -141,8 +144,8 @@ class ClusterDriver(Listener):
         self._raft: RaftDriver | None = None
         self._distro: DistroPeer | None = None
         self._cluster_id = ""
-        self._has_other_messages = False
-        """Whether a message since the last ``_process_messages`` was not one of Raft."""
+        self._has_raft_messages = self._has_copies = self._has_other_messages = False
+        """The kinds of messages since the last ``_process_messages``. The first two are frequent, and need less."""
         self._connect_callbacks: list[Callable[[str], None]] = []
         callbacks = peers.callbacks
         callbacks.on_message = supervisor.guard("messages of members", self._handle_message)
@@ -451,9 +454,12 @@ class ClusterDriver(Listener):
                 self._distro.on_receiving(sender_id)
 
     def _process_messages(self) -> None:
-        if self._has_other_messages:
-            self._has_other_messages = False
+        has_raft_messages, has_copies, has_others = self._has_raft_messages, self._has_copies, self._has_other_messages
+        self._has_raft_messages = self._has_copies = self._has_other_messages = False
+        if has_others or (has_copies and has_raft_messages):
             self._peers.callbacks.process_events()
+        elif has_copies and self._distro is not None:
+            self._distro.notify_subscribers()
         else:
             self.raft.process_messages()
 
@@ -465,10 +471,14 @@ class ClusterDriver(Listener):
             self._envelopes.handle_notice(sender_id, message)
             return
         if isinstance(message, Message):
-            self._has_other_messages = True
+            if isinstance(message, Changes):
+                self._has_copies = True
+            else:
+                self._has_other_messages = True
             if self._distro is not None:
                 self._distro.receive(sender_id, message)
             return
+        self._has_raft_messages = True
         try:
             self.raft.receive(sender_id, message)
         except LogFailed:

@@ -6,6 +6,7 @@
 //! list. Windows has no such descriptor, so there a [`Watcher`] provides one.
 
 mod lock_waits;
+mod news;
 mod poller;
 #[cfg(test)]
 mod schedule_tests;

@@ -17,6 +17,7 @@ use std::{fmt, io};
 use mio::{Events, Waker};
 use parking_lot::{Mutex, MutexGuard};
 
+use super::news::News;
 use super::{Accepted, LockWaits, PUSHES_PER_ROUND, Poller, Reactor};
 use crate::configs::KeyParts;
 use crate::platform::Scheduling;
@@ -25,13 +26,6 @@ use crate::serve::{ConnectionId, Event, Hub, HubSettings, Messages, Offered, Rec
 
 /// Few, because the caller may wait a whole round for a hub.
 const EVENTS_PER_ROUND: usize = 16;
-/// Changes, new clients, acknowledgements of pushes and outdated polls wake the caller at most this often. No response
-/// depends on them, and a wake-up costs as much as dozens of requests.
-const NEWS_INTERVAL_MS: i64 = 2;
-/// Each further round with news in an interval lengthens the next one by this time, up to the maximum. A busy node
-/// therefore handles more news with each wake-up, and a quiet one loses no time.
-const NEWS_STEP_MS: i64 = 8;
-const NEWS_INTERVAL_MS_MAX: i64 = 16;
 /// Up to this number of responses cost less than waking their thread, and arrive sooner.
 const OWN_WRITES_COUNT_MAX: usize = 2;
 /// The longest time that a thread pauses for a caller that starves.
@@ -45,10 +39,7 @@ pub struct Hubs {
     waits: Arc<LockWaits>,
     /// Events of all hubs but the first. They are added while their hub is locked, so they keep their order.
     events: Mutex<Vec<Event>>,
-    /// The rounds with changes or acknowledgements for which the caller was not woken yet.
-    news_count: AtomicI64,
-    /// The earliest `elapsed_ms` at which they may wake it.
-    news_due_ms: AtomicI64,
+    news: News,
     has_woken_caller: AtomicBool,
     damage: Arc<OnceLock<String>>,
     /// Wakes the caller.
@@ -174,8 +165,7 @@ impl Hubs {
             damage: Arc::clone(first.damage()),
             slots: std::iter::once(Slot::new(first)).chain(others).collect(),
             events: Mutex::default(),
-            news_count: AtomicI64::new(0),
-            news_due_ms: AtomicI64::new(0),
+            news: News::default(),
             has_woken_caller: AtomicBool::new(false),
             waker: OnceLock::new(),
             started: Instant::now(),
@@ -353,7 +343,7 @@ impl Hubs {
         slot.was_used.store(false, Ordering::Release);
         let written = catch_unwind(AssertUnwindSafe(|| self.work(number, &mut reactor, |_, _, _| true)));
         // Only a thread announces news, and a panic leaves the other responses in the mailbox.
-        if !matches!(written, Ok(false)) || self.news_count.load(Ordering::Acquire) > 0 {
+        if !matches!(written, Ok(false)) || self.news.is_waiting() {
             slot.wake();
         }
         if let Err(panic) = written {
@@ -492,7 +482,7 @@ impl Hubs {
             hub.note_panic(&thread_panic(describe_panic(panic))); // before another thread can get the hub or the stores
         }
         if hub.end() {
-            self.news_count.fetch_add(1, Ordering::Release);
+            self.news.add();
         }
         let is_urgent = self.collect_events(&mut hub);
         MutexGuard::unlock_fair(hub);
@@ -504,20 +494,13 @@ impl Hubs {
 
     /// Wake the caller for changes and acknowledgements. If that is too early, return when to try again.
     pub(super) fn announce_news(&self, elapsed_ms: i64) -> Option<Duration> {
-        if self.news_count.load(Ordering::Acquire) == 0 {
-            return None;
-        }
-        let early_ms = self.news_due_ms.load(Ordering::Relaxed) - elapsed_ms;
-        if early_ms > 0 {
-            return Some(Duration::from_millis(early_ms.unsigned_abs()));
-        }
-        let count = self.news_count.swap(0, Ordering::AcqRel);
-        if count > 0 {
-            let interval_ms = ((count - 1) * NEWS_STEP_MS).clamp(NEWS_INTERVAL_MS, NEWS_INTERVAL_MS_MAX);
-            self.news_due_ms.store(elapsed_ms + interval_ms, Ordering::Relaxed);
-            self.wake_caller();
-        }
-        None
+        self.news.announce(elapsed_ms, self.connection_count(), || self.wake_caller())
+    }
+
+    /// Return whether Distro has changes to send now. A busy node sends them once for each announcement of news, and so
+    /// needs no timer to gather them.
+    pub fn has_due_registrations(&self) -> bool {
+        !self.news.can_wait() && self.lock().registry().distro_has_changes()
     }
 
     /// Give the caller the events of a hub before responses are written. Otherwise the next request of a client could
@@ -539,7 +522,7 @@ impl Hubs {
         });
         self.acquire(&self.events).extend(events);
         if !is_urgent {
-            self.news_count.fetch_add(1, Ordering::Release);
+            self.news.add();
         }
         is_urgent
     }
