@@ -343,9 +343,15 @@ fn last_write_of_a_turn_reports_input_that_it_unblocks() {
     let (hubs, mut reactor, address) = started(1);
     let mut stream = TcpStream::connect(address).expect("a connection");
     let hub = &mut *hubs.lock();
-    while !reactor.sockets.iter().any(|(_, socket)| socket.is_paused) {
-        stream.write_all(b"GET /delegated HTTP/1.1\r\nHost: h\r\n\r\n").expect("sent");
-        reactor.turn(hub, NOW_MS, Duration::from_millis(1)).expect("a turn");
+    let mut send = || stream.write_all(b"GET /delegated HTTP/1.1\r\nHost: h\r\n\r\n").expect("sent");
+    // One by one: if both were read together, the second would keep the socket paused after the response.
+    send();
+    while !hub.has_events() {
+        reactor.turn(hub, NOW_MS, Duration::ZERO).expect("a turn");
+    }
+    send();
+    while !reactor.sockets[0].is_paused {
+        reactor.turn(hub, NOW_MS, Duration::ZERO).expect("a turn");
     }
     assert!(!reactor.resume(hub, NOW_MS, false));
     hub.reply_http(reactor.sockets[0].id, 1, 200, &[], b"");
