@@ -90,7 +90,7 @@ def test_sites_never_begin_the_same_era() -> None:
 
 def test_era_begins_only_with_a_majority_of_the_site() -> None:
     server = member("b1")
-    server.step(TakeoverRequested())
+    server.step(TakeoverRequested(ERA_TERMS, B))
     for voter in A:
         server.receives(voter, VoteResponse(ERA_TERMS, True, True))
     assert server.machine.current_term == 1
@@ -103,14 +103,26 @@ def test_era_begins_only_with_a_majority_of_the_site() -> None:
 def test_member_that_hears_the_leader_does_not_take_over() -> None:
     server = member("b1")
     server.receives("a1", Heartbeat(1, 0, 1))
-    assert server.step(TakeoverRequested()) == []
+    assert server.step(TakeoverRequested(ERA_TERMS, B)) == []
 
 
-def test_promotion_that_has_begun_is_continued_only_by_its_site() -> None:
-    old, new = member("a1", term=ERA_TERMS), member("b2", term=ERA_TERMS)
-    old.times_out()
-    assert (old.state.role, old.machine.is_outdated) == (Role.FOLLOWER, True)
-    assert asked(new.times_out()) == {"b1": 3 * ERA_TERMS, "b3": 3 * ERA_TERMS}
+@pytest.mark.parametrize("node_id", ["a1", "b2"])
+def test_hearing_of_an_era_starts_no_other(node_id: str) -> None:
+    server = member(node_id, term=ERA_TERMS)
+    assert {*asked(server.times_out()).values()} == {ERA_TERMS}
+    assert (server.state.role, server.machine.is_outdated) == (Role.FOLLOWER, True)
+
+
+def test_order_for_a_past_era_does_nothing() -> None:
+    assert member("b1", term=2 * ERA_TERMS).step(TakeoverRequested(ERA_TERMS, B)) == []
+
+
+def test_refused_order_is_not_completed_by_a_late_answer() -> None:
+    server = member("b1")
+    server.step(TakeoverRequested(ERA_TERMS, B))
+    server.machine.cancel_takeover()
+    server.receives("b2", VoteResponse(ERA_TERMS, True, True))
+    assert server.machine.current_term == 1
 
 
 def test_high_term_means_nothing_without_sites() -> None:

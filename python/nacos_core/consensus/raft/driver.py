@@ -246,9 +246,9 @@ class RaftDriver:
             while self.replica.is_leader and leading.awaits_response(round_number, self._now()):  # noqa: ASYNC110
                 await trio.sleep(POLL_SECONDS)
 
-    def take_over(self) -> None:
-        """Campaign for the forced promotion of this node's site."""
-        self.replica.take_over(self._now())
+    def take_over(self, term: int, electorate: tuple[str, ...]) -> None:
+        """Campaign for the first term of an era among these members."""
+        self.replica.take_over(term, electorate, self._now())
         self._after_step()
 
     def before_yielding(self, keep: KeepChanges) -> None:

@@ -2,7 +2,6 @@
 
 from typing import Final
 
-from nacos_core.consensus.raft import eras
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.messages import NotMember, RequestVote, VoteResponse
 from nacos_core.consensus.raft.server import Server
@@ -10,6 +9,8 @@ from nacos_core.consensus.raft.state import Role
 
 LEADER_LOST_HEARTBEATS: Final = 3
 """A follower starts an election within this number of heartbeats after its connection to the leader was lost."""
+TAKEOVER_SECONDS: Final = 5.0
+"""How much longer than usual the candidate for an era waits for its votes, because it has no second attempt."""
 
 
 class Elections:
@@ -20,7 +21,7 @@ class Elections:
         self._term = 0
         """The term for which this server asks for votes."""
         self._electorate: tuple[str, ...] = ()
-        """The members of its site, if that term begins an era. Otherwise it is empty, and the voters decide."""
+        """The members that decide if that term begins an era. Otherwise it is empty, and the voters decide."""
 
     def handle_election_timeout(self, now: float) -> bool:
         """Start a pre-vote after an election timeout without a message from a leader."""
@@ -30,8 +31,6 @@ class Elections:
         if server.can_campaign():
             self._term, self._electorate = server.current_term + 1, ()
             return self._request_votes(now, is_pre_vote=True)
-        if server.is_outdated and self._may_take_over() and self._owns_era():
-            return self.take_over(now)  # the promotion that began this era has not ended
         server.become_follower(server.current_term, "", now)
         server.reset_election_timer(now)
         if server.is_learner or server.is_outdated:
@@ -41,25 +40,18 @@ class Elections:
                 server.send(voter, RequestVote(server.current_term, server.log.last_index, server.log.last_term, True))
         return False
 
-    def take_over(self, now: float) -> bool:
-        """Start a pre-vote for the first term of a new era, among the members of this server's site."""
-        server, configuration = self._server, self._server.state.configuration
-        if configuration is None or not self._may_take_over() or server.hears_leader(now):
+    def take_over(self, term: int, electorate: tuple[str, ...], now: float) -> bool:
+        """Start a pre-vote for the first term of an era. Only a person's order leads here, and it names that term."""
+        server = self._server
+        if term <= server.current_term or not server.can_lead() or server.hears_leader(now):
             return False
-        site = configuration.site_of(server.state.node_id)
-        self._term = eras.find_first_term(server.current_term, site, configuration.sites)
-        self._electorate = configuration.ids_in(site)
+        self._term, self._electorate = term, electorate
         return self._request_votes(now, is_pre_vote=True)
 
-    def _may_take_over(self) -> bool:
-        state = self._server.state
-        is_member = state.configuration is not None and state.configuration.find(state.node_id) is not None
-        return is_member and bool(self._server.far) and self._server.can_lead()
-
-    def _owns_era(self) -> bool:
-        server, configuration = self._server, self._server.state.configuration
-        assert configuration is not None, "an outdated server is a member"
-        return eras.find_owner(server.current_term, configuration.sites) == configuration.site_of(server.state.node_id)
+    def cancel_takeover(self) -> None:
+        """End the pre-vote for an era, if there is one."""
+        if self._electorate and self._server.state.role is Role.PRE_CANDIDATE:
+            self._server.state.role = Role.FOLLOWER
 
     def handle_leader_lost(self, now: float) -> None:
         """Start an election soon, because the connection to the leader has closed.
@@ -134,6 +126,8 @@ class Elections:
         else:
             server.save_hard_state(self._term, state.node_id)
         server.reset_election_timer(now)
+        if self._electorate and not is_pre_vote:
+            state.deadline += TAKEOVER_SECONDS
         server.effects.append(RoleChanged(state.role, server.current_term, ""))
         request = RequestVote(self._term, server.log.last_index, server.log.last_term, is_pre_vote, is_transfer)
         for voter in self._electorate or server.voters:

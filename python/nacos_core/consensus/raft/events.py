@@ -75,7 +75,10 @@ class TransferRequested(msgspec.Struct, frozen=True):
 
 
 class TakeoverRequested(msgspec.Struct, frozen=True):
-    """An operator forces the promotion of this server's site."""
+    """An operator orders this server to campaign for ``term``, which begins an era, among these members."""
+
+    term: int
+    electorate: tuple[str, ...]
 
 
 class Withdrawn(msgspec.Struct, frozen=True):

@@ -59,7 +59,7 @@ BOOTSTRAP_TERM = 1
 class Machine:
     """The Raft state machine.
 
-    ``step`` and ``withdraw`` change it. It writes to its log directly and returns all other actions as effects.
+    ``step`` changes it. It writes to its log directly and returns all other actions as effects.
 
     Args:
         log: the persisted term, vote and entries. Only this machine may append to it.
@@ -159,6 +159,10 @@ class Machine:
         """Take no part in the cluster any more; see ``State.has_other_history``."""
         self.state.has_other_history, self.state.last_leader = True, (0, "")
 
+    def cancel_takeover(self) -> None:
+        """Ignore late answers to the pre-vote for an era, because its order has been reported as refused."""
+        self._elections.cancel_takeover()
+
     def _handle_event(self, event: Event, now: float) -> None:
         server = self._server
         match event:
@@ -191,8 +195,8 @@ class Machine:
                 self._follower.snapshot_installed(index, Configuration.decode(payload), now)
                 has_won, self.state.is_taking_over = self.state.is_taking_over, False
                 self._lead_if(has_won, now)
-            case TakeoverRequested():
-                self._lead_if(self._elections.take_over(now), now)
+            case TakeoverRequested(term, electorate):
+                self._lead_if(self._elections.take_over(term, electorate, now), now)
             case Withdrawn():
                 self.withdraw()
                 server.become_follower(server.current_term, "", now)

@@ -274,9 +274,9 @@ class Replica(AppliedLog):
         """Transfer the leadership to ``target_id`` ("": the best voter); only at the leader."""
         self._step(TransferRequested(target_id), now)
 
-    def take_over(self, now: float) -> None:
-        """Campaign for the forced promotion of this node's site."""
-        self._step(TakeoverRequested(), now)
+    def take_over(self, term: int, electorate: tuple[str, ...], now: float) -> None:
+        """Campaign for the first term of an era among these members."""
+        self._step(TakeoverRequested(term, electorate), now)
 
     def withdraw(self, now: float) -> None:
         """Take no part in the cluster any more."""

@@ -14,8 +14,6 @@ if TYPE_CHECKING:
 
 LATE_TIMERS_COUNT_MAX: Final = 10
 """How often in a row a timer that fired late is extended before the node acts on it."""
-TAKEOVER_SECONDS: Final = 2.0
-"""An outdated member waits one to two times this long for a leader. Loading a snapshot may block that one."""
 
 NO_OP: Final = b""
 """The first entry of a leader's term (section 8 of the paper). It also commits the entries of earlier terms."""
@@ -76,8 +74,6 @@ class Server:
         """Start a new random election timeout, if this server needs one."""
         self.state.graces_count = 0
         timeout_seconds = self.election_timeouts.election_timeout_seconds(self.rng)
-        if self.far and self.is_outdated:
-            timeout_seconds += TAKEOVER_SECONDS * (1 + self.rng())
         self.state.deadline = now + timeout_seconds if self.needs_timer() else float("inf")
 
     def needs_timer(self) -> bool:

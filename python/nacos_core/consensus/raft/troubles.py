@@ -21,8 +21,9 @@ DISK_HANGS: Final = Trouble(
 )
 OUTDATED: Final = Trouble(
     "awaiting_promotion",
-    "a site was promoted by force, so this member takes no writes until it has the data of that site: if this lasts, "
-    "repair the link; if that site is lost too, promote the other one with --force",
+    "a site was promoted by force, so this member takes no writes until it has the data of that site. If that site "
+    "takes writes, repair the link. If no site does, the promotion was interrupted and does not go on by itself: run "
+    "`nacos-core cluster promote SITE --force` again, for the site that shall lead",
 )
 REPLACED_KIND: Final = "cluster_replaced"
 

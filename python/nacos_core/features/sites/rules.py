@@ -21,6 +21,8 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
     """The time since the last message of a leader; None: there was none since its start."""
     can_lead: bool = True
     is_outdated: bool = False
+    term: int = 0
+    """Its current term; 0 from 0.4.0."""
 
 
 def choose_successor(configuration: Configuration, site: str, positions: Mapping[str, Position]) -> str | None:

@@ -5,7 +5,7 @@ import sys
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.errors import NotFound, ServerRefused
-from nacos_core.errors import SettingsError
+from nacos_core.errors import OutcomeUnknown, SettingsError
 from nacos_core.system.clock import timestamp
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line, print_message
@@ -50,6 +50,13 @@ async def _send(admin: "Admin", args: argparse.Namespace, *, is_dry_run: bool) -
         return await admin.request("POST", f"{SITES_PATH}/promote", fields)
     except NotFound:
         raise ServerRefused("this server has no sites: it is Nacos, or older than 0.4.0", 404) from None
+    except OutcomeUnknown as error:
+        if is_dry_run or not args.force or "--force" in str(error):  # the server may have given this advice
+            raise
+        raise OutcomeUnknown(
+            f"{error}. An interrupted promotion does not go on by itself: when the members of {args.site} run, repeat "
+            f"`nacos-core cluster promote {args.site} --force`"
+        ) from None
 
 
 def _explain_loss(plan: Any) -> str:

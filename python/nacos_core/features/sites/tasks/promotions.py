@@ -10,7 +10,7 @@ import trio
 from nacos_core.consensus.membership.requests import Done
 from nacos_core.consensus.peers.declarations import Question
 from nacos_core.consensus.raft.configuration import Configuration, MetadataChangeError, PromoteSite
-from nacos_core.consensus.raft.eras import era_of
+from nacos_core.consensus.raft.eras import era_of, find_first_term
 from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.sites.rules import Position, choose_successor
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 _logger = logging.getLogger(__name__)
 
 END_SECONDS: Final = 30.0
-"""How long a request waits for the end of a promotion. The promotion goes on afterwards."""
+"""How long a request waits for the end of a promotion."""
 BEGIN_SECONDS: Final = 3.0
 """How long a promotion that is refused is tried again. An election or another change of members is shorter."""
 SURVEY_SECONDS: Final = 1.5
@@ -38,12 +38,17 @@ class AskPosition(Question[Position], frozen=True, tag="sites.position"):
 class TakeOver(Question[Done], frozen=True, tag="sites.take-over"):
     """An order to begin a new era. It is answered once the members of the site have voted for one."""
 
+    after_term: int = 0
+    """The order holds only for the next era of the site after this term. 0, from 0.4.0: the receiver's term."""
+
 
 class Successor(NamedTuple):
     """The member whose data a forced promotion would take."""
 
     node_id: str
     position: Position
+    after_term: int
+    """The highest term of the members that have answered."""
 
 
 class Promotions:
@@ -82,7 +87,7 @@ class Promotions:
                 else:
                     raise MembershipRefused(self._explain_refusal(site, error)) from None
         _logger.warning("the planned promotion of a site has begun: site=%s", site)
-        await self._wait_for_end(site)
+        await self._wait_for_end(site, "it goes on: see `nacos-core cluster list`")
 
     async def find_successor(self, site: str) -> Successor | None:
         """Return the member with the newest data of a site, if its promotion may be forced; None if it leads."""
@@ -97,17 +102,25 @@ class Promotions:
                 nursery.start_soon(ask, node_id)
         positions[self._replica.node_id] = self._find_position()  # the leader may have fallen silent meanwhile
         chosen_id = choose_successor(self._configuration, site, positions)
-        return None if chosen_id is None else Successor(chosen_id, positions[chosen_id])
+        after_term = max(max(each.term, each.last_term) for each in positions.values())
+        return None if chosen_id is None else Successor(chosen_id, positions[chosen_id], after_term)
 
     async def force(self, site: str, successor: Successor | None) -> None:
         """Let the result of ``find_successor`` begin a new era. Raise ``OutcomeUnknown`` if that takes too long."""
+        advice = (
+            f"if `nacos-core cluster list` shows no leader, run `nacos-core cluster promote {site} --force` again. An "
+            "interrupted promotion does not go on by itself"
+        )
         if successor is not None:
             _logger.warning("forcing the promotion of a site: site=%s node=%s", site, successor.node_id)
-            if successor.node_id == self._replica.node_id:
-                await self._take_over()
-            else:
-                await self._cluster.ask(successor.node_id, TakeOver(), 2 * BEGIN_SECONDS)
-        await self._wait_for_end(site)
+            try:
+                if successor.node_id == self._replica.node_id:
+                    await self._take_over(successor.after_term)
+                else:
+                    await self._cluster.ask(successor.node_id, TakeOver(successor.after_term), 2 * BEGIN_SECONDS)
+            except OutcomeUnknown as error:
+                raise OutcomeUnknown(f"{error}: {advice}") from None
+        await self._wait_for_end(site, advice)
 
     @property
     def _configuration(self) -> Configuration:
@@ -132,7 +145,7 @@ class Promotions:
         is_leading = self._replica.leader_id in configuration.ids_in(site)
         return is_leading and configuration.primary_site == site and not configuration.is_moving_votes
 
-    async def _wait_for_end(self, site: str) -> None:
+    async def _wait_for_end(self, site: str, advice: str) -> None:
         has_begun = False
         with trio.move_on_after(END_SECONDS):
             while not self._has_ended(site):
@@ -142,9 +155,7 @@ class Promotions:
                 has_begun |= primary_site == site
                 await trio.sleep(_POLL_SECONDS)
             return
-        raise OutcomeUnknown(
-            f"the promotion has not ended within {END_SECONDS:g} s, but goes on: see `nacos-core cluster list`"
-        )
+        raise OutcomeUnknown(f"the promotion has not ended within {END_SECONDS:g} s; {advice}")
 
     def _find_position(self) -> Position:
         log, machine, now = self._raft.log, self._replica.machine, trio.current_time()
@@ -158,23 +169,25 @@ class Promotions:
             silent_seconds=None if state.leader_message_at == -inf else now - state.leader_message_at,
             can_lead=machine.can_lead() and state.configuration is not None,
             is_outdated=machine.is_outdated,
+            term=machine.current_term,
         )
 
     async def _handle_take_over(self, peer: "Identity", question: TakeOver) -> Done:
-        await self._take_over()
+        await self._take_over(question.after_term or self._replica.machine.current_term)
         return Done()
 
-    async def _take_over(self) -> None:
-        machine = self._replica.machine
-        era = era_of(machine.current_term)
+    async def _take_over(self, after_term: int) -> None:
+        """Campaign for one era. Commands that have seen the same terms name the same era, so only one begins."""
+        machine, configuration = self._replica.machine, self._configuration
+        site = configuration.site_of(self._replica.node_id)
+        term = find_first_term(after_term, site, configuration.sites)
         with trio.move_on_after(BEGIN_SECONDS):
-            while era_of(machine.current_term) == era:
-                if machine.is_outdated and machine.hears_leader(trio.current_time()):
-                    return  # another command has won
-                self._raft.take_over()
+            while machine.current_term < term:
+                self._raft.take_over(term, configuration.ids_in(site))
                 await trio.sleep(_RETRY_SECONDS)
-            return
-        raise MembershipRefused(
-            "the members of the site have not voted for the promotion, because they hear a leader again or do not "
-            "reach each other: see `nacos-core cluster list`, and try again"
-        )
+        if era_of(machine.current_term) != era_of(term):
+            machine.cancel_takeover()
+            raise MembershipRefused(
+                "the members of the site have not voted for the promotion, because they hear a leader again or do not "
+                "reach each other: see `nacos-core cluster list`, and try again"
+            )
