@@ -81,7 +81,7 @@ if TYPE_CHECKING:
     from nacos_core.node.embedded_cluster import EmbeddedCluster, open_cluster
     from nacos_core.settings import Settings
 
-__version__: str = "0.4.0"
+__version__: str = "0.5.0"
 
 __all__ = [
     "AccessDenied",
