@@ -17,7 +17,7 @@ from nacos_core.consensus.raft.configuration import (
     Configuration,
     EnrolMember,
     Member,
-    MetadataChangeError,
+    MembershipChangeError,
     MoveMember,
     PromoteMember,
     RemoveMember,
@@ -52,7 +52,7 @@ def test_majorities_before_and_after_change_overlap(wanted: list[Any]) -> None:
     for change in wanted:
         try:
             after = configuration.changed(change)
-        except MetadataChangeError:
+        except MembershipChangeError:
             continue
         assert len(set(after.voters) ^ set(configuration.voters)) <= 1
         assert after.voters

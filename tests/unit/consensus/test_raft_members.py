@@ -12,7 +12,7 @@ from nacos_core.consensus.raft.configuration import (
     Configuration,
     Member,
     MemberChange,
-    MetadataChangeError,
+    MembershipChangeError,
     MoveMember,
     PromoteMember,
     RemoveMember,
@@ -221,12 +221,12 @@ def test_bootstrap_requires_an_empty_log() -> None:
     ],
 )
 def test_invalid_changes_are_refused_with_a_reason(wanted: MemberChange, reason: str) -> None:
-    with pytest.raises(MetadataChangeError, match=reason):
+    with pytest.raises(MembershipChangeError, match=reason):
         members(*ABC).changed(wanted)
 
 
 def test_last_voter_cannot_be_removed() -> None:
-    with pytest.raises(MetadataChangeError, match="the only voter"):
+    with pytest.raises(MembershipChangeError, match="the only voter"):
         members("a", learners=["l"]).changed(RemoveMember("a"))
 
 

@@ -14,7 +14,7 @@ from nacos_core.consensus.raft.configuration import (
     DemoteMember,
     EnrolMember,
     Member,
-    MetadataChangeError,
+    MembershipChangeError,
     PlaceMember,
     PromoteMember,
     PromoteSite,
@@ -72,7 +72,7 @@ def test_cluster_without_sites_stores_its_members_like_0_3_0() -> None:
     ],
 )
 def test_change_against_the_sites_is_refused(change, text: str) -> None:
-    with pytest.raises(MetadataChangeError, match=text):
+    with pytest.raises(MembershipChangeError, match=text):
         SITES.changed(change)
 
 

@@ -35,7 +35,7 @@ from nacos_core.consensus.raft.configuration import (
     Configuration,
     EnrolMember,
     MemberChange,
-    MetadataChangeError,
+    MembershipChangeError,
     MoveMember,
     PlaceMember,
     RemoveMember,
@@ -349,7 +349,7 @@ class ClusterDriver(Listener):
             # A leader of 0.1.0 would remove a member that its majority needs.
             try:
                 configuration.changed(change, [*filter(self._enrolment.is_reached, configuration.node_ids)])
-            except MetadataChangeError as error:
+            except MembershipChangeError as error:
                 raise MembershipRefused(str(error)) from None
         try:
             response: Members = await self._peers.ask(leader_id, ChangeMembers(change))
@@ -397,7 +397,7 @@ class ClusterDriver(Listener):
             raise MembershipRefused(f"{address} belongs to cluster {theirs} already, and this is {self._cluster_id}")
         try:
             member = found.as_member(configuration)
-        except MetadataChangeError as error:
+        except MembershipChangeError as error:
             raise MembershipRefused(f"{address} cannot join: {error}") from None
         return await self.change_members(AddMember(member))
 

@@ -31,7 +31,7 @@ from nacos_core.consensus.raft.configuration import (
     EnrolMember,
     Member,
     MemberChange,
-    MetadataChangeError,
+    MembershipChangeError,
     MoveMember,
     PlaceMember,
     RemoveMember,
@@ -387,7 +387,7 @@ class Enrolment:
             case AskToJoin(names, configuration):
                 try:
                     member = self.introduce().as_member(configuration)
-                except MetadataChangeError as error:
+                except MembershipChangeError as error:
                     self._rival = rivals.Stop(f"this node cannot join: {error}")
                     return
                 self._is_joining = True

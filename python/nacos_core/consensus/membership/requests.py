@@ -54,7 +54,7 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     """The address of a member of the cluster that was recovered from this node's, if it knows of one."""
 
     def as_member(self, configuration: Configuration | None) -> Member:
-        """Return this node as a new member of a cluster. Raise MetadataChangeError if its site does not fit."""
+        """Return this node as a new member of a cluster. Raise MembershipChangeError if its site does not fit."""
         if configuration is None or not (configuration.primary_site or self.is_standby):
             return Member(self.node_id, self.address, self.peer_port, "joining")  # it names its site as a member
         member = Member(

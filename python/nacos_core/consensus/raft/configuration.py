@@ -112,7 +112,7 @@ MemberChange: TypeAlias = (
 )
 
 
-class MetadataChangeError(Exception):
+class MembershipChangeError(Exception):
     """An invalid membership change; the message gives the reason."""
 
 
@@ -209,12 +209,12 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             live: ids of the members that can confirm entries now. None: they are not checked.
 
         Raises:
-            MetadataChangeError: the change is invalid, or the new voters have no live majority.
+            MembershipChangeError: the change is invalid, or the new voters have no live majority.
         """
         former = self.at(change.member.address) if isinstance(change, AddMember) else None
         after = self._after(change)
         if live is not None and former is not None and former.node_id in live:
-            raise MetadataChangeError(
+            raise MembershipChangeError(
                 f"{former.address} is the address of a running member: give the new node its own with --advertise"
             )
         if live is not None and after.voters != self.voters:
@@ -229,29 +229,29 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         return replace(self._with(members), primary_site=site, takeovers=takeovers)
 
     def check_site(self, site: str) -> None:
-        """Raise MetadataChangeError unless a site has members."""
+        """Raise MembershipChangeError unless a site has members."""
         if not self.primary_site:
-            raise MetadataChangeError("this cluster has no sites: start its members with --site, and add a standby")
+            raise MembershipChangeError("this cluster has no sites: start its members with --site, and add a standby")
         if site not in self.sites:
-            raise MetadataChangeError(f"no member is in the site {site!r}: {self._name_sites()}")
+            raise MembershipChangeError(f"no member is in the site {site!r}: {self._name_sites()}")
 
     def place(self, member: Member) -> Member:
-        """Return a new member with the part that its site gives it. Raise MetadataChangeError for a wrong site."""
+        """Return a new member with the part that its site gives it. Raise MembershipChangeError for a wrong site."""
         site, is_standby = member.site, member.part == "learner"
         if not site:
             if self.primary_site:
-                raise MetadataChangeError(f"a new member needs --site, and version 0.4.0: {self._name_sites()}")
+                raise MembershipChangeError(f"a new member needs --site, and version 0.4.0: {self._name_sites()}")
             return member
         if site in self.sites:
             return replace(member, part="joining" if site == self.primary_site else "learner")
         if self.standby_site:
-            raise MetadataChangeError(f"{site!r} would be a third site, so check --site: {self._name_sites()}")
+            raise MembershipChangeError(f"{site!r} would be a third site, so check --site: {self._name_sites()}")
         if not is_standby:
-            raise MetadataChangeError(
+            raise MembershipChangeError(
                 f"no member is in the site {site!r}: {self._name_sites()}. Check --site, or add --standby"
             )
         if unnamed := [each.address for each in self.members if not each.site]:
-            raise MetadataChangeError(
+            raise MembershipChangeError(
                 f"a standby needs a named primary site: first restart {', '.join(unnamed)} with --site, and with "
                 "version 0.4.0 or later"
             )
@@ -265,7 +265,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         voters = [member for member in self.members if member.part == "voter"]
         silent = [member.address for member in voters if member.node_id not in live]
         if 2 * len(silent) >= len(voters):
-            raise MetadataChangeError(
+            raise MembershipChangeError(
                 f"this change would stop all writes: only {len(voters) - len(silent)} of {len(voters)} voters would "
                 f"be available, which is no majority. First start or repair {', '.join(silent)}, or run "
                 f"`nacos-core cluster remove {silent[0]}` if that member is gone for good"
@@ -277,7 +277,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
                 return self._added(member)
             case EnrolMember(node_id):
                 if self._existing(node_id).part == "voter":
-                    raise MetadataChangeError(f"node {node_id} is a voter already")
+                    raise MembershipChangeError(f"node {node_id} is a voter already")
                 self._check_may_vote(node_id)
                 return self._replaced(replace(self._existing(node_id), part="joining"))
             case PromoteMember(node_id):
@@ -286,7 +286,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             case RemoveMember(node_id):
                 self._existing(node_id)
                 if self.is_moving_votes and self.ids_in(self.primary_site) == (node_id,):
-                    raise MetadataChangeError(f"node {node_id} is the only member of the site that is being promoted")
+                    raise MembershipChangeError(f"node {node_id} is the only member of the site that is being promoted")
                 return self._without_voter(node_id)
             case MoveMember():
                 return self._moved(change)
@@ -298,7 +298,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
                 return self._promoted(site)
             case DemoteMember(node_id):
                 if not self.is_standby(self._existing(node_id)) or self.voters == (node_id,):
-                    raise MetadataChangeError(f"node {node_id} must keep its vote")
+                    raise MembershipChangeError(f"node {node_id} must keep its vote")
                 return self._replaced(replace(self._existing(node_id), part="learner"))
 
     def encode(self) -> bytes:
@@ -325,23 +325,23 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
 
     def _added(self, member: Member) -> "Configuration":
         if member.part == "voter":
-            raise MetadataChangeError("a new member must not be a voter; it is promoted once it has caught up")
+            raise MembershipChangeError("a new member must not be a voter; it is promoted once it has caught up")
         if self.find(member.node_id) is not None:
-            raise MetadataChangeError(f"node {member.node_id} is a member already")
+            raise MembershipChangeError(f"node {member.node_id} is a member already")
         stale = self.at(member.address)
         rest = self if stale is None else self._without_voter(stale.node_id)
         return self._with([*rest.members, self.place(member)])
 
     def _check_may_vote(self, node_id: str) -> None:
         if self.is_standby(member := self._existing(node_id)):
-            raise MetadataChangeError(
+            raise MembershipChangeError(
                 f"{member.address} is in the standby site, which gets its votes by `nacos-core cluster promote "
                 f"{member.site}`"
             )
 
     def _placed(self, member: Member, site: str) -> "Configuration":
         if (known := self.site_of(member.node_id)) not in ("", site):
-            raise MetadataChangeError(f"{member.address} is in the site {known}, not in {site!r}: check --site")
+            raise MembershipChangeError(f"{member.address} is in the site {known}, not in {site!r}: check --site")
         return replace(self._replaced(replace(member, site=site)), primary_site=self.primary_site or site)
 
     def _promoted(self, site: str) -> "Configuration":
@@ -354,7 +354,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
 
     def _without_voter(self, node_id: str) -> "Configuration":
         if self.voters == (node_id,):
-            raise MetadataChangeError(f"node {node_id} is the only voter")
+            raise MembershipChangeError(f"node {node_id} is the only voter")
         kept = [member for member in self.members if member.node_id != node_id]
         return self._with(kept)
 
@@ -368,7 +368,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
     def _existing(self, node_id: str) -> Member:
         member = self.find(node_id)
         if member is None:
-            raise MetadataChangeError(f"there is no node {node_id} (members: {', '.join(self.node_ids)})")
+            raise MembershipChangeError(f"there is no node {node_id} (members: {', '.join(self.node_ids)})")
         return member
 
     def _moved(self, move: MoveMember) -> "Configuration":
@@ -377,7 +377,7 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         if other is None or other is member:
             return moved
         if not move.swaps:
-            raise MetadataChangeError(f"{move.address} is the address of node {other.node_id}")
+            raise MembershipChangeError(f"{move.address} is the address of node {other.node_id}")
         return moved._replaced(replace(other, address=member.address, peer_port=member.peer_port))
 
 

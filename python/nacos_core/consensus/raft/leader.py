@@ -13,7 +13,7 @@ from nacos_core.consensus.raft.configuration import (
     Configuration,
     DemoteMember,
     MemberChange,
-    MetadataChangeError,
+    MembershipChangeError,
     PromoteMember,
     PromoteSite,
 )
@@ -442,7 +442,7 @@ class Leader:
         if not refusal:
             try:
                 self._append_configuration(configuration.changed(change, live=self.live_ids(now)), now)
-            except MetadataChangeError as error:
+            except MembershipChangeError as error:
                 refusal = str(error)
         server.effects.append(ChangeResult(change_id, server.state.configuration_index, refusal))
 
@@ -489,7 +489,7 @@ class Leader:
             return
         leaving = [each for each in configuration.voters if each not in primary and each in self.progress]
         if leaving:
-            with suppress(MetadataChangeError):  # too few members are alive: the next tick tries again
+            with suppress(MembershipChangeError):  # too few members are alive: the next tick tries again
                 change = DemoteMember(min(leaving, key=live.__contains__))
                 self._append_configuration(configuration.changed(change, live=live), now)
         elif now >= self._transfer_ends_at + FAR_SECONDS:  # writes go on between two attempts
@@ -547,7 +547,7 @@ class Leader:
         if configuration is None or member is None or member.part != "joining" or not self._has_caught_up(progress):
             return
         if not self._why_no_change() and node_id in (live := self.live_ids(now)):
-            with suppress(MetadataChangeError):  # too few members are alive: the next response tries again
+            with suppress(MembershipChangeError):  # too few members are alive: the next response tries again
                 self._append_configuration(configuration.changed(PromoteMember(node_id), live=live), now)
 
     # --- leadership transfer ---------------------------------------------------------------------------------------

@@ -9,7 +9,7 @@ import trio
 
 from nacos_core.consensus.membership.requests import Done
 from nacos_core.consensus.peers.declarations import Question
-from nacos_core.consensus.raft.configuration import Configuration, MetadataChangeError, PromoteSite
+from nacos_core.consensus.raft.configuration import Configuration, MembershipChangeError, PromoteSite
 from nacos_core.consensus.raft.eras import era_of, find_first_term
 from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.sites.rules import Position, choose_successor
@@ -64,7 +64,7 @@ class Promotions:
         """Check the name of a site, and return whether it has to be promoted."""
         try:
             self._configuration.check_site(site)
-        except MetadataChangeError as error:
+        except MembershipChangeError as error:
             raise MembershipRefused(str(error)) from None
         return not self._has_ended(site)
 
