@@ -45,6 +45,9 @@ class Words:
         self.words += [msgspec.msgpack.decode(command, type=str) for _, _, command in batch]
         return list(range(len(self.words) - len(batch) + 1, len(self.words) + 1))
 
+    def begin_era(self, era: int) -> None:
+        pass
+
     def freeze(self) -> FrozenWords:
         return FrozenWords(tuple(self.words))
 
@@ -321,6 +324,6 @@ def describe(message: ReplicaMessage) -> str:
             shown.append(f"{field}={len(value)}B")
         elif field == "command":
             shown.append(f"command={msgspec.msgpack.decode(value)}")
-        elif value not in (0, False, None):
+        elif value not in (0, False, None, ()):
             shown.append(field if value is True else f"{field}={value}")
     return " ".join([type(message).__name__, *shown])

@@ -264,6 +264,9 @@ class StateMachine:
             self._changed_configs.clear()
             self._changed_grays.clear()
 
+    def begin_era(self, era: int) -> None:
+        """Change the state for the era that a forced promotion begins."""
+
     # --- snapshots
 
     def freeze(self) -> snapshot.Frozen:

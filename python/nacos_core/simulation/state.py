@@ -69,6 +69,9 @@ class Registers:
         self._watch(self.position, self.digest, operation.number)
         return (self.position, may_write)
 
+    def begin_era(self, era: int) -> None:
+        """Implement ``StateMachine.begin_era``."""
+
     def freeze(self) -> Frozen:
         """Implement ``StateMachine.freeze``."""
         return Frozen(dict(self.values), self.position, self.digest)

@@ -96,7 +96,7 @@ def test_era_begins_only_with_a_majority_of_the_site() -> None:
     assert server.machine.current_term == 1
     assert asked(server.receives("b2", VoteResponse(ERA_TERMS, True, True))) == {"b2": ERA_TERMS, "b3": ERA_TERMS}
     server.receives("b3", VoteResponse(ERA_TERMS, True))
-    assert TookOver(ERA_TERMS) in server.effects
+    assert TookOver(ERA_TERMS, ("b1", "b3")) in server.effects
     assert {to for to, message in server.times_out() if isinstance(message, Heartbeat)} == {*A, "b2", "b3"}
 
 

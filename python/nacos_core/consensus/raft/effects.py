@@ -105,6 +105,7 @@ class TookOver(msgspec.Struct, frozen=True):
     """Save the whole log as the snapshot that begins the era of ``term``, then report ``SnapshotInstalled``."""
 
     term: int
+    supporter_ids: tuple[str, ...]
 
 
 class Removed(msgspec.Struct, frozen=True):

@@ -167,4 +167,4 @@ class Elections:
         index, configuration = server.state.configurations[0] if server.state.configurations else (0, None)
         is_behind = not server.is_up_to_date(request.last_log_index, request.last_log_term)
         if configuration is not None and configuration.find(sender_id) is None and is_behind:
-            server.send(sender_id, NotMember(server.current_term, index))
+            server.send(sender_id, NotMember(server.current_term, index, configuration.takeovers))

@@ -24,6 +24,18 @@ class Takeover(msgspec.Struct, frozen=True, array_like=True):
     """The entries up to here were known to be committed."""
     stamp_ms: int
     """The stamp of the last write up to ``certain_index``, or of an earlier one."""
+    supporter_ids: tuple[str, ...] = ()
+    """The members that voted for it. This and the next field are empty once a member of 0.4.0 has stored it."""
+    former_ids: tuple[str, ...] = ()
+    """The members that had no say in it. They may have entries that the new era lacks."""
+
+    def is_among(self, takeovers: "Sequence[Takeover]") -> bool:
+        """Return whether one of these describes the same promotion."""
+        return any(
+            (each.site, each.last_index, each.last_term) == (self.site, self.last_index, self.last_term)
+            and (each.supporter_ids == self.supporter_ids or not each.supporter_ids or not self.supporter_ids)
+            for each in takeovers
+        )
 
 
 class Divergence(msgspec.Struct, frozen=True):
@@ -62,9 +74,12 @@ def find_divergence(log: "Log", own: Sequence[Takeover], theirs: Sequence[Takeov
     Args:
         own, theirs: the takeovers that have led to the two logs.
     """
-    stamp_ms = min((each.stamp_ms for each in {*own} ^ {*theirs}), default=0)
+    unshared = [each for each in (*own, *theirs) if not (each.is_among(own) and each.is_among(theirs))]
+    if not unshared:
+        return None
+    stamp_ms = min(each.stamp_ms for each in unshared)
     fork = next((each for each in theirs if era_of(each.last_term) == era_of(log.last_term)), None)
-    if fork is None:
+    if fork is None or (own and not own[-1].is_among(theirs)):
         return Divergence(0, stamp_ms)  # both sites were promoted, and nothing of this era goes on
     if (log.last_term, log.last_index) <= (fork.last_term, fork.last_index):
         return None

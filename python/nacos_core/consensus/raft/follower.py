@@ -198,7 +198,7 @@ class Follower:
         is_same = message.configuration_index == index and own is not None and own.find(server.state.node_id) is None
         if (message.configuration_index > index or is_same) and not server.state.is_removed:
             server.become_follower(server.current_term, "", now)
-            server.state.is_removed = True
+            server.state.is_removed, server.state.later_takeovers = True, message.takeovers
             server.state.deadline = float("inf")
             server.effects.append(Removed())
 

@@ -24,6 +24,9 @@ class StateMachine(Protocol):
         Each command comes with its log index and its timestamp in wall-clock milliseconds, which never decreases.
         """
 
+    def begin_era(self, era: int) -> None:
+        """Change the state for a new era. Only its first leader does that; the others get the result as a snapshot."""
+
     def freeze(self) -> snapshots.Frozen:
         """Return the current state, unaffected by later changes."""
 

@@ -522,14 +522,14 @@ class Leader:
 
     def _after_configuration_committed(self, now: float) -> None:
         server = self._server
+        index, configuration = server.state.configurations[-1]
         for node_id in self._removed:
-            server.send(node_id, NotMember(server.current_term, server.state.configuration_index))
+            server.send(node_id, NotMember(server.current_term, index, configuration.takeovers))
         self._removed = ()
         if server.state.node_id not in server.voters:
             # A leader that is removed keeps leading until its removal is committed (the thesis, section 4.2.2).
             self._resign(now)
-            configuration = server.state.configuration
-            if configuration is None or configuration.find(server.state.node_id) is None:
+            if configuration.find(server.state.node_id) is None:
                 server.state.is_removed = True
                 server.effects.append(Removed())
 

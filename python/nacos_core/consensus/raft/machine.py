@@ -254,7 +254,7 @@ class Machine:
         server = self._server
         if has_won and server.is_outdated:
             server.state.is_taking_over = server.state.is_installing = True
-            server.effects.append(TookOver(server.current_term))
+            server.effects.append(TookOver(server.current_term, tuple(sorted(server.state.votes_granted))))
             self._hold_electorate(now)
         elif has_won:
             self.leading = Leader(server, now)

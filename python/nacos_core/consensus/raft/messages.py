@@ -8,6 +8,8 @@ from typing import Annotated, TypeAlias
 
 import msgspec
 
+from nacos_core.consensus.raft.eras import Takeover
+
 Number: TypeAlias = Annotated[int, msgspec.Meta(ge=0, le=2**62)]
 """A term, an index or a count. The range is limited so that no message can exceed the integers of the log."""
 
@@ -161,6 +163,8 @@ class NotMember(_Message, frozen=True, tag="removed"):
 
     term: Number
     configuration_index: Number
+    takeovers: tuple[Takeover, ...] = ()
+    """Those of that configuration. They show whether the receiver has entries that the cluster lacks."""
 
 
 class Forward(_Message, frozen=True, tag="forward"):

@@ -394,7 +394,7 @@ class Replica(AppliedLog):
     def find_divergence(self, incoming: Configuration | None) -> eras.Divergence | None:
         """Return where this log has changes that the snapshot with this configuration may lack, if it has any."""
         own = self.machine.state.configuration
-        if own is None or incoming is None or own.takeovers == incoming.takeovers:
+        if own is None or incoming is None:
             return None
         return eras.find_divergence(self._log, own.takeovers, incoming.takeovers)
 
@@ -570,8 +570,8 @@ class Replica(AppliedLog):
             case InstallKeptSnapshot(index, term):
                 self._to_restore = RestoreSnapshot(index, term, self._incoming.take())
                 self._restore_unless_saving()
-            case TookOver(term):
-                self._to_restore = self._prepare_era(term, now)
+            case TookOver(term, supporter_ids):
+                self._to_restore = self._prepare_era(term, supporter_ids, now)
                 self._restore_unless_saving()
             case Removed():
                 self._listener.removed()
@@ -607,12 +607,20 @@ class Replica(AppliedLog):
         compact_index = frozen.index if damage else self._schedule.compact_index(self._log, frozen.index, dropped_index)
         self._jobs.append(SaveSnapshot(frozen.index, frozen.term, compact_index, frozen.encode, damage))
 
-    def _prepare_era(self, term: int, now: float) -> BeginEra:
+    def _prepare_era(self, term: int, supporter_ids: tuple[str, ...], now: float) -> BeginEra:
         log, before = self._log, self.machine.state.configuration
         assert before is not None, "only a member campaigns"
-        site = before.site_of(self.node_id)
-        takeover = eras.Takeover(site, log.last_index, log.last_term, self.commit_index, self.last_stamp_ms)
+        takeover = eras.Takeover(
+            site=before.site_of(self.node_id),
+            last_index=log.last_index,
+            last_term=log.last_term,
+            certain_index=self.commit_index,
+            stamp_ms=self.last_stamp_ms,
+            supporter_ids=supporter_ids,
+            former_ids=tuple(sorted(self.machine.far)),
+        )
         self.apply_rest(now)
+        self._state_machine.begin_era(eras.era_of(term))
         index, configuration = eras.find_first_index(takeover, term), before.taken_over(takeover)
         head = msgspec.structs.replace(
             self._describe(), index=index, configuration_index=index, configuration=configuration

@@ -6,6 +6,7 @@ from enum import Enum
 import msgspec
 
 from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.eras import Takeover
 
 RandomFloat = Callable[[], float]
 """Returns a new random number in [0, 1) at each call."""
@@ -54,6 +55,8 @@ class State(msgspec.Struct):
     configurations: list[tuple[int, Configuration]] = msgspec.field(default_factory=list)
     """Index and configuration of the last committed configuration and all later ones. The last element is in force."""
     is_removed: bool = False
+    later_takeovers: tuple[Takeover, ...] = ()
+    """Of a removed server: the takeovers of the cluster that has removed it, if that cluster has named them."""
     lost_up_to: tuple[int, int] | None = None
     """Term and index up to which this server had acknowledged entries before it was started from an older copy of its
     log. Stored with the vote."""

@@ -44,6 +44,10 @@ class StateMachineRecorder:
         ]
         return outcomes
 
+    def begin_era(self, era: int) -> None:
+        """Implement ``StateMachine.begin_era``."""
+        self._state_machine.begin_era(era)
+
     def freeze(self) -> "Frozen":
         """Implement ``StateMachine.freeze``."""
         return self._state_machine.freeze()
