@@ -109,7 +109,7 @@ def hide_troubles_of_members(patch: pytest.MonkeyPatch) -> None:
 
 
 def trust_last_heartbeats(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, RaftDriver._call_roll, "if leading is None:", "if True:")
+    rewrite(patch, RaftDriver.call_roll, "if leading is None:", "if True:")
 
 
 def leave_listed_members_without_vote(patch: pytest.MonkeyPatch) -> None:

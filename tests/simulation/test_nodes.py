@@ -192,7 +192,7 @@ class IsolatedLeader:
 def test_node_added_by_isolated_leader_becomes_member(monkeypatch: pytest.MonkeyPatch) -> None:
     """The node has a part of the log and waits for the leader, but no later leader knows it (found by seed 276)."""
     monkeypatch.setattr(world, "NodesFaults", IsolatedLeader)
-    monkeypatch.setattr(RaftDriver, "_call_roll", return_true)  # as if the cut came just after the followers' answers
+    monkeypatch.setattr(RaftDriver, "call_roll", return_true)  # as if the cut came just after the followers' answers
     profile = Profile(links=LinkProfile(0.0002, 0.0005))
     report = NodesSimulation(1, nodes_count=3, seconds=6.0, profile=profile).run()
     assert report.faults == {"added only at the old leader": 1}

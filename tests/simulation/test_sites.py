@@ -71,7 +71,7 @@ def move_all_votes_at_once(patch):
 
 def step_down_instead_of_transferring(patch):
     rewrite(
-        patch, Leader._move_votes, 'self.transfer("", now)', "self._transfer_to, self._transfer_ends_at = '-', now + 3"
+        patch, Leader._demote_next, 'self.transfer("", now)', "self._transfer_to, self._transfer_ends_at = '-', now + 3"
     )
 
 

@@ -24,7 +24,8 @@ from nacos_core.consensus.membership.settings import (
 from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.replica import Replica
-from nacos_core.consensus.raft.troubles import describe_replacement
+from nacos_core.consensus.sites.placement import Placement
+from nacos_core.consensus.troubles import describe_replacement
 from nacos_core.errors import StartError, StoreDamaged
 from nacos_core.node import healing, operations
 from nacos_core.node.data_counts import summarize_data
@@ -669,6 +670,7 @@ class Node:
                     rng=random.Random(self._random_bytes(8)).random,
                     timing=raft_timing(self.settings),
                     listener=self._cluster,
+                    policy=Placement(),
                     has_other_history=self.identity.has_other_history,
                     snapshot_log_bytes=self.settings.snapshot_log_bytes,
                     trailing_entries_count=self.settings.trailing_entries_count,

@@ -96,7 +96,8 @@ def test_rehearsal_moves_the_votes_there_and_back(cluster_of: MakeCluster) -> No
     assert "must name a site" in at(primary[0]).refused("cluster", "promote", "", code=2)
     assert "without --force" in at(standby[0]).refused("cluster", "promote", "b", "--force")
     assert "is not a voter" in at(primary[0]).refused("cluster", "transfer", standby[0].address)
-    assert at(primary[0]).ok("cluster", "promote", "b", "--dry-run") == "b would become the primary site\n"
+    for node in primary:  # the leader, and a member that asks it
+        assert at(node).ok("cluster", "promote", "b", "--dry-run") == "b would become the primary site\n"
     assert parts(primary[0]) == [("a", "voter")] * 2 + [("b", "learner")] * 2
 
     assert at(primary[0]).ok("cluster", "promote", "b") == "b is the primary site\n"
@@ -121,7 +122,9 @@ def test_wrong_sites_are_refused(cluster_of: MakeCluster) -> None:
     standby.launch()
     assert_exits(standby, "this member is in the site b, not in 'a'")
     wait_trouble(primary, "the standby site b does not answer")
-    assert "has no majority that answers" in at(primary).refused("cluster", "promote", "b")
+    refusal = at(primary).refused("cluster", "promote", "b")
+    assert "has no majority that answers" in refusal
+    assert at(primary).refused("cluster", "promote", "b", "--dry-run") == refusal
     at(primary).ok("cluster", "remove", standby.address)
     assert "no member is in the site 'b'" in at(primary).refused("cluster", "promote", "b")
     assert_exits(add(cluster, "--site", "A"), "Check --site, or add --standby")
@@ -173,6 +176,7 @@ def test_old_primary_yields_and_its_changes_can_be_applied_again(
     wait_trouble(standby[0], "run `nacos-core cluster promote b --force`")
     assert read(standby[0], "shared") == "before"
     assert "--force" in new.refused("cluster", "promote", "b")
+    assert "--force" in new.refused("cluster", "promote", "b", "--dry-run")
     declined = new.run("cluster", "promote", "b", "--force", "--dry-run")
     assert re.search(r"changes after 20\S+ may be missing", declined.err), declined
     assert not is_published(publish(standby[0], "both", "too early"))

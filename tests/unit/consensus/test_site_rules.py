@@ -22,10 +22,11 @@ from nacos_core.consensus.raft.configuration import (
 from nacos_core.consensus.raft.effects import TookOver
 from nacos_core.consensus.raft.eras import ERA_TERMS, Divergence, Takeover
 from nacos_core.consensus.raft.events import TakeoverRequested
-from nacos_core.consensus.raft.lags import Lag, measure_lag
 from nacos_core.consensus.raft.messages import Heartbeat, RequestVote, VoteResponse
 from nacos_core.consensus.raft.progress import Progress
 from nacos_core.consensus.raft.state import Role
+from nacos_core.consensus.sites.lags import Lag, measure_lag
+from nacos_core.consensus.sites.placement import Placement, place
 from nacos_core.errors import MembershipRefused
 from nacos_core.features.sites.rules import Position, choose_successor
 from support.raft_machine import Server
@@ -73,12 +74,12 @@ def test_cluster_without_sites_stores_its_members_like_0_3_0() -> None:
 )
 def test_change_against_the_sites_is_refused(change, text: str) -> None:
     with pytest.raises(MembershipChangeError, match=text):
-        SITES.changed(change)
+        Placement().admit(SITES, change, {*A, *B})
 
 
 @pytest.mark.parametrize(("site", "wish", "part"), [("a", "learner", "joining"), ("b", "joining", "learner")])
 def test_log_decides_the_part_of_a_new_member(site: str, wish: str, part: str) -> None:
-    assert SITES.changed(AddMember(Member("n", "n:1", 2, wish, site))).find("n").part == part
+    assert place(SITES, Member("n", "n:1", 2, wish, site)).part == part
 
 
 def test_sites_never_begin_the_same_era() -> None:

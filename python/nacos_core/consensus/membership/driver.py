@@ -30,7 +30,6 @@ from nacos_core.consensus.peers.handshake import Identity as PeerIdentity
 from nacos_core.consensus.peers.network import TcpNetwork
 from nacos_core.consensus.peers.transport import Peers
 from nacos_core.consensus.raft.configuration import (
-    SITES_VERSION,
     AddMember,
     Configuration,
     EnrolMember,
@@ -43,6 +42,7 @@ from nacos_core.consensus.raft.configuration import (
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.interfaces import Listener
 from nacos_core.consensus.raft.state import Role, State
+from nacos_core.consensus.sites.placement import SITES_VERSION
 from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
 from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished, find_older
 from nacos_core.system.troubles import Trouble

@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core.consensus.membership.data_summary import DataSummary
 from nacos_core.consensus.raft.configuration import Configuration, Member, MemberChange
+from nacos_core.consensus.sites.placement import place
 
 _Text = Annotated[str, msgspec.Meta(max_length=4096)]
 
@@ -60,7 +61,7 @@ class Introduction(_Response, frozen=True, tag="introduction"):
         member = Member(
             self.node_id, self.address, self.peer_port, "learner" if self.is_standby else "joining", self.site
         )
-        configuration.place(member)
+        place(configuration, member)
         return member
 
     def replaces(self, other: "Introduction") -> bool:

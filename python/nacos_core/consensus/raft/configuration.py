@@ -3,7 +3,7 @@
 One voter changes at a time (the thesis, section 4.1), so that every majority before the change shares a server with
 every majority after it. Learners and addresses do not affect majorities and may change in the same step.
 
-Only members of the primary site get a vote (docs/development/sites.md).
+The entry also stores the sites. The rules for them are in ``consensus/sites/placement.py``.
 """
 
 from collections.abc import Collection
@@ -18,8 +18,6 @@ from nacos_core.errors import DECODING_ERRORS
 CONFIGURATION_BYTE: Final = 0xC1
 """First byte of a configuration entry. msgpack never uses this byte, so no command begins with it."""
 
-SITES_VERSION: Final = 4
-"""Earlier programs drop the sites from the members, so a cluster with sites has used this cluster version."""
 TAKEOVERS_COUNT_MAX: Final = 8
 """Forced promotions that a configuration remembers."""
 
@@ -39,10 +37,7 @@ class Member(msgspec.Struct, frozen=True, array_like=True):
 
 
 class AddMember(msgspec.Struct, frozen=True, array_like=True, tag="add"):
-    """Add a member without a vote. It replaces a dead member at the same address.
-
-    In a cluster with sites, its site decides whether it gets a vote later. Only a learner may begin a new site.
-    """
+    """Add a member without a vote. It replaces a dead member at the same address."""
 
     member: Member
 
@@ -94,7 +89,7 @@ class PromoteSite(msgspec.Struct, frozen=True, array_like=True, tag="promote-sit
 
 
 class DemoteMember(msgspec.Struct, frozen=True, array_like=True, tag="demote"):
-    """Take the vote of a member outside the primary site."""
+    """Make a voter a learner."""
 
     node_id: str
 
@@ -159,6 +154,11 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         return next((site for site in self.sites if site != self.primary_site), "")
 
     @property
+    def has_eras(self) -> bool:
+        """Whether a high term means a forced promotion. Without sites there is none."""
+        return bool(self.primary_site)
+
+    @property
     def is_moving_votes(self) -> bool:
         """Whether a planned promotion has not ended yet."""
         return any(member.part == "voter" and self.is_standby(member) for member in self.members)
@@ -187,6 +187,13 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
     def find(self, node_id: str) -> Member | None:
         """Return the member with this id."""
         return next((member for member in self.members if member.node_id == node_id), None)
+
+    def require(self, node_id: str) -> Member:
+        """Return the member with this id. Raise MembershipChangeError if there is none."""
+        member = self.find(node_id)
+        if member is None:
+            raise MembershipChangeError(f"there is no node {node_id} (members: {', '.join(self.node_ids)})")
+        return member
 
     def list_others(self, own_address: str) -> tuple[str, ...]:
         """Return the members at other addresses, in the format of ``--cluster``."""
@@ -228,39 +235,6 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
         takeovers = (*self.takeovers, takeover)[-TAKEOVERS_COUNT_MAX:]
         return replace(self._with(members), primary_site=site, takeovers=takeovers)
 
-    def check_site(self, site: str) -> None:
-        """Raise MembershipChangeError unless a site has members."""
-        if not self.primary_site:
-            raise MembershipChangeError("this cluster has no sites: start its members with --site, and add a standby")
-        if site not in self.sites:
-            raise MembershipChangeError(f"no member is in the site {site!r}: {self._name_sites()}")
-
-    def place(self, member: Member) -> Member:
-        """Return a new member with the part that its site gives it. Raise MembershipChangeError for a wrong site."""
-        site, is_standby = member.site, member.part == "learner"
-        if not site:
-            if self.primary_site:
-                raise MembershipChangeError(f"a new member needs --site, and version 0.4.0: {self._name_sites()}")
-            return member
-        if site in self.sites:
-            return replace(member, part="joining" if site == self.primary_site else "learner")
-        if self.standby_site:
-            raise MembershipChangeError(f"{site!r} would be a third site, so check --site: {self._name_sites()}")
-        if not is_standby:
-            raise MembershipChangeError(
-                f"no member is in the site {site!r}: {self._name_sites()}. Check --site, or add --standby"
-            )
-        if unnamed := [each.address for each in self.members if not each.site]:
-            raise MembershipChangeError(
-                f"a standby needs a named primary site: first restart {', '.join(unnamed)} with --site, and with "
-                "version 0.4.0 or later"
-            )
-        return member
-
-    def _name_sites(self) -> str:
-        standby = f" and the standby site is {self.standby_site}" if self.standby_site else ""
-        return f"the primary site is {self.primary_site}{standby}"
-
     def _check_majority(self, live: Collection[str]) -> None:
         voters = [member for member in self.members if member.part == "voter"]
         silent = [member.address for member in voters if member.node_id not in live]
@@ -276,30 +250,27 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             case AddMember(member):
                 return self._added(member)
             case EnrolMember(node_id):
-                if self._existing(node_id).part == "voter":
+                if self.require(node_id).part == "voter":
                     raise MembershipChangeError(f"node {node_id} is a voter already")
-                self._check_may_vote(node_id)
-                return self._replaced(replace(self._existing(node_id), part="joining"))
+                return self._replaced(replace(self.require(node_id), part="joining"))
             case PromoteMember(node_id):
-                self._check_may_vote(node_id)
-                return self._replaced(replace(self._existing(node_id), part="voter"))
+                return self._replaced(replace(self.require(node_id), part="voter"))
             case RemoveMember(node_id):
-                self._existing(node_id)
-                if self.is_moving_votes and self.ids_in(self.primary_site) == (node_id,):
-                    raise MembershipChangeError(f"node {node_id} is the only member of the site that is being promoted")
+                self.require(node_id)
                 return self._without_voter(node_id)
             case MoveMember():
                 return self._moved(change)
             case ResumeCopy():
                 return replace(self, is_paused_copy=False)
             case PlaceMember(node_id, site):
-                return self._placed(self._existing(node_id), site)
+                placed = self._replaced(replace(self.require(node_id), site=site))
+                return replace(placed, primary_site=self.primary_site or site)
             case PromoteSite(site):
                 return self._promoted(site)
             case DemoteMember(node_id):
-                if not self.is_standby(self._existing(node_id)) or self.voters == (node_id,):
+                if self.voters == (node_id,):
                     raise MembershipChangeError(f"node {node_id} must keep its vote")
-                return self._replaced(replace(self._existing(node_id), part="learner"))
+                return self._replaced(replace(self.require(node_id), part="learner"))
 
     def encode(self) -> bytes:
         """Return the configuration as a log entry."""
@@ -330,22 +301,9 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
             raise MembershipChangeError(f"node {member.node_id} is a member already")
         stale = self.at(member.address)
         rest = self if stale is None else self._without_voter(stale.node_id)
-        return self._with([*rest.members, self.place(member)])
-
-    def _check_may_vote(self, node_id: str) -> None:
-        if self.is_standby(member := self._existing(node_id)):
-            raise MembershipChangeError(
-                f"{member.address} is in the standby site, which gets its votes by `nacos-core cluster promote "
-                f"{member.site}`"
-            )
-
-    def _placed(self, member: Member, site: str) -> "Configuration":
-        if (known := self.site_of(member.node_id)) not in ("", site):
-            raise MembershipChangeError(f"{member.address} is in the site {known}, not in {site!r}: check --site")
-        return replace(self._replaced(replace(member, site=site)), primary_site=self.primary_site or site)
+        return self._with([*rest.members, member])
 
     def _promoted(self, site: str) -> "Configuration":
-        self.check_site(site)
         members = [
             each if each.part == "voter" else replace(each, part="joining" if each.site == site else "learner")
             for each in self.members
@@ -365,14 +323,8 @@ class Configuration(msgspec.Struct, frozen=True, array_like=True):
     def _with(self, members: list[Member]) -> "Configuration":
         return replace(self, members=tuple(sorted(members, key=lambda member: member.node_id)))
 
-    def _existing(self, node_id: str) -> Member:
-        member = self.find(node_id)
-        if member is None:
-            raise MembershipChangeError(f"there is no node {node_id} (members: {', '.join(self.node_ids)})")
-        return member
-
     def _moved(self, move: MoveMember) -> "Configuration":
-        member, other = self._existing(move.node_id), self.at(move.address)
+        member, other = self.require(move.node_id), self.at(move.address)
         moved = self._replaced(replace(member, address=move.address, peer_port=move.peer_port))
         if other is None or other is member:
             return moved

@@ -20,8 +20,8 @@ from nacos_core.consensus.raft.jobs import Job
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
 from nacos_core.consensus.raft.pending_writes import WRITE_WAIT_SECONDS, PendingWrite
 from nacos_core.consensus.raft.replica import Replica
-from nacos_core.consensus.raft.troubles import DISK_HANGS, OLD_FOLDER, OTHER_HISTORY, OUTDATED
 from nacos_core.consensus.raft.visibility import Visibility
+from nacos_core.consensus.troubles import DISK_HANGS, OLD_FOLDER, OTHER_HISTORY, OUTDATED
 from nacos_core.errors import (
     ApplyFailed,
     CommandRefused,
@@ -205,7 +205,7 @@ class RaftDriver:
             MembershipRefused: the change was refused.
             NotReady: the node is stopping.
         """
-        await self._call_roll()
+        await self.call_roll()
         results: list[Configuration | NacosCoreError] = []
         self.replica.change(change, results.append, self._now())
         self._after_step()
@@ -222,7 +222,7 @@ class RaftDriver:
             MembershipRefused: the member cannot lead, or has not taken over.
             NotReady: this node does not lead.
         """
-        await self._call_roll()
+        await self.call_roll()
         leading = self.replica.machine.leading
         if leading is None:
             raise NotReady("this node does not lead any more, try again")
@@ -236,7 +236,7 @@ class RaftDriver:
                 raise MembershipRefused("the member has not taken over in time, so the leader continues: try again")
             await trio.sleep(POLL_SECONDS)
 
-    async def _call_roll(self) -> None:
+    async def call_roll(self) -> None:
         """Wait until each follower has answered a new heartbeat or is regarded as silent: it may have just failed."""
         leading = self.replica.machine.leading
         if leading is None:
@@ -252,7 +252,7 @@ class RaftDriver:
         self._after_step()
 
     def before_yielding(self, keep: KeepChanges) -> None:
-        """Run ``keep`` before the data of a promoted site replaces changes that only this member may have."""
+        """Run ``keep`` before the data of a later era replaces changes that only this member may have."""
         self._jobs.keepers.append(keep)
 
     def withdraw(self, reason: Trouble) -> None:

@@ -15,7 +15,6 @@ from nacos_core.consensus.raft.configuration import (
     MemberChange,
     MembershipChangeError,
     PromoteMember,
-    PromoteSite,
 )
 from nacos_core.consensus.raft.effects import (
     ChangeResult,
@@ -46,7 +45,7 @@ APPEND_BYTES_MAX: Final = 1024 * 1024
 CAUGHT_UP_HEARTBEATS: Final = 4
 """A new member may lag by this many heartbeats: under steady writes a distant one never has the newest commit."""
 FAR_SECONDS: Final = 1.0
-"""The shortest wait for an answer from the other site, before entries are sent again or a transfer is given up."""
+"""The shortest wait for an answer from a far member, before entries are sent again or a transfer is given up."""
 
 
 class Leader:
@@ -257,7 +256,7 @@ class Leader:
         if self._is_only_own_disk_full():
             self.transfer("", now)
         if server.far:
-            self._move_votes(now)
+            self._demote_next(now)
         self._recent_commit_indexes.append(server.state.commit_index)
         self.begin_round(is_transferring=now - self._long_message_at < server.timing.election_timeout_min_seconds)
         if not is_late:
@@ -435,16 +434,21 @@ class Leader:
 
     def change(self, change_id: int, change: MemberChange, now: float) -> None:
         """Append a new configuration, which takes effect at once, or report why it was refused."""
-        server = self._server
-        refusal = self._why_no_change() or self._why_no_promotion(change) or self._why_no_new_site(change, now)
-        configuration = server.state.configuration
+        refusal = ""
+        try:
+            self._append_configuration(self.plan(change, now), now)
+        except MembershipChangeError as error:
+            refusal = str(error)
+        self._server.effects.append(ChangeResult(change_id, self._server.state.configuration_index, refusal))
+
+    def plan(self, change: MemberChange, now: float) -> Configuration:
+        """Return the configuration that a change would give now. Raise MembershipChangeError if it is refused."""
+        if refusal := self._why_no_change() or self._why_no_promotion(change):
+            raise MembershipChangeError(refusal)
+        configuration, live = self._server.state.configuration, self.live_ids(now)
         assert configuration is not None, "a leader has a configuration"
-        if not refusal:
-            try:
-                self._append_configuration(configuration.changed(change, live=self.live_ids(now)), now)
-            except MembershipChangeError as error:
-                refusal = str(error)
-        server.effects.append(ChangeResult(change_id, server.state.configuration_index, refusal))
+        ready = {each for each in live if each not in self.progress or self._has_caught_up(self.progress[each])}
+        return configuration.changed(self._server.policy.admit(configuration, change, ready), live=live)
 
     def _why_no_change(self) -> str:
         state = self._server.state
@@ -464,35 +468,20 @@ class Leader:
             return ""
         return "the member has not caught up with the leader yet, try again later"
 
-    def _why_no_new_site(self, change: MemberChange, now: float) -> str:
-        configuration = self._server.state.configuration
-        if not isinstance(change, PromoteSite) or configuration is None or change.site not in configuration.sites:
-            return ""
-        live, node_ids = self.live_ids(now), configuration.ids_in(change.site)
-        followers = {each: self.progress[each] for each in node_ids if each in self.progress}
-        unfit = [each for each, progress in followers.items() if each not in live or not self._has_caught_up(progress)]
-        if 2 * len(unfit) < len(node_ids):
-            return ""
-        names = ", ".join(sorted(map(self._name, unfit)))
-        return f"the site {change.site} has no majority that answers and has caught up: wait for {names}, or start them"
+    def _demote_next(self, now: float) -> None:
+        """Take the vote of a member that the policy names, a silent one first.
 
-    def _move_votes(self, now: float) -> None:
-        """Take the next vote from the former primary site, once a majority of the new one has theirs.
-
-        This server's own vote goes last, so the election of its successor needs no answer from the former site.
+        If only this server is left, it transfers the leadership, and its successor takes the last vote.
         """
         configuration = self._server.state.configuration
-        if configuration is None or not configuration.is_moving_votes or self._why_no_change():
+        if configuration is None or self._why_no_change():
             return
-        live, primary = self.live_ids(now), configuration.ids_in(configuration.primary_site)
-        if 2 * len(live.intersection(primary, configuration.voters)) <= len(primary):
-            return
-        leaving = [each for each in configuration.voters if each not in primary and each in self.progress]
-        if leaving:
+        live = self.live_ids(now)
+        leaving = self._server.policy.find_leaving_voters(configuration, live)
+        if followers := [each for each in leaving if each in self.progress]:
             with suppress(MembershipChangeError):  # too few members are alive: the next tick tries again
-                change = DemoteMember(min(leaving, key=live.__contains__))
-                self._append_configuration(configuration.changed(change, live=live), now)
-        elif now >= self._transfer_ends_at + FAR_SECONDS:  # writes go on between two attempts
+                self._append_configuration(self.plan(DemoteMember(min(followers, key=live.__contains__)), now), now)
+        elif leaving and now >= self._transfer_ends_at + FAR_SECONDS:  # writes go on between two attempts
             self.transfer("", now)
 
     def _has_caught_up(self, progress: Progress) -> bool:

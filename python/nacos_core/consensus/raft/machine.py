@@ -41,6 +41,7 @@ from nacos_core.consensus.raft.messages import (
     TimeoutNow,
     VoteResponse,
 )
+from nacos_core.consensus.raft.policy import Policy
 from nacos_core.consensus.raft.server import Server
 from nacos_core.consensus.raft.state import RandomFloat, Role, State, Timing
 
@@ -75,11 +76,12 @@ class Machine:
         rng: RandomFloat,
         timing: Timing | None = None,
         snapshot: tuple[int, Configuration] | None = None,
+        policy: Policy | None = None,
     ) -> None:
         state = State(node_id, commit_index=log.committed_index)
         if snapshot is not None:
             state.configurations = [snapshot]
-        self._server = Server(state=state, log=log, timing=timing or Timing(), rng=rng)
+        self._server = Server(state=state, log=log, timing=timing or Timing(), rng=rng, policy=policy or Policy())
         self._server.take_configurations(max(log.first_index, (snapshot[0] + 1) if snapshot else 1))
         self._server.effects.clear()
         self._elections = Elections(self._server)
@@ -113,7 +115,7 @@ class Machine:
 
     @property
     def far(self) -> frozenset[str]:
-        """The members in the other site."""
+        """The members behind a slow link."""
         return self._server.far
 
     def hears_leader(self, now: float) -> bool:

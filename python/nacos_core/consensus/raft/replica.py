@@ -52,11 +52,11 @@ from nacos_core.consensus.raft.events import (
 )
 from nacos_core.consensus.raft.interfaces import Listener, StateMachine
 from nacos_core.consensus.raft.jobs import BeginEra, Job, LoadSnapshot, RestoreSnapshot, SaveSnapshot
-from nacos_core.consensus.raft.lags import Lag, measure_lag
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX, Machine
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, NotMember, ReplicaMessage
 from nacos_core.consensus.raft.pending_reads import PendingReads, ReadCallback
 from nacos_core.consensus.raft.pending_writes import Complete, Deliver, PendingWrites, deliver_at_once
+from nacos_core.consensus.raft.policy import Policy
 from nacos_core.consensus.raft.progress import ProgressState
 from nacos_core.consensus.raft.state import RandomFloat, Timing
 from nacos_core.errors import DiskFull, MembershipRefused, NacosCoreError, NotReady
@@ -100,6 +100,7 @@ class Replica(AppliedLog):
         rng: RandomFloat,
         timing: Timing | None = None,
         listener: Listener | None = None,
+        policy: Policy | None = None,
         has_other_history: bool = False,
         snapshot_log_bytes: int | None = None,
         trailing_entries_count: int | None = None,
@@ -115,7 +116,7 @@ class Replica(AppliedLog):
             schedule=snapshots.Schedule(snapshot_log_bytes, trailing_entries_count),
             watch_loading=watch_loading,
         )
-        self._wall_clock = wall_clock
+        self.wall_clock = wall_clock
         self._listener = listener or Listener()
         self.disk_full = ""
         """The error of the log while the disk is full, else ""."""
@@ -125,7 +126,9 @@ class Replica(AppliedLog):
         """Set by the driver while this node starts and waits for a leader's commit index."""
         self.has_news = False
         """Set by every effect other than a message or a commit, and by a refused write. The driver resets it."""
-        self.machine = Machine(node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration)
+        self.machine = Machine(
+            node_id=node_id, log=log, rng=rng, timing=timing, snapshot=self.applied_configuration, policy=policy
+        )
         if has_other_history:
             self.machine.withdraw()
         self._committed_before = log.committed_index
@@ -143,6 +146,11 @@ class Replica(AppliedLog):
         self._outgoing = snapshots.Outgoing()
 
     # --- state -----------------------------------------------------------------------------------------------------
+
+    @property
+    def log(self) -> "Log":
+        """The log, to read from."""
+        return self._log
 
     @property
     def is_leader(self) -> bool:
@@ -184,14 +192,6 @@ class Replica(AppliedLog):
     def is_repairing(self) -> bool:
         """Whether the applied state is wrong and waits for a snapshot of the leader; see ``repair``."""
         return bool(self.machine.state.wanted_snapshot_index)
-
-    def measure_lags(self) -> dict[str, Lag]:
-        """Return the lags of the members in the other site, by their ids; none unless this node leads."""
-        leading, far = self.machine.leading, self.machine.far
-        if leading is None or not far:
-            return {}
-        now_ms = self._wall_clock()
-        return {each: measure_lag(leading.progress[each], self._log, self.commit_index, now_ms) for each in sorted(far)}
 
     def find_used_incarnation(self) -> int:
         """Return the incarnation of an earlier start that is not below the present one; 0 if there is none."""
@@ -484,7 +484,7 @@ class Replica(AppliedLog):
     # --- writes ----------------------------------------------------------------------------------------------------
 
     def _append(self, now: float) -> None:
-        stamped_ms = max(self._wall_clock(), self.last_stamp_ms)
+        stamped_ms = max(self.wall_clock(), self.last_stamp_ms)
         oldest_open = self._writes.oldest_open
         payloads = [
             entries.encode(Entry(self.node_id, self._incarnation, sequence, oldest_open, stamped_ms, command))

@@ -7,6 +7,7 @@ from nacos_core.consensus.raft.effects import Committed, ConfigurationChanged, E
 from nacos_core.consensus.raft.election_timeouts import ElectionTimeouts
 from nacos_core.consensus.raft.eras import era_of
 from nacos_core.consensus.raft.messages import Message
+from nacos_core.consensus.raft.policy import Policy
 from nacos_core.consensus.raft.state import RandomFloat, Role, State, Timing
 
 if TYPE_CHECKING:
@@ -22,7 +23,8 @@ NO_OP: Final = b""
 class Server:
     """Shared state and basic operations of one server."""
 
-    def __init__(self, *, state: State, log: "Log", timing: Timing, rng: RandomFloat) -> None:
+    def __init__(self, *, state: State, log: "Log", timing: Timing, rng: RandomFloat, policy: Policy) -> None:
+        self.policy = policy
         self.state = state
         self.log = log
         self.timing = timing
@@ -34,7 +36,7 @@ class Server:
         self.peers: tuple[str, ...] = ()
         """All other members, with or without a vote."""
         self.far: frozenset[str] = frozenset()
-        """The members in the other site."""
+        """The members behind a slow link. Their delays set no timeouts."""
         self._name_members()
         if note := log.vote.partition(" ")[2]:
             term, _, index = note.partition(":")
@@ -84,8 +86,8 @@ class Server:
     def is_outdated(self) -> bool:
         """Whether a forced promotion has begun a later era than that of this log, so that its voters count no more."""
         configuration = self.state.configuration
-        has_sites = configuration is not None and bool(configuration.primary_site) and not self.state.is_removed
-        return has_sites and era_of(self.log.term) > era_of(self.log.last_term)
+        has_eras = configuration is not None and configuration.has_eras and not self.state.is_removed
+        return has_eras and era_of(self.log.term) > era_of(self.log.last_term)
 
     @property
     def is_learner(self) -> bool:
@@ -107,15 +109,16 @@ class Server:
         return is_able and not (state.wanted_snapshot_index or self.has_lost_entries or state.has_other_history)
 
     def _is_losing_vote(self) -> bool:
-        """Return whether a promotion takes this server's vote in an entry that is not committed yet.
+        """Return whether an entry that is not committed yet makes this server a learner.
 
         Its log may be the only one that can win (the thesis, section 4.2.2).
         """
         state = self.state
-        if len(state.configurations) < 2 or not self.far:
+        if len(state.configurations) < 2:
             return False
         committed, newest = state.configurations[0][1], state.configurations[-1][1]
-        return state.node_id in committed.voters and state.node_id in newest.ids_in(newest.standby_site)
+        member = newest.find(state.node_id)
+        return state.node_id in committed.voters and member is not None and member.part == "learner"
 
     def hears_leader(self, now: float) -> bool:
         """Return whether the leader's lease is valid: it was heard within the shortest timeout, so this server votes

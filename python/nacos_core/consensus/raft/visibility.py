@@ -5,7 +5,7 @@ index in their heartbeat responses, and the leader announces the index that all 
 whose clients wait for it, and to the others with the next heartbeat. Members of older versions send neither field: a
 leader does not wait for such a follower, and followers of such a leader do not wait at all.
 
-Each site has its own visible index, so that no write waits for the link between them. The leader computes both.
+Far members have their own visible index, so that no write waits for the slow link. The leader computes both.
 """
 
 from collections import deque
@@ -20,7 +20,7 @@ from nacos_core.consensus.raft.messages import Heartbeat, HeartbeatResponse, Rep
 LATE_SECONDS: Final = 0.05
 """A deadline that is noticed later than this is extended once: the sockets may contain unread reports."""
 FAR_ROUNDS_COUNT: Final = 10
-"""A member of the other site has caught up if it is this many heartbeat rounds behind. Its reports take longer."""
+"""A far member has caught up if it is this many heartbeat rounds behind. Its reports take longer."""
 
 IsConnected: TypeAlias = Callable[[str], bool]
 
@@ -70,7 +70,7 @@ class Visibility:
         self._round_indexes = deque([0], rounds_count)
         """The visible index at the beginning of the latest rounds."""
         self._far: Visibility | None = None
-        """At the leader of two sites: the visibility in the other one."""
+        """At a leader: the visibility among the far members."""
 
     @property
     def deadline(self) -> float:
@@ -88,7 +88,7 @@ class Visibility:
             self._members, self._far = {}, None
 
     def lead(self, others: tuple[str, ...], far: Collection[str] = ()) -> None:
-        """Act as the leader of these other members, of which those in ``far`` are in the other site."""
+        """Act as the leader of these other members, of which those in ``far`` are behind a slow link."""
         if far:
             if self._far is None:
                 self._far = Visibility(self._wait_seconds, self._is_connected, FAR_ROUNDS_COUNT)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.raft.configuration import SITES_VERSION
+from nacos_core.consensus.sites.placement import SITES_VERSION
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, ResourceKey
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ import trio
 
 from nacos_core.consensus.distro.members import Liveness
 from nacos_core.consensus.raft.configuration import Configuration
-from nacos_core.consensus.raft.lags import Lag
+from nacos_core.consensus.sites.lags import Lag, measure_lags
 from nacos_core.errors import NacosCoreError
 from nacos_core.server import responses
 from nacos_core.server.push.leaving import ask_to_reconnect
@@ -204,7 +204,7 @@ class MemberHealth:
         replica, heard_at = self._replica, self._replica.machine.state.leader_message_at
         if replica.machine.far and not replica.leader_id and heard_at > -inf:
             return {replica.node_id: Lag(None, round(trio.current_time() - heard_at, 3))}
-        return replica.measure_lags()
+        return measure_lags(replica)
 
     def has_successor(self) -> bool:
         """Return whether this member has clients to pass on, and another member can take them."""

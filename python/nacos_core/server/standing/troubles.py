@@ -8,8 +8,8 @@ from typing import Final
 import msgspec
 
 from nacos_core.consensus.peers.declarations import Question
-from nacos_core.consensus.raft.lags import Lag
-from nacos_core.consensus.raft.troubles import DISK_HANGS, OTHER_HISTORY, OUTDATED, REPLACED_KIND
+from nacos_core.consensus.sites.lags import Lag
+from nacos_core.consensus.troubles import DISK_HANGS, OTHER_HISTORY, OUTDATED, REPLACED_KIND
 from nacos_core.system.troubles import Trouble
 
 _REMOVED: Final = Trouble(

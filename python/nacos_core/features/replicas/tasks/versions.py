@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core.consensus.membership.loads import CountClients
-from nacos_core.consensus.raft.configuration import SITES_VERSION
+from nacos_core.consensus.sites.placement import SITES_VERSION
 from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions

@@ -88,6 +88,8 @@ async def promote_site(call: Call, asked: PromotedSite) -> Promotion:
     successor = await promotions.find_successor(site) if asked.is_forced else None
     result = Promotion(site, is_needed=True) if successor is None else _describe(context, site, successor)
     if asked.is_dry_run:
+        if not asked.is_forced:
+            await promotions.promote(site, is_dry_run=True)
         return result
     kind = "forced" if asked.is_forced else "planned"
     try:

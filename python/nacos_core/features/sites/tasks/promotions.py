@@ -1,7 +1,8 @@
 """Promotions of a site: they begin here, Raft carries them out, and this waits for their end."""
 
 import logging
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -11,6 +12,7 @@ from nacos_core.consensus.membership.requests import Done
 from nacos_core.consensus.peers.declarations import Question
 from nacos_core.consensus.raft.configuration import Configuration, MembershipChangeError, PromoteSite
 from nacos_core.consensus.raft.eras import era_of, find_first_term
+from nacos_core.consensus.sites import placement
 from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.sites.rules import Position, choose_successor
 
@@ -33,6 +35,12 @@ _POLL_SECONDS: Final = 0.02
 
 class AskPosition(Question[Position], frozen=True, tag="sites.position"):
     """A request for the position of a member."""
+
+
+class CheckPromotion(Question[Done], frozen=True, tag="sites.check-promotion"):
+    """A request to the leader for the refusal that a planned promotion would get now. 0.4.0 does not know it."""
+
+    site: str
 
 
 class TakeOver(Question[Done], frozen=True, tag="sites.take-over"):
@@ -58,26 +66,28 @@ class Promotions:
         self._raft, self._replica = raft, raft.replica
         self._cluster = cluster
         cluster.answer(AskPosition, lambda peer, question: self._find_position())
+        cluster.answer(CheckPromotion, lambda peer, question: self._check_as_leader(question.site))
         cluster.answer(TakeOver, self._handle_take_over)
 
     def check(self, site: str) -> bool:
         """Check the name of a site, and return whether it has to be promoted."""
-        try:
-            self._configuration.check_site(site)
-        except MembershipChangeError as error:
-            raise MembershipRefused(str(error)) from None
+        with _refusing():
+            placement.check_site(self._configuration, site)
         return not self._has_ended(site)
 
-    async def promote(self, site: str) -> None:
+    async def promote(self, site: str, *, is_dry_run: bool = False) -> None:
         """Move the votes to a site, without any loss. Raise ``OutcomeUnknown`` if that does not end in time."""
         give_up_at = trio.current_time() + BEGIN_SECONDS
         is_unknown = False
         while True:
             try:
+                if is_dry_run:
+                    await self._check_at_leader(site)
+                    return
                 await self._cluster.change_members(PromoteSite(site))
                 break
             except NacosCoreError as error:
-                is_unknown |= isinstance(error, OutcomeUnknown)
+                is_unknown |= isinstance(error, OutcomeUnknown) and not is_dry_run
                 if trio.current_time() < give_up_at:
                     await trio.sleep(_RETRY_SECONDS)
                 elif is_unknown:
@@ -91,16 +101,7 @@ class Promotions:
 
     async def find_successor(self, site: str) -> Successor | None:
         """Return the member with the newest data of a site, if its promotion may be forced; None if it leads."""
-        positions = {self._replica.node_id: self._find_position()}
-
-        async def ask(node_id: str) -> None:
-            with suppress(NacosCoreError):
-                positions[node_id] = await self._cluster.ask(node_id, AskPosition(), SURVEY_SECONDS)
-
-        async with trio.open_nursery() as nursery:
-            for node_id in self._replica.machine.peers:
-                nursery.start_soon(ask, node_id)
-        positions[self._replica.node_id] = self._find_position()  # the leader may have fallen silent meanwhile
+        positions = await self._survey()
         chosen_id = choose_successor(self._configuration, site, positions)
         after_term = max(max(each.term, each.last_term) for each in positions.values())
         return None if chosen_id is None else Successor(chosen_id, positions[chosen_id], after_term)
@@ -128,6 +129,41 @@ class Promotions:
         if configuration is None:
             raise NotReady("this node does not belong to a cluster yet")
         return configuration
+
+    async def _survey(self) -> dict[str, Position]:
+        """Return the positions of this member and of all that answer, by their ids."""
+        positions = {}
+
+        async def ask(node_id: str) -> None:
+            with suppress(NacosCoreError):
+                positions[node_id] = await self._cluster.ask(node_id, AskPosition(), SURVEY_SECONDS)
+
+        async with trio.open_nursery() as nursery:
+            for node_id in self._replica.machine.peers:
+                nursery.start_soon(ask, node_id)
+        return positions | {self._replica.node_id: self._find_position()}
+
+    async def _check_at_leader(self, site: str) -> None:
+        leader_id = self._replica.leader_id
+        if self._replica.is_leader:
+            await self._check_as_leader(site)
+        elif self._cluster.version_of(leader_id) != placement.SITES_VERSION:
+            await self._cluster.ask(leader_id, CheckPromotion(site), 2 * BEGIN_SECONDS)
+        else:  # a leader of 0.4.0 has no dry run, so this member judges by the answers of the others
+            commit_index, positions = self._replica.commit_index, await self._survey()
+            ready_ids = {
+                node_id for node_id, each in positions.items() if each.leader_id and each.last_index >= commit_index
+            }
+            with _refusing():
+                placement.check_promotion(self._configuration, site, ready_ids)
+
+    async def _check_as_leader(self, site: str) -> Done:
+        await self._raft.call_roll()
+        if (leading := self._replica.machine.leading) is None:
+            raise NotReady("this node does not lead any more, try again")
+        with _refusing():
+            leading.plan(PromoteSite(site), trio.current_time())
+        return Done()
 
     def _explain_refusal(self, site: str, error: NacosCoreError) -> str:
         if self._replica.leader_id:
@@ -191,3 +227,11 @@ class Promotions:
                 "the members of the site have not voted for the promotion, because they hear a leader again or do not "
                 "reach each other: see `nacos-core cluster list`, and try again"
             )
+
+
+@contextmanager
+def _refusing() -> Iterator[None]:
+    try:
+        yield
+    except MembershipChangeError as error:
+        raise MembershipRefused(str(error)) from None

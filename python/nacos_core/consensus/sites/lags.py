@@ -9,6 +9,7 @@ from nacos_core.consensus.raft.progress import Progress
 
 if TYPE_CHECKING:
     from nacos_core._core import Log
+    from nacos_core.consensus.raft.replica import Replica
 
 _SCANNED_COUNT: Final = 64
 """Entries that are searched for a write. Those of elections and members have no time."""
@@ -22,6 +23,15 @@ class Lag(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Committed entries that it has not stored."""
     seconds: float | None = None
     """The age of the oldest write among them."""
+
+
+def measure_lags(replica: "Replica") -> dict[str, Lag]:
+    """Return the lags of the members in the other site, by their ids; none unless this node leads."""
+    leading, far = replica.machine.leading, sorted(replica.machine.far)
+    if leading is None or not far:
+        return {}
+    now_ms = replica.wall_clock()
+    return {each: measure_lag(leading.progress[each], replica.log, replica.commit_index, now_ms) for each in far}
 
 
 def measure_lag(progress: Progress, log: "Log", commit_index: int, now_ms: int) -> Lag:
