@@ -111,7 +111,7 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 
 .PHONY: check test test-external test-nacos test-kubernetes test-durability test-windows test-upgrade
 .PHONY: test-windows-node test-windows-reactor windows-check
-.PHONY: test-ci test-all chaos previous-version macos-check rust-tests races fuzz python-tests
+.PHONY: test-ci test-all chaos model previous-version macos-check rust-tests races fuzz python-tests
 
 ## check: linters, type checks and tests without servers
 check: verify
@@ -163,15 +163,17 @@ test-windows-reactor: test-build .venv/.tests
 	$(BIN)/maturin develop --profile quick --locked --features windows-reactor
 	$(PYTEST) $(PLAIN) tests/wire tests/unit/server $(ARGS)
 
-# The releases 0.1.0, 0.2.0 and 0.3.0. Without optimization each compiles in two minutes.
+# The releases 0.1.0 to 0.4.0. Without optimization each compiles in two minutes.
 RELEASE_0_1 := $(TARGET)/release-ec5e1eb
 RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
 RELEASE_0_3 := $(TARGET)/release-48fd8a68
+RELEASE_0_4 := $(TARGET)/release-52a97678
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_3 ?= $(RELEASE_0_3)/bin/python
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_4 ?= $(RELEASE_0_4)/bin/python
 
-previous-version: $(RELEASE_0_3)/installed $(RELEASE_0_2)/installed $(RELEASE_0_1)/installed
+previous-version: $(RELEASE_0_4)/installed $(RELEASE_0_3)/installed $(RELEASE_0_2)/installed $(RELEASE_0_1)/installed
 
 $(RELEASE_0_1)/installed: BUILD_OPTIONS := --config-settings build-args='--features tls'
 $(TARGET)/release-%/installed:
@@ -194,6 +196,10 @@ test-all: verify test-ci
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
 chaos: test-build .venv/.test-tools
 	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos $(ARGS)
+
+## model: check the model of eras with Spin; needs spin
+model: test-build .venv/.test-tools
+	$(BIN)/python -m pytest tests/raft/test_era_model.py --verbose -raP
 
 ## macos-check: compile for macOS without linking; needs `rustup target add aarch64-apple-darwin`
 macos-check: # `true` stands for the C compiler of that system, whose output only the linker would read

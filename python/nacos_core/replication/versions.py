@@ -19,7 +19,7 @@ import msgspec
 
 from nacos_core.errors import DECODING_ERRORS, ApplyFailed, CommandRefused
 
-RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0")
+RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
 """The first release of each version. Add a release if it has a new command, or applies an old one differently."""
 
 VERSION: Final = len(RELEASES) - 1
@@ -30,6 +30,9 @@ FIRST_TRACKED_VERSION: Final = 2
 
 FIRST_EXPLICIT_VERSION: Final = 3
 """The commands of this and later versions wait until the operator has finished the upgrade."""
+
+ORDERED_ERAS_VERSION: Final = 5
+"""A stale member of an earlier version may promote its site without a person's order."""
 
 SNAPSHOT_VERSION: Final = 2
 """The format of the state that 0.1.0 reads. A state that needs a later version has that version plus one."""

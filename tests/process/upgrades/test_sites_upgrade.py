@@ -1,18 +1,22 @@
-"""Sites and members of 0.3.0, which would drop them: a site waits for the upgrade, and then refuses that version."""
+"""Sites during upgrades: from 0.3.0, which would drop them, and from 0.4.0."""
 
 from __future__ import annotations
 
+import sys
 from typing import TYPE_CHECKING
 
 from process.consensus.test_two_sites import add, at, parts, troubles, wait_trouble
-from process.upgrades.test_rolling_upgrade import RELEASED_0_3, WITHIN_S
+from process.upgrades.test_finish_upgrade import ALARMS
+from process.upgrades.test_rolling_upgrade import RELEASED_0_3, RELEASED_0_4, WITHIN_S, WRITES_BETWEEN_RESTARTS, restart
 from process.upgrades.test_rolling_upgrade import pytestmark as pytestmark
 from support.cluster_process import free_ports, wait_for_log, wait_ready, wait_until
+from support.cluster_writers import Writers
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.cluster_process import ClusterProcess
+    from support.node_process import NodeProcess
 
 
 def test_site_waits_for_the_upgrade_and_then_refuses_older_members(cluster_of: Callable[..., ClusterProcess]) -> None:
@@ -23,7 +27,7 @@ def test_site_waits_for_the_upgrade_and_then_refuses_older_members(cluster_of: C
     new.end(within_s=WITHIN_S)
     new.arguments += ["--site", "a"]
     new.start()
-    wait_trouble(new, f"is not in a site yet: the upgrade to 0.4.0 is not finished: upgrade and start {old.address}")
+    wait_trouble(new, f"is not in a site yet: the upgrade to 0.5.0 is not finished: upgrade and start {old.address}")
 
     old.end(within_s=WITHIN_S)
     upgraded = cluster.nodes[0] = cluster.make_node(old.port, "--cluster", cluster.members, "--site", "a")
@@ -39,3 +43,44 @@ def test_site_waits_for_the_upgrade_and_then_refuses_older_members(cluster_of: C
     late.launch()
     wait_for_log(late, "upgrade node", WITHIN_S)
     assert parts(new) == [("a", "voter"), ("a", "voter"), ("b", "learner")]
+
+
+def start_released_primary(cluster: ClusterProcess) -> list[NodeProcess]:
+    for node in cluster.nodes:
+        node.arguments += ["--site", "a"]
+        node.use(RELEASED_0_4)
+    cluster.start()
+    return list(cluster.nodes)
+
+
+def add_released_standby(cluster: ClusterProcess) -> NodeProcess:
+    node = cluster.make_node(free_ports(1)[0], "--join", cluster.nodes[0].address, "--site", "b", "--standby")
+    cluster.nodes.append(node)
+    node.use(RELEASED_0_4)
+    node.start()
+    return node
+
+
+def promote(node: NodeProcess, *arguments: str) -> None:
+    """Promote a site as soon as the members allow it."""
+    wait_until(lambda: at(node).run("cluster", "promote", *arguments).code == 0, WITHIN_S, lambda: troubles(node))
+
+
+def test_two_sites_are_upgraded_promoted_and_downgraded(cluster_of: Callable[..., ClusterProcess]) -> None:
+    """Each version hands the votes to the other one, and the way back stays open."""
+    cluster = cluster_of(count=2)
+    primary = start_released_primary(cluster)
+    standby = [add_released_standby(cluster)]
+    with Writers(cluster.nodes, count=2) as writers:
+        for interpreter, site, first, second in (
+            (sys.executable, "b", standby, primary),
+            (RELEASED_0_4, "a", primary, standby),
+        ):
+            for node in (*first, *second):
+                restart(node, interpreter)
+                if node is first[-1]:
+                    promote(node, site)
+                writers.wait_acknowledged(WRITES_BETWEEN_RESTARTS, WITHIN_S)
+    assert writers.complaints(cluster.wait_same(writers.data_ids, WITHIN_S)) == []
+    assert parts(standby[0]) == [("a", "voter"), ("a", "voter"), ("b", "learner")]
+    assert [text for node in cluster.nodes for text in ALARMS if text in node.errors] == []

@@ -85,7 +85,8 @@ class Peers:
         self._dialler = Dialler(network, self._dialling_handshake, self._frame_type, self.callbacks, self.book)
         self._links: dict[str, Link] = {}
         self._nursery: trio.Nursery | None = None
-        self._version_min = 0
+        self.version_min = 0
+        """Peers with a lower cluster version are refused. It never falls."""
         self._unproven_count = 0
         self._accepted: dict[Wire, None] = {}
         self._warned_until: dict[tuple[str, str], float] = {}
@@ -252,7 +253,7 @@ class Peers:
 
     def require_version(self, version_min: int) -> None:
         """Refuse peers with a lower version from now on, and close the connections to them."""
-        self._version_min = version_min
+        self.version_min = max(self.version_min, version_min)
         for wire in (*(link.wire for link in self._links.values()), *self._accepted):
             if wire is not None and wire.peer.version < version_min:
                 wire.end()
@@ -323,7 +324,7 @@ class Peers:
             nonce=self._random_bytes(NONCE_BYTES),
             is_dialling=is_dialling,
             is_local=is_local,
-            version_min=self._version_min,
+            version_min=self.version_min,
         )
 
     def _warn(self, connection: "Connection", reason: str) -> None:

@@ -107,8 +107,7 @@ class Versions:
         record_at = float("inf")
         while True:
             self._changed = trio.Event()
-            has_sites = any(member.site for member in self._members())
-            if (needed := max(self._state.needed, SITES_VERSION if has_sites else 0)) > self._state.used:
+            if (needed := max(self._state.needed, self._find_version_for_sites())) > self._state.used:
                 self._propose(versions.encode_mark(needed))
             await self._save_needed()
             for node_id in sorted(self._unannounced):
@@ -122,6 +121,15 @@ class Versions:
             is_settled = self._cluster is None and self._saved_needed == self._state.needed == self._state.used
             with trio.move_on_after(float("inf") if is_settled else RETRY_SECONDS):
                 await self._changed.wait()
+
+    def _find_version_for_sites(self) -> int:
+        """Return the version that the sites need; 0 without sites.
+
+        Nobody finishes an upgrade in a new cluster. Its sites must refuse older nodes all the same.
+        """
+        if not any(member.site for member in self._members()):
+            return 0
+        return max(SITES_VERSION, min(self._replica.machine.state.founding_version, self.cluster_version))
 
     def _members(self) -> tuple["Member", ...]:
         configuration = self._replica.machine.state.configuration
