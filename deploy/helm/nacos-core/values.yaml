@@ -1,4 +1,4 @@
-# Members of the cluster: 1, 3 or 5. `kubectl scale` works, too: new pods join, surplus pods leave the cluster first.
+# Members of the cluster: 1, 3 or 5. Scale with this value: new pods join, surplus pods leave the cluster first.
 replicaCount: 3
 
 image:
@@ -34,8 +34,12 @@ site:
   # which only this Kubernetes knows.
   domain: ""
   # If the other site cannot reach pods: LoadBalancer gives each pod a Service, which has the name of the pod.
+  # The balancers admit only the ipBlocks of networkPolicy.otherSite, and ownRanges.
   serviceType: ""
+  # Ask your cloud for an internal balancer here. Most clouds create a public one by default.
   serviceAnnotations: {}
+  # The networks of this site's nodes, pods and clients, for example: [10.1.0.0/16]
+  ownRanges: []
 
 # True: the pods run no node, so that commands can restore or recover their volumes (docs/guides/kubernetes.md).
 maintenance: false

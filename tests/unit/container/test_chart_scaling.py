@@ -1,8 +1,9 @@
-"""The Helm chart refuses sizes and upgrades that end the majority. It looks at a small API server on loopback."""
+"""The Helm chart refuses upgrades that end the majority or shrink by accident. It asks a small API server."""
 
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -10,9 +11,12 @@ from pathlib import Path
 
 import pytest
 
+import nacos_core
 from support.tools import need
 
 CHART = Path(__file__).parents[3] / "deploy" / "helm" / "nacos-core"
+CONTAINER = {"name": "nacos-core", "image": f"nacos-core:{nacos_core.__version__}"}
+SCALED = {"managedFields": [{"manager": "helm"}, {"manager": "kubectl", "subresource": "scale"}]}
 GROUPS = {
     "apps": ["StatefulSet"],
     "policy": ["PodDisruptionBudget"],
@@ -21,7 +25,7 @@ GROUPS = {
 }
 
 
-def objects(ready: str) -> dict[str, object]:
+def objects(ready: str, metadata: object = None) -> dict[str, object]:
     """Return the answers by path. ``ready`` has one letter for each pod: y or n."""
 
     def resources(version: str, *kinds: str) -> object:
@@ -39,7 +43,8 @@ def objects(ready: str) -> dict[str, object]:
         "/apis/apps/v1/namespaces/prod/statefulsets/nacos-core": {
             "apiVersion": "apps/v1",
             "kind": "StatefulSet",
-            "spec": {"replicas": len(ready)},
+            "metadata": metadata or {},
+            "spec": {"replicas": len(ready), "template": {"spec": {"containers": [CONTAINER]}}},
         },
     }
     for number, letter in enumerate(ready):
@@ -67,12 +72,29 @@ def objects(ready: str) -> dict[str, object]:
         ("nnn", "image.tag=repaired", ""),
     ],
 )
-def test_chart_stops_no_pod_that_the_majority_needs(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, ready: str, values: str, refusal: str
-) -> None:
+def test_chart_stops_no_pod_that_the_majority_needs(tmp_path: Path, ready: str, values: str, refusal: str) -> None:
+    check_upgrade(tmp_path, objects(ready), values, refusal)
+
+
+@pytest.mark.external
+@pytest.mark.parametrize(
+    ("last_count", "values", "refusal"),
+    [
+        ("3", "maintenance=true", "scaled without Helm: add --set replicaCount=5"),
+        (None, "maintenance=true", "scaled without Helm"),
+        ("3", "image.tag=new,replicaCount=5", ""),
+        ("5", "image.tag=new", "from 5 to 3 members while it changes the image"),
+        ("5", "replicaCount=3", ""),
+    ],
+)
+def test_chart_shrinks_only_on_purpose(tmp_path: Path, last_count: str | None, values: str, refusal: str) -> None:
+    noted = {"annotations": {"nacos-core/replica-count": last_count}} if last_count else {}
+    check_upgrade(tmp_path, objects("yyyyy", SCALED | noted), values, refusal)
+
+
+def check_upgrade(tmp_path: Path, answers: dict[str, object], values: str, refusal: str) -> None:
     need("helm")
-    monkeypatch.setenv("KUBECACHEDIR", str(tmp_path))
-    answers = objects(ready)
+    environment = os.environ | {"KUBECACHEDIR": str(tmp_path)}
 
     class Answer(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -96,6 +118,6 @@ def test_chart_stops_no_pod_that_the_majority_needs(
         options = f"--namespace prod --set {values}".split()
         options += ["--dry-run=server", "--is-upgrade", "--disable-openapi-validation"]
         command = ["helm", "template", "nacos-core", str(CHART), "--kubeconfig", str(path), *options]
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
         server.shutdown()
     assert (done.returncode != 0, refusal in done.stderr) == (bool(refusal), True), done.stderr

@@ -27,6 +27,7 @@ STANDBY = (
     "site.name=b,site.standby=true,site.join=nacos-core-0.a.example:8848,site.domain=b.example,"
     "auth.existingSecret=own,networkPolicy.otherSite[0].ipBlock.cidr=10.1.0.0/16"
 )
+BALANCED = f"{STANDBY},site.serviceType=LoadBalancer"
 
 
 def test_every_variable_in_deploy_exists() -> None:
@@ -242,6 +243,10 @@ def render_pod(values: str) -> dict[str, Any]:
         (f"{STANDBY},settings.join=a:1", "already give the setting join"),
         ("site.name=a,site.domain=a.example", "set networkPolicy.otherSite"),
         ("site.name=a,site.serviceType=LoadBalancer", "needs site.domain"),
+        (f"{BALANCED},networkPolicy.otherSite[0].ipBlock.cidr=0.0.0.0/0", "0.0.0.0/0 would open the members"),
+        (f"{BALANCED},site.ownRanges[0]=::/0", "::/0 would open the members"),
+        (f"{BALANCED},site.ownRanges[0]=10.2.0.0", "ownRanges"),
+        ("site.domain=a.example,site.serviceType=LoadBalancer,networkPolicy.enabled=false", "as an ipBlock"),
         ("site.name=a/b", "site.name"),
     ],
 )
@@ -286,7 +291,7 @@ def test_secret_lasts_as_long_as_the_volumes() -> None:
 
 @pytest.mark.external
 def test_standby_is_reachable_for_the_other_site() -> None:
-    objects = render("--set", f"{STANDBY},site.serviceType=LoadBalancer")
+    objects = render("--set", BALANCED)
     (container,) = of_kind(objects, "StatefulSet")[0]["spec"]["template"]["spec"]["containers"]
     variables = {each["name"]: each.get("value") for each in container["env"]}
     names = ("NACOS_CORE_SITE", "NACOS_CORE_STANDBY", "NACOS_CORE_JOIN", "STATEFULSET_DOMAIN")
@@ -299,3 +304,15 @@ def test_standby_is_reachable_for_the_other_site() -> None:
     assert hosts == {f"nacos-core-{number}": f"nacos-core-{number}.b.example" for number in range(3)}
     _, members = of_kind(objects, "NetworkPolicy")[0]["spec"]["ingress"]
     assert {"ipBlock": {"cidr": "10.1.0.0/16"}} in members["from"]
+
+
+@pytest.mark.external
+def test_example_of_the_manual_admits_only_the_two_sites(tmp_path: Path) -> None:
+    page = (DEPLOY.parent / "docs" / "reference" / "kubernetes.md").read_text()
+    (example,) = re.findall(r"```yaml\n(site:.*?)```", page, re.DOTALL)
+    (file := tmp_path / "values.yaml").write_text(example)
+    objects = render("--values", str(file))
+    balancers = [each["spec"] for each in of_kind(objects, "Service") if each["spec"].get("type") == "LoadBalancer"]
+    filters = [(each["externalTrafficPolicy"], each["loadBalancerSourceRanges"]) for each in balancers]
+    assert filters == [("Local", ["10.1.0.0/16", "10.2.0.0/16"])] * 3
+    assert all(rule.get("from") for rule in of_kind(objects, "NetworkPolicy")[0]["spec"]["ingress"])

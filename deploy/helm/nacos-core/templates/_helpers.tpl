@@ -31,6 +31,10 @@ helm.sh/chart: {{ include "nacos-core.label" (printf "%s-%s" .Chart.Name .Chart.
 {{- mergeOverwrite (dict "config.linkerd.io/opaque-ports" "9848,9849") (. | default dict) | toYaml -}}
 {{- end -}}
 
+{{- define "nacos-core.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end -}}
+
 {{- /* The protocol of port 8848. */ -}}
 {{- define "nacos-core.protocol" -}}
 {{- if not .Values.tls.secret -}}
@@ -122,6 +126,40 @@ https
 {{- end -}}
 {{- end -}}
 
+{{- /* The size of the running StatefulSet; 0 if there is none. */ -}}
+{{- define "nacos-core.runningCount" -}}
+{{- dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "nacos-core.name" .)) -}}
+{{- end -}}
+
+{{- /* Refuse a smaller size that is only a side effect: of `kubectl scale`, or of an upgrade that forgot its values. */ -}}
+{{- define "nacos-core.checkSize" -}}
+{{- $count := int .Values.replicaCount -}}
+{{- $running := include "nacos-core.runningCount" . | int -}}
+{{- if lt $count $running -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "nacos-core.name" .) -}}
+{{- $lastCount := dig "metadata" "annotations" "nacos-core/replica-count" "" $set -}}
+{{- $cause := "" -}}
+{{- range dig "spec" "template" "spec" "containers" list $set -}}
+{{- if and (eq .name "nacos-core") (ne .image (include "nacos-core.image" $)) (gt $count 0) -}}
+{{- $cause = "while it changes the image" -}}
+{{- end -}}
+{{- end -}}
+{{- $isScaled := eq $lastCount (toString $count) -}}
+{{- if not $lastCount -}}
+{{- /* Charts before 0.5.0 have not noted their size. */ -}}
+{{- range dig "metadata" "managedFields" list $set -}}
+{{- $isScaled = or $isScaled (eq (get . "subresource") "scale") -}}
+{{- end -}}
+{{- end -}}
+{{- if $isScaled -}}
+{{- $cause = "because it was scaled without Helm" -}}
+{{- end -}}
+{{- if $cause -}}
+{{- fail (printf "this upgrade would shrink the cluster from %d to %d members %s: add --set replicaCount=%d. To shrink it, change replicaCount in a later upgrade" $running $count $cause $running) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- /*
 Refuse a smaller size at which the remaining pods have no ready majority, and an upgrade that would stop a pod while
 another one is down. Kubernetes replaces pods from the highest number downwards, and ignores those with lower numbers.
@@ -129,7 +167,7 @@ another one is down. Kubernetes replaces pods from the highest number downwards,
 {{- define "nacos-core.checkPods" -}}
 {{- $name := include "nacos-core.name" . -}}
 {{- $count := int .Values.replicaCount -}}
-{{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) | int -}}
+{{- $running := include "nacos-core.runningCount" . | int -}}
 {{- $unready := list -}}
 {{- $endangered := list -}}
 {{- range until (min $count $running | int) -}}
@@ -146,6 +184,26 @@ another one is down. Kubernetes replaces pods from the highest number downwards,
 {{- if and $endangered (not .Values.maintenance) (ne (int .Values.forceRevision) .Release.Revision) -}}
 {{- fail (printf "an upgrade can stop a ready pod while another one is down: repair %s first. If this upgrade is the repair, or changes no pod, add --set forceRevision=%d" (join ", " $endangered) .Release.Revision) -}}
 {{- end -}}
+{{- end -}}
+
+{{- /* The networks that the balancers of the members admit, as JSON. */ -}}
+{{- define "nacos-core.sourceRanges" -}}
+{{- $ranges := list -}}
+{{- range .Values.networkPolicy.otherSite -}}
+{{- with (.ipBlock).cidr -}}
+{{- $ranges = append $ranges . -}}
+{{- end -}}
+{{- end -}}
+{{- if not $ranges -}}
+{{- fail "site.serviceType=LoadBalancer would open the members to everyone: name the network of the other site as an ipBlock in networkPolicy.otherSite, also if the NetworkPolicy is off" -}}
+{{- end -}}
+{{- $ranges = concat $ranges (.Values.site.ownRanges | default list) | uniq -}}
+{{- range $ranges -}}
+{{- if hasSuffix "/0" . -}}
+{{- fail (printf "the range %s would open the members to everyone: name only the networks of the two sites in networkPolicy.otherSite and site.ownRanges" .) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $ranges -}}
 {{- end -}}
 
 {{- /* Refuse values with which the sites would not form one cluster. */ -}}

@@ -13,6 +13,11 @@ metadata:
     {{- include "nacos-core.annotations" (mergeOverwrite $dns ($.Values.site.serviceAnnotations | default dict)) | nindent 4 }}
 spec:
   type: {{ $.Values.site.serviceType }}
+  {{- if eq $.Values.site.serviceType "LoadBalancer" }}
+  # The default would replace the sender's address by that of a node, which the NetworkPolicy refuses.
+  externalTrafficPolicy: Local
+  loadBalancerSourceRanges: {{ include "nacos-core.sourceRanges" $ }}
+  {{- end }}
   publishNotReadyAddresses: true
   selector:
     {{- include "nacos-core.selector" $ | nindent 4 }}

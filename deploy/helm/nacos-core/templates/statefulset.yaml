@@ -1,4 +1,5 @@
 {{- $name := include "nacos-core.name" . }}
+{{- include "nacos-core.checkSize" . }}
 {{- include "nacos-core.checkPods" . }}
 {{- include "nacos-core.checkValues" . }}
 {{- include "nacos-core.checkSite" . }}
@@ -12,6 +13,8 @@ kind: StatefulSet
 metadata:
   name: {{ $name | quote }}
   labels: {{- include "nacos-core.labels" . | nindent 4 }}
+  annotations:
+    nacos-core/replica-count: {{ .Values.replicaCount | quote }}
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-headless
@@ -59,7 +62,7 @@ spec:
         {{- end }}
       containers:
         - name: nacos-core
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "nacos-core.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           securityContext:
             allowPrivilegeEscalation: false
