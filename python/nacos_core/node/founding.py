@@ -35,13 +35,13 @@ def found_cluster(
         return
     if cluster is not None and cluster.listed:
         check_common_password(settings)
-    if cluster is not None and (cluster.listed or cluster.join):
+    if cluster is not None and (cluster.listed or cluster.join or cluster.site):  # another site may seek it
         return
     node_id = identity.node_id
     if cluster is None:
         member = Member(node_id, address, 0)
     else:
-        member = Member(node_id, cluster.own.name, cluster.own.peer_port, site=cluster.site)
+        member = Member(node_id, cluster.own.name, cluster.own.peer_port)
     bootstrap(log, Configuration.make(random_bytes(8).hex(), [member], VERSION))
 
 

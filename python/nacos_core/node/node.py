@@ -56,6 +56,7 @@ from nacos_core.server.feature import Basis, Host
 from nacos_core.server.push.driver import Pushes
 from nacos_core.server.push.udp_port import UdpPort
 from nacos_core.server.samples import Samples
+from nacos_core.server.standing.advice import AdvisingConsensus, name_promotion
 from nacos_core.server.standing.driver import MemberHealth
 from nacos_core.server.writes import Writes
 from nacos_core.settings import Settings, check
@@ -198,7 +199,9 @@ class Node:
             process_events=self._process_events,
             pause=runtime.pause,
         )
-        self._writes: Writes = Writes(self._raft, background)
+        self._writes: Writes = Writes(
+            self._raft if self._cluster is None else AdvisingConsensus(self._raft), background
+        )
         self._proposer = self._writes.proposer("node")
         basis = self._make_basis(resources)
         tracer = create_one((each.tracer for each in features), basis)
@@ -388,7 +391,8 @@ class Node:
         assert self._cluster is not None, "only a member heals"
         assert self._peer_listener is not None, "only a member heals"
         self._peer_listener.close()  # for the others, this member is down
-        self._standing.sources.append(lambda: [healing.FOLDER_DAMAGED])
+        cluster = self._cluster
+        self._standing.sources.append(lambda: [name_promotion(healing.FOLDER_DAMAGED, cluster.found_standby_site)])
         self._cluster.attach(self._raft, self._process_events)
         if self._reactor is not None:
             self._host.keep_running("clients", self._pump)

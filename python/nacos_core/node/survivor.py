@@ -28,6 +28,7 @@ class Survivor(msgspec.Struct, frozen=True):
 
     snapshot: Snapshot
     node_id: str
+    """Empty if the folder has lost it."""
     term: int
     """Term of the last entry. Of several survivors, the one with the highest term has the newest data."""
     index: int
@@ -61,14 +62,20 @@ class Survivor(msgspec.Struct, frozen=True):
 
     @property
     def site(self) -> str:
-        """Return the site of this member; empty in a cluster without sites."""
+        """Return the site of this member; empty in a cluster without sites, or if the member is unknown."""
         configuration = self.snapshot.configuration
-        return "" if configuration is None else configuration.site_of(self.node_id)
+        return "" if configuration is None or not self.node_id else configuration.site_of(self.node_id)
 
     @property
     def was_removed(self) -> bool:
         """Return whether the cluster had removed this member, so that its data may be much older."""
-        return self.snapshot.configuration is None or self.snapshot.configuration.find(self.node_id) is None
+        configuration = self.snapshot.configuration
+        return configuration is None or (bool(self.node_id) and configuration.find(self.node_id) is None)
+
+    @property
+    def standby_site(self) -> str:
+        """Return the standby site of its cluster; empty if there is none."""
+        return "" if self.snapshot.configuration is None else self.snapshot.configuration.standby_site
 
 
 def read_survivor(folder: Path, keyring: Keyring | None = None) -> Survivor:
@@ -81,15 +88,13 @@ def read_survivor(folder: Path, keyring: Keyring | None = None) -> Survivor:
         SurvivorRefused: the folder cannot be used.
     """
     try:
-        identity = msgspec.json.decode((folder / IDENTITY_FILE).read_bytes(), type=Identity)
+        identity = _read_identity(folder)
         if not any((folder / LOG_FOLDER).iterdir()):
             raise SurvivorRefused(f"the log in {folder} is empty: use the folder of another member")
     except FileNotFoundError:
         raise SurvivorRefused(f"{folder} is not the data folder of a node") from None
     except OSError as error:
         raise SurvivorRefused(f"cannot read {folder}: {error.strerror}") from None
-    except DECODING_ERRORS as error:
-        raise SurvivorRefused(f"{folder / IDENTITY_FILE} is damaged: {error}") from None
     try:
         with suppress(LogCorrupt):  # the survey of the log judges it
             check_keys(folder, Log.stored_keys(folder / LOG_FOLDER), keyring)
@@ -107,6 +112,14 @@ def read_survivor(folder: Path, keyring: Keyring | None = None) -> Survivor:
     finally:
         with suppress(LogError):
             log.close()
+
+
+def _read_identity(folder: Path) -> Identity:
+    """Return the identity, or one without an id if it is lost. All data is in the log."""
+    try:
+        return msgspec.json.decode((folder / IDENTITY_FILE).read_bytes(), type=Identity)
+    except (FileNotFoundError, *DECODING_ERRORS):
+        return Identity("", 0)
 
 
 def _apply_all(log: Log, identity: Identity) -> Survivor:

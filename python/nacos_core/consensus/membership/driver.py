@@ -116,6 +116,7 @@ class ClusterDriver(Listener):
         supervisor: "Supervisor",
         addresses: AddressKeeper | None = None,
         former: tuple[ListedMember, ...] = (),
+        predecessors: tuple[ListedMember, ...] = (),
         site: str = "",
         is_standby: bool = False,
     ) -> None:
@@ -138,6 +139,7 @@ class ClusterDriver(Listener):
             new_cluster_id=new_cluster_id,
             change_members=self.change_members,
             former=former,
+            predecessors=predecessors,
             site=site,
             is_standby=is_standby,
         )
@@ -147,6 +149,7 @@ class ClusterDriver(Listener):
         self._has_raft_messages = self._has_copies = self._has_other_messages = False
         """The kinds of messages since the last ``_process_messages``. The first two are frequent, and need less."""
         self._connect_callbacks: list[Callable[[str], None]] = []
+        self._removal_callbacks: list[Callable[[], None]] = []
         callbacks = peers.callbacks
         callbacks.on_message = supervisor.guard("messages of members", self._handle_message)
         callbacks.on_connected = self._handle_connect
@@ -206,6 +209,11 @@ class ClusterDriver(Listener):
         """Why this starting node is no full member yet; "" if it is one."""
         return self._enrolment.waiting_for
 
+    @property
+    def found_standby_site(self) -> str:
+        """See ``Enrolment.found_standby_site``."""
+        return self._enrolment.found_standby_site
+
     def troubles(self) -> list[Trouble]:
         """Return the current troubles of the member list."""
         return self._enrolment.troubles()
@@ -224,6 +232,10 @@ class ClusterDriver(Listener):
     def when_connected(self, callback: Callable[[str], None]) -> None:
         """Call ``callback`` with the id of a member after each new connection to it."""
         self._connect_callbacks.append(self._supervisor.guard("members", callback))
+
+    def when_removed(self, callback: Callable[[], None]) -> None:
+        """Call ``callback`` when this node learns that it was removed from its cluster."""
+        self._removal_callbacks.append(callback)
 
     def when_replaced(self, callback: Callable[[str], None], known: str) -> None:
         """See ``Enrolment.when_replaced``."""
@@ -329,6 +341,8 @@ class ClusterDriver(Listener):
             self._own.name,
             self._cluster_id,
         )
+        for callback in self._removal_callbacks:
+            callback()
 
     # --- members -----------------------------------------------------------------------------------------------------
 
@@ -537,6 +551,9 @@ def make_driver(
     )
     ip = plain_ip(settings.hosts[0])
     peers = make_peers(identity=lambda: PeerIdentity(identity.node_id, own.name, driver.cluster_id, VERSION, ip))
+    stored = tuple(map(parse_member, identity.peers))
+    # Only a restore stores the node's own address too. A copy that runs elsewhere must leave the original alone.
+    is_restored_in_place = bool(cluster_settings.site) and own in stored
     driver: ClusterDriver = ClusterDriver(
         node_id=identity.node_id,
         own=own,
@@ -547,7 +564,8 @@ def make_driver(
         peers=peers,
         guest=make_peers(identity=lambda: PeerIdentity(f"guest-{identity.node_id}", own.name, "", VERSION, ip)),
         addresses=AddressKeeper(peers, storage, wall_clock, run_in_thread),
-        former=() if identity.has_joined else tuple(map(parse_member, identity.peers)),
+        former=() if identity.has_joined else stored,
+        predecessors=stored if is_restored_in_place else (),
         has_joined=identity.has_joined,
         joined=joined,
         supervisor=supervisor,

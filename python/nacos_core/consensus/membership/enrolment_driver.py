@@ -18,6 +18,7 @@ from nacos_core.consensus.membership.formation import (
     Wait,
     decide,
     find_former_cluster,
+    is_invited,
 )
 from nacos_core.consensus.membership.lookout_driver import Lookout
 from nacos_core.consensus.membership.requests import (
@@ -77,7 +78,7 @@ class Enrolment:
         listed: the members of ``--cluster`` in canonical order; empty without this option.
         join: the address given by ``--join``.
         former: the members of the cluster that this node belonged to before its data was damaged.
-        guest: see ``Lookout``.
+        guest, predecessors: see ``Lookout``.
         has_joined: whether this node is known to be or to have been a member. It then does not ask to join, unless it
             has lost its log.
         joined: called once this node has become a member.
@@ -100,6 +101,7 @@ class Enrolment:
         new_cluster_id: Callable[[], str],
         change_members: Callable[[MemberChange], Awaitable[Configuration]],
         former: tuple[ListedMember, ...] = (),
+        predecessors: tuple[ListedMember, ...] = (),
         site: str = "",
         is_standby: bool = False,
     ) -> None:
@@ -115,7 +117,13 @@ class Enrolment:
         self._contacts = tuple(member.name for member in contacts)
         self._listed_names = tuple(member.name for member in listed)
         self._peers = peers
-        self._lookout = Lookout(contacts=contacts, listed=self._listed_names, guest=guest, introduce=self.introduce)
+        self._lookout = Lookout(
+            contacts=contacts,
+            listed=self._listed_names,
+            guest=guest,
+            introduce=self.introduce,
+            predecessors=predecessors,
+        )
         self._has_joined = has_joined
         self._joined = joined
         self._new_cluster_id = new_cluster_id
@@ -196,6 +204,7 @@ class Enrolment:
             site=self._site,
             is_standby=self._is_standby,
             replaced_by=self._replaced_by,
+            sought=self._lookout.sought,
         )
 
     def answer(self, sender: Introduction | None) -> Introduction:
@@ -206,8 +215,8 @@ class Enrolment:
         if own.replaced_by or sender is None:
             return own
         theirs = sender.configuration
-        if self._site and own.configuration is None and theirs and theirs.standby_site and theirs.at(own.address):
-            self._lookout.remember(theirs)  # its list names only its own site, which may have lost all its folders
+        if self._site and own.configuration is None and theirs and theirs.primary_site and sender.seeks(own.address):
+            self._lookout.remember(theirs)  # its options may name only nodes that are empty too, or lost
         if sender.configuration and (trouble := member_list.claim(own, sender)) is not None:
             self._claims = {name: each for name, each in self._claims.items() if now < each[0]}
             # Keep the first text, because each new one would be reported as a new trouble.
@@ -253,6 +262,13 @@ class Enrolment:
         await self.wait_admitted()
         while self._is_joining or (self._lacks_vote() and self._hears_leader()):  # noqa: ASYNC110 - also by silence
             await trio.sleep(_VOTE_POLL_SECONDS)
+
+    @property
+    def found_standby_site(self) -> str:
+        """The standby site according to the nodes that have answered; empty if they know none."""
+        known = (each for each in self._lookout.found.values() if each.seeks(self._own.name))
+        newest = max(known, key=lambda each: each.configuration_index, default=None)
+        return newest.configuration.standby_site if newest and newest.configuration else ""
 
     async def wait_for_majority(self, node_id: str, cluster_id: str) -> Configuration:
         """Wait until a majority of the cluster of a damaged member runs without it; see ``find_former_cluster``."""
@@ -308,15 +324,18 @@ class Enrolment:
     async def _form(self) -> None:
         """Run until this node is a member with a vote."""
         if not self._has_joined:
-            founds_at = trio.current_time() + (_FOUNDING_SECONDS if self._site else 0)
+            delay_seconds = _FOUNDING_SECONDS if self._site else 0
+            founds_at = trio.current_time() + delay_seconds
+            names = self._contacts or (self._own.name,)
             while not self._is_membership_certain():
                 if not self._hears_leader():
                     found = await self._lookout.ask_all()
                     others = {name: each for name, each in found.items() if each.address != self._own.name}
-                    decision = decide(self.introduce(), self._contacts, others, self._new_cluster_id)
+                    decision = decide(self.introduce(), names, others, self._new_cluster_id)
                     is_founding = isinstance(decision, Adopt) and not any(it.configuration for it in others.values())
                     if not is_founding or trio.current_time() >= founds_at:
                         await self._follow(decision)
+                        founds_at = trio.current_time() + delay_seconds  # the sought node may start last
                 await trio.sleep(FORMATION_INTERVAL_SECONDS)
             self._joined()
             self._has_joined = True
@@ -385,14 +404,18 @@ class Enrolment:
             case Follow(configuration):
                 self._log_once(f"this node is a member, waiting for the leader: cluster={configuration.cluster_id}")
             case AskToJoin(names, configuration):
+                own = self.introduce()
+                self._lookout.remember(configuration)
+                is_new_site = own.site not in ("", *configuration.sites) and not own.is_standby
+                if is_new_site and is_invited(own, configuration, await self._lookout.ask_all()):
+                    own = msgspec.structs.replace(own, is_standby=True)
                 try:
-                    member = self.introduce().as_member(configuration)
+                    member = own.as_member(configuration)
                 except MembershipChangeError as error:
                     self._rival = rivals.Stop(f"this node cannot join: {error}")
                     return
                 self._is_joining = True
                 self._has_new_address = configuration.at(self._own.name) is None
-                self._lookout.remember(configuration)
                 refusals = await self._join(names, member)
                 lost = member_list.lost_majority(configuration, self._lookout.found)
                 if refusals:
@@ -435,6 +458,8 @@ class Enrolment:
         member = None if known is None else known.find(self._node_id)
         if known is None or member is None or self._state.is_removed:
             return None
+        if self._site and not (member.site or member.peer_port or self._site_refusal):
+            return PlaceMember(self._node_id, self._site)  # first, because nodes join once it has an address
         if (member.address, member.peer_port) != (own.name, own.peer_port):
             return MoveMember(self._node_id, own.name, own.peer_port, swaps=not self._shares_address())
         if member.part == "learner" and not known.is_standby(member):
@@ -468,8 +493,11 @@ class Enrolment:
 
     def _is_urgent(self) -> bool:
         configuration = self._state.configuration
-        far = frozenset[str]() if configuration is None else configuration.find_far(self._node_id)
-        return not self._hears_leader() or (bool(far) and not any(map(self.is_reached, far)))
+        if configuration is None or not self._hears_leader():
+            return True
+        if far := configuration.find_far(self._node_id):
+            return not any(map(self.is_reached, far))
+        return bool(self._site) and not all(map(configuration.at, self._lookout.sought))
 
     def _is_in_order(self) -> bool:
         """Return whether there is a leader, all members are connected, and all listed nodes are members."""
@@ -479,7 +507,7 @@ class Enrolment:
             and configuration.has_at(self._node_id, self._own.name, self._own.peer_port)
             and self._hears_leader()
             and all(map(self.is_reached, configuration.node_ids))
-            and all(map(configuration.at, self._contacts))
+            and all(map(configuration.at, self._lookout.sought))
         )
 
     def _log_once(self, text: str) -> None:

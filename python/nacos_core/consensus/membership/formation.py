@@ -76,11 +76,13 @@ def decide(
     current = _drop_replaced(introductions)
     found = _of_cluster(own, [*names, *(name for name in current if name not in names)], current)
     if found:
-        index, _, newest = found[0]
+        index, sender, newest = found[0]
         if index == BOOTSTRAP_INDEX and own.configuration is None and newest.find(own.node_id) is not None:
             return Adopt(newest)
         if newest.has_at(own.node_id, own.address, own.peer_port):
             return Follow(newest)
+        if own.site and not all(member.peer_port for member in newest.members):
+            return Wait(f"waiting until the cluster of {sender} has stored the site and address of its first member")
         former = newest.at(own.address)
         for other in introductions.values():
             # A new node replaces the member at its address, but this one has only moved.
@@ -91,7 +93,10 @@ def decide(
     if own.configuration is not None:
         return Wait(f"waiting for the other members of cluster {own.configuration.cluster_id}")
     if own.is_standby:
-        return Wait(f"a standby begins no cluster: waiting for a member of the primary site at {', '.join(names)}")
+        return Wait(
+            f"a standby begins no cluster: waiting for a member of the primary site at {', '.join(names)}. If that "
+            "site is lost, name a running member in --join"
+        )
     for name, introduction in introductions.items():
         if name not in current:
             return Wait(f"{name} belongs to a cluster that was replaced: join {introduction.replaced_by} instead")
@@ -111,6 +116,20 @@ def decide(
             return _wait_for_copies(one, other)
     members = [Member(node.node_id, node.address, node.peer_port, site=own.site) for node in nodes]
     return Adopt(Configuration.make(new_cluster_id(), members, min(node.version for node in nodes)))
+
+
+def is_invited(own: Introduction, configuration: Configuration, introductions: Mapping[str, Introduction]) -> bool:
+    """Return whether an empty node may begin the standby site without ``--standby``: a member of another site seeks it.
+
+    That happens after a restore in the second site. The options of the first one would begin a new cluster.
+    """
+    if not own.site or configuration.primary_site in ("", own.site):
+        return False
+    members = (each for each in introductions.values() if configuration.find(each.node_id))
+    # A member list names one site, so a node in it with another site has a mistake in --site.
+    unlisting = (each for each in members if own.address not in each.listed_names or each.is_standby)
+    newcomers = [name for name in (own.address, *own.listed_names) if configuration.at(name) is None]
+    return any(each.seeks(name) for each in unlisting for name in newcomers)
 
 
 def find_former_cluster(

@@ -33,6 +33,7 @@ class Lookout:
     Args:
         contacts: the nodes of ``--cluster``, or the node of ``--join``.
         listed: the names of ``--cluster``.
+        predecessors: the members of the cluster from which this node was restored. It asks them until they join.
         guest: connects under another id and without a cluster, because rivals refuse this node.
         introduce: returns the introduction of this node.
     """
@@ -44,7 +45,9 @@ class Lookout:
         listed: tuple[str, ...],
         guest: "Peers",
         introduce: Callable[[], Introduction],
+        predecessors: tuple[ListedMember, ...] = (),
     ) -> None:
+        self._predecessors = predecessors
         self.found: dict[str, Introduction] = {}
         """Introductions by the name under which the nodes were asked, including that of this node."""
         self._contacts = contacts
@@ -64,6 +67,11 @@ class Lookout:
     def troubles(self) -> "list[Trouble]":
         """The troubles that the last call of ``compare`` found."""
         return list(self._troubles)
+
+    @property
+    def sought(self) -> tuple[str, ...]:
+        """See ``Introduction``."""
+        return tuple(dict.fromkeys(each.name for each in (*self._contacts, *self._predecessors)))
 
     def address_of(self, member: "Member") -> PeerAddress:
         """Return where to connect to a member: where it was found, until the cluster stores a new address."""
@@ -90,7 +98,7 @@ class Lookout:
     def addresses(self) -> dict[str, PeerAddress]:
         """Return the other nodes that can be asked, by name: contacts from the settings, and known members."""
         own = self._introduce()
-        known = {contact.name: contact.peer_address for contact in self._contacts}
+        known = {contact.name: contact.peer_address for contact in (*self._predecessors, *self._contacts)}
         stored = () if own.configuration is None else own.configuration.members
         for member in (*stored, *self._reported):
             if member.peer_port:  # a single node without peers has none
@@ -119,9 +127,12 @@ class Lookout:
         if self._first_addresses is None:
             self._first_addresses = addresses
         self._changed_addresses |= addresses ^ self._first_addresses
+        self._predecessors = tuple(each for each in self._predecessors if each.name not in addresses)
+        unlisted = [name for name in self.sought if name not in self._listed]
         lost = None if has_leader else member_list.lost_majority(configuration, self.found)
         troubles = [
             *([] if lost is None else [lost]),
+            *member_list.find_foreign(configuration, unlisted, self.found),
             *member_list.copies(configuration, self.found),
             *member_list.differences(configuration, self._listed, self.found, self._changed_addresses),
         ]
@@ -165,7 +176,7 @@ class Lookout:
             return False
         if ours is not None and theirs is not None and ours.cluster_id == theirs.cluster_id:
             return False
-        return not any(each.partition("@")[0] in self._listed for each in other.listed.split(","))
+        return not any(each in self._listed for each in other.listed_names)
 
     def _warn_once(self, name: str, text: str) -> None:
         if self._last_refusals.get(name) != text:

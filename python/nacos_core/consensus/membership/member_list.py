@@ -82,6 +82,23 @@ def differences(
             yield Trouble("not_listed", f"{name} is a member, but is not in the member list: {remedy}", (name,))
 
 
+def find_foreign(configuration: Configuration, sought: Sequence[str], found: Found) -> Iterator[Trouble]:
+    """Yield a trouble for each node of another cluster at an address of ``--join`` or of a former member."""
+    for name, node in found.items():
+        theirs = node.configuration
+        if (
+            name in sought
+            and theirs
+            and theirs.cluster_id not in (configuration.cluster_id, *configuration.replaced_ids)
+        ):
+            text = (
+                f"{name} is in --join or was a member, but belongs to another cluster and holds "
+                f"{describe(node.holdings)}: stop the members of the unwanted cluster, move their data folders aside "
+                "and start them again; or restart this node with a member of its own cluster in --join"
+            )
+            yield Trouble("other_cluster", text, (name,))
+
+
 def copies(configuration: Configuration, found: Found) -> Iterator[Trouble]:
     """Yield a trouble for each node that takes part under the id of a member which answers elsewhere."""
     running = {(each.node_id, each.address) for each in found.values() if not each.is_waiting}
@@ -97,19 +114,22 @@ def claim(own: Introduction, other: Introduction) -> Trouble | None:
     """Return the trouble of a node at whose address another cluster expects one of its members."""
     if own.configuration is None or other.configuration is None or _is_of_cluster(other, own.configuration):
         return None
-    if other.is_waiting or other.address == own.address or other.configuration.at(own.address) is None:
+    if other.address == own.address or not other.seeks(own.address):
         return None
+    if other.is_waiting and other.worth <= own.worth:
+        return None  # it stops by itself
     if own.replaces(other):
         text = (
             f"{other.address} has returned with the data from before `cluster recover`, and refuses clients from "
             "version 0.4.0 on: stop it, run `nacos-core cluster set-aside` on its folder, and let it join this cluster"
         )
         return Trouble("replaced_member", text, (other.address,))
+    verb = "has" if other.configuration.at(own.address) else "expects"
     text = (
-        f"{other.address} belongs to another cluster, which has a member at the address of this node. This node holds "
-        f"{describe(own.holdings)}; {other.address} holds {describe(other.holdings)}. To join that cluster, move the "
-        "data folder of this node aside and start it with the full member list; otherwise stop that node or remove "
-        "this address there"
+        f"{other.address} belongs to another cluster, which {verb} a member at the address of this node. "
+        f"This node holds {describe(own.holdings)}; {other.address} holds {describe(other.holdings)}. To join that "
+        "cluster, move the data folder of this node aside and start it with the full member list; otherwise stop that "
+        "node or remove this address there"
     )
     return Trouble("two_clusters", text, (other.address,))
 

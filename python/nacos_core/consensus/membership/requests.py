@@ -4,7 +4,7 @@ from typing import Annotated
 
 import msgspec
 
-from nacos_core.consensus.membership.data_summary import DataSummary
+from nacos_core.consensus.membership.data_summary import DataSummary, Worth
 from nacos_core.consensus.raft.configuration import Configuration, Member, MemberChange
 from nacos_core.consensus.sites.placement import place
 
@@ -53,6 +53,24 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     """Its ``--standby``."""
     replaced_by: str = ""
     """The address of a member of the cluster that was recovered from this node's, if it knows of one."""
+    sought: tuple[str, ...] = ()
+    """The nodes that it expects in its cluster: those of its options, and after a restore the former members."""
+
+    @property
+    def listed_names(self) -> list[str]:
+        """The addresses in its member list."""
+        return [each.partition("@")[0] for each in self.listed.split(",") if each]
+
+    @property
+    def worth(self) -> Worth:
+        """The worth of its data."""
+        return Worth.NOTHING if self.holdings is None else self.holdings.worth
+
+    def seeks(self, address: str) -> bool:
+        """Return whether it has a cluster, and expects the node at an address to be a member."""
+        if self.configuration is None:
+            return False
+        return address in (*self.sought, *self.listed_names) or self.configuration.at(address) is not None
 
     def as_member(self, configuration: Configuration | None) -> Member:
         """Return this node as a new member of a cluster. Raise MembershipChangeError if its site does not fit."""

@@ -64,7 +64,7 @@ def admit(own: Introduction, contacts: Sequence[str], found: Mapping[str, Introd
     if missing:
         return Wait(
             f"waiting for {', '.join(missing)}: this node has the data of a single node, and leads only once it knows "
-            "that the nodes before it have none"
+            "that the nodes before it have none. Start them; if they are lost, take them out of --join or --cluster"
         )
     return None
 
@@ -103,7 +103,7 @@ def _list_each_other(own: Introduction, name: str, contacts: Sequence[str], foun
     remains of a cluster that was recovered.
     """
     other = found[name]
-    is_listed = own.address in (each.partition("@")[0] for each in other.listed.split(","))
+    is_listed = own.address in other.listed_names
     return name in contacts and is_listed and has_majority(other.configuration, found) and not _is_decided(own, other)
 
 
@@ -122,18 +122,15 @@ def _compare_data(own: Introduction, other: Introduction, found: Mapping[str, In
         return 0
     if _cluster_id(own) == _cluster_id(other) and not (_is_single(own) and _is_single(other)):
         return 0  # they share a log, so the one with less data is behind, or has applied removals
-    return _worth(_best_of_side(own, other, found)) - _worth(_best_of_side(other, own, found))
+    return _best_of_side(own, other, found).worth - _best_of_side(other, own, found).worth
 
 
 def _best_of_side(node: Introduction, rival: Introduction, found: Mapping[str, Introduction]) -> Introduction:
     """Return the node that shows the data of this node's side: any member of its cluster may be ahead of it."""
     if _cluster_id(node) == _cluster_id(rival):
         return node
-    return max((node, *(each for each in found.values() if _cluster_id(each) == _cluster_id(node))), key=_worth)
-
-
-def _worth(node: Introduction) -> Worth:
-    return Worth.NOTHING if node.holdings is None else node.holdings.worth
+    side = (node, *(each for each in found.values() if _cluster_id(each) == _cluster_id(node)))
+    return max(side, key=lambda each: each.worth)
 
 
 def _cluster_id(node: Introduction) -> str:
@@ -184,6 +181,8 @@ def _names_before(own: Introduction, contacts: Sequence[str]) -> list[str]:
     home = _home(own)
     if not _is_single(own) or home == own.address:
         return []
+    if own.site:  # it was restored, and the member that it once joined may be lost with the other site
+        contacts = [name for name in contacts if name in own.listed_names]
     if own.address not in contacts:
         return list(contacts)
     return [name for name in contacts if name == home or name < own.address]

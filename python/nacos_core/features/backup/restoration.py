@@ -122,9 +122,12 @@ def _write(
         configuration=configuration,
         sessions={},
     )
+    # With two sites, the options of the other members need not name this node, so its first run seeks them.
+    old = snapshot.configuration
+    peers = old.list_others("") if old is not None and old.standby_site else ()
     storage = Folder(folder, keyring=keyring)
     # If this process is killed, a node refuses the folder: it has the id of a cluster, but no log.
-    identity = Identity(configuration.node_ids[0], 0, configuration.cluster_id, has_joined=True)
+    identity = Identity(configuration.node_ids[0], 0, configuration.cluster_id, has_joined=True, peers=peers)
     storage.replace(IDENTITY_FILE, msgspec.json.encode(identity))
     log, _ = storage.open_log()
     try:

@@ -10,6 +10,7 @@ import msgspec
 from nacos_core.consensus.peers.declarations import Question
 from nacos_core.consensus.sites.lags import Lag
 from nacos_core.consensus.troubles import DISK_HANGS, OTHER_HISTORY, OUTDATED, REPLACED_KIND
+from nacos_core.server.standing.advice import name_promotion
 from nacos_core.system.troubles import Trouble
 
 _REMOVED: Final = Trouble(
@@ -33,7 +34,7 @@ _DISK_FULL: Final = Trouble("disk_full", "the disk is full, so stored data canno
 _NO_SPARE: Final = Trouble(
     "no_spare", "one more failure can stop all changes of configurations: keep three or more voters running and linked"
 )
-_OUT_OF_DATE: Final = (_NO_LEADER, _LEADER_UNREACHABLE, _NO_MAJORITY, _BEHIND)
+_OUT_OF_DATE: Final = (_LEADER_UNREACHABLE, _NO_MAJORITY, _BEHIND)
 _PRIMARY_UNREACHABLE: Final = "primary_unreachable"
 WITHDRAWN_KINDS: Final = frozenset((OTHER_HISTORY.kind, REPLACED_KIND))
 """A member with such a trouble takes no part in its cluster."""
@@ -129,8 +130,8 @@ class Prospects(Enum):
 
 def find_troubles(facts: Facts) -> list[Trouble]:
     """Return all troubles of a member and its cluster, the worst first."""
-    if facts.is_removed:
-        return [_REMOVED]  # its view of the cluster has ended
+    if facts.is_removed:  # its view of the cluster has ended
+        return [_REMOVED, *(each for each in facts.reported if each.kind == "unmerged_changes")]
     found = own_troubles(facts)
     if any(each.kind == REPLACED_KIND for each in found):
         return found  # the remedies of all other troubles would keep a cluster that was replaced
@@ -138,7 +139,7 @@ def find_troubles(facts: Facts) -> list[Trouble]:
     is_explained = OTHER_HISTORY in found or (is_cut_off and facts.is_standby)
     if not facts.has_leader and not is_explained:
         is_led = any(each.report is not None and each.report.has_leader for each in facts.others)
-        found.append(_LEADER_UNREACHABLE if is_led else _NO_LEADER)
+        found.append(_LEADER_UNREACHABLE if is_led else _describe_missing_leader(facts))
     if not facts.sees_majority:
         found.append(_NO_MAJORITY)
     found += _troubles_of_sites(facts, is_cut_off=is_cut_off)
@@ -154,7 +155,7 @@ def own_troubles(facts: Facts) -> list[Trouble]:
 
 def makes_out_of_date(trouble: Trouble) -> bool:
     """Return whether the clients of this member miss changes because of a trouble."""
-    return trouble in _OUT_OF_DATE or trouble.kind == _PRIMARY_UNREACHABLE
+    return trouble in _OUT_OF_DATE or trouble.kind in (_NO_LEADER.kind, _PRIMARY_UNREACHABLE)
 
 
 def judge_prospects(facts: Facts) -> Prospects:
@@ -172,6 +173,13 @@ def judge_prospects(facts: Facts) -> Prospects:
     # Either sign alone may deceive: a member that has left may have started again behind a partition.
     is_thinkable = sum(not (each.has_left and each.is_refused) for each in able) >= majority
     return Prospects.UNLIKELY if is_thinkable else Prospects.NONE
+
+
+def _describe_missing_leader(facts: Facts) -> Trouble:
+    if not facts.standby_site or any(each.kind == "awaiting_promotion" for each in facts.reported):
+        return _NO_LEADER
+    text = f"{_NO_LEADER.text} of the site {facts.primary_site}"
+    return name_promotion(Trouble(_NO_LEADER.kind, text), facts.standby_site)
 
 
 def _is_other_site_missing(facts: Facts) -> bool:
@@ -242,7 +250,8 @@ def _troubles_of_members(facts: Facts, *, is_cut_off: bool) -> Iterator[Trouble]
     majority = sum(each.is_voter for each in members) // 2 + 1
     links = {frozenset((one.node_id, other.node_id)) for one, other in broken}
     is_fragile = any(not _can_elect([each for each in voters if each != lost], links, majority) for lost in voters)
-    if facts.others and is_fragile and _can_elect(voters, links, majority):
+    is_single = sum(not each.is_standby for each in members) == 1  # with or without a standby, it has chosen no spare
+    if not is_single and is_fragile and _can_elect(voters, links, majority):
         yield _NO_SPARE
 
 

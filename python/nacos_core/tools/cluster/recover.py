@@ -98,6 +98,9 @@ def recover(args: argparse.Namespace) -> int:
         )
     elif cluster_id and survivor.loss and not survivor.others:
         print_line(f"{args.data}: start the node as before")
+    elif cluster_id and survivor.standby_site:
+        print_line(f"{args.data}: first member of the new cluster {cluster_id}. Start it with its usual options, and")
+        print_line("then the other members of both sites, after you have moved their data folders aside")
     elif cluster_id:
         print_line(
             f"{args.data}: first member of the new cluster {cluster_id}. Start it with --advertise HOST:PORT, and"
@@ -153,6 +156,14 @@ def _serves(address: str) -> bool:
 def _warnings(survivor: "Survivor") -> list[str]:
     """Describe the differences between the new cluster and the confirmed changes of the old one."""
     found = [f"missing: all later changes, because {survivor.loss}"] if survivor.loss else []
+    if site := survivor.standby_site:
+        found.append(
+            f"if a majority of the site {site} is intact, `nacos-core cluster promote {site} --force` is enough"
+        )
+    if not survivor.node_id:
+        found.append(
+            "node.json is missing or damaged, so it is unknown which member this was; its data is not affected"
+        )
     if survivor.was_removed:
         found.append("this member had been removed from its cluster: all later changes are missing")
     if survivor.others:
