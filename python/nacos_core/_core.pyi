@@ -1335,6 +1335,8 @@ class Configs:
         """
     def reserve_id(self) -> int:
         """Return an id that no event will get. Changes and events are numbered together."""
+    def skip_ids(self, last_id: int) -> None:
+        """Give out no further id up to `last_id`."""
     def annotate(self, after_id: int, message: str) -> None:
         """Attach a message to the events after the event `after_id`."""
     def history_event(self, id: int) -> HistoryEvent | None: ...

@@ -39,7 +39,7 @@ const CHINESE: Record<string, string> = {
   not_a_member: "{first} 在成员列表中，但不是成员：请把它的数据目录（如有）移到别处后启动它，或将其从列表中删除",
   not_listed: "{first} 是成员，但不在成员列表中：请将其加入列表，或运行 `nacos-core cluster remove {first}`",
   old_folder: "该成员从较旧的数据目录副本启动，正在同步：若持续如此，请转移领导权，或把该目录移到别处后重新启动",
-  other_cluster: "{first} 在成员列表中，但属于另一个集群：请把它的数据目录移到别处后启动它，或将其从列表中删除",
+  other_cluster: "{first} 应是本集群的成员，但属于另一个集群：请把它的数据目录移到别处后启动它，或将其从成员列表或 --join 中删除",
   other_history: "该成员的数据目录中有其他成员缺少的已确认写入，因此它拒绝客户端且不再更改数据：请保留该目录，并按手册中的“Two histories”处理",
   primary_unreachable: "主站点（{all}）没有响应，此处无法更改存储的数据：请修复链路；若主站点已丢失，请运行 `nacos-core cluster promote 站点 --force`",
   promotion_unfinished: "站点提升尚未结束：请启动新主站点的成员并修复链路，或用 `nacos-core cluster promote` 切回原站点",
@@ -50,13 +50,19 @@ const CHINESE: Record<string, string> = {
   standby_unreachable: "备用站点（{all}）没有响应，因此收不到变更：请修复链路，或启动其成员",
   state_differs: "该成员的数据与其他成员不一致：获取其他成员的数据后将恢复服务",
   state_disputed: "成员之间的数据不一致，且没有多数可判定哪份正确：请启动所有成员；若仍未解决，请查阅手册",
-  two_clusters: "{first} 属于另一个集群，该集群在本节点的地址上有一个成员：若要加入该集群，请把本节点的数据目录移到别处，并用完整的成员列表启动；否则请停止那个节点，或在该集群中移除此地址。`/health` 列出双方的数据量",
+  two_clusters: "{first} 属于另一个集群，该集群的成员或启动选项中有本节点的地址：若要加入该集群，请把本节点的数据目录移到别处，并用完整的成员列表启动；否则请停止那个节点，或在该集群中移除此地址。`/health` 列出双方的数据量",
   unmerged_changes: "集群缺少强制提升之前的一些变更，该成员保留了它们：请用 `nacos-core cluster unmerged` 列出，重新应用仍需要的变更，再用 --dismiss 消除此提示",
+  work_held: "强制提升后，定时变更和分批发布已暂停，因为它们可能已在原主站点被取消：请用 `nacos-core changes --open` 查看，撤回或撤销不需要的变更，再运行 `nacos-core cluster resume`",
 };
 
+/** The node adds this remedy to several kinds if a standby site exists. */
+const PROMOTION = /`nacos-core cluster promote \S+ --force`/;
+
 function describe({ kind, text, members, origin }: Trouble): string {
-  const chinese = CHINESE[kind];
+  let chinese = CHINESE[kind];
   if (chinese === undefined) return text;
+  const promotion = PROMOTION.exec(text);
+  if (promotion && !chinese.includes("--force")) chinese += `；若主站点已失去多数，请在备用站点运行 ${promotion[0]}`;
   const [first = "", second = ""] = members;
   const values = { first, second, all: members.join("、"), origin, owner: first ? `成员 ${first} ` : "本节点" };
   return translate([text, origin ? `在 {origin} 上，${chinese}` : chinese], values);

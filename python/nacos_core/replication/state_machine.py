@@ -21,6 +21,7 @@ from nacos_core.common.names import Key
 from nacos_core.errors import ApplyFailed, CommandRefused
 from nacos_core.replication import snapshot
 from nacos_core.replication.commands import Command, Failure, Problem, RawOutcome, Refusal, StoredOutcome
+from nacos_core.replication.era_ids import EraObserver
 from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
 from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.stream import Stream
@@ -266,6 +267,9 @@ class StateMachine:
 
     def begin_era(self, era: int) -> None:
         """Change the state for the era that a forced promotion begins."""
+        for part in self._parts.values():
+            if isinstance(part, EraObserver):
+                part.begin_era(self, era)
 
     # --- snapshots
 

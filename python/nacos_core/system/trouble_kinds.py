@@ -24,15 +24,16 @@ KINDS: Final = {
             "Two running members do not reach each other, in one direction or both.", "Repair the network between them."
         ),
         "no_spare": Kind(
-            "Writes work, but the failure of one more member can stop them. This is always so with two members.",
+            "Writes work, but the failure of one more member can stop them. This is always so with two voters.",
             "Keep three or more voters running and linked.",
         ),
         "no_leader": Kind(
-            "This member knows no leader, so configurations cannot be changed.", "Start more than half of the members."
+            "This member knows no leader, so configurations cannot be changed.",
+            "Start more than half of the voters. If they are lost, see [No majority](failures.md#no-majority).",
         ),
         "no_majority": Kind(
             "This member does not hear more than half of the voters, so its instance lists may be out of date.",
-            "Start the members, or repair the network. If they are lost for good, [recover](../guides/recover.md).",
+            "Start the members, or repair the network. If they are lost, see [No majority](failures.md#no-majority).",
         ),
         "leader_unreachable": Kind(
             "Other members have a leader, but this one does not reach it.", "Repair the network."
@@ -70,6 +71,11 @@ KINDS: Final = {
             "A member has kept changes that the site lacked when it was promoted by force.",
             "Apply those that are needed, and dismiss them ([details](sites.md#unmerged-changes)).",
         ),
+        "work_held": Kind(
+            "A forced promotion holds scheduled changes or rollouts, which the former primary may have cancelled.",
+            "End the unwanted ones, and run `nacos-core cluster resume` "
+            "([details](changes.md#after-a-forced-promotion)).",
+        ),
         "site_refused": Kind(
             "The cluster has not stored the `--site` of this member.", "Follow the reason in the text."
         ),
@@ -84,7 +90,7 @@ KINDS: Final = {
         ),
         "folder_damaged": Kind(
             "This member has a damaged data folder, and waits for a majority to heal from.",
-            "Start the other members ([details](failures.md#no-majority)).",
+            "Start the other members, or promote a standby site ([details](failures.md#no-majority)).",
         ),
         "folder_unmended": Kind(
             "A running node cannot check or repair its files, so its next start may fail.",
@@ -154,7 +160,7 @@ KINDS: Final = {
             "A member is not in the member list.", "Add it to the list, or remove it with `nacos-core cluster remove`."
         ),
         "other_cluster": Kind(
-            "An address in the member list belongs to another cluster.",
+            "An address in the member list or in `--join` belongs to another cluster.",
             "Move the data folder of that node aside and start it, or take it off the list.",
         ),
         "cluster_replaced": Kind(
@@ -166,7 +172,7 @@ KINDS: Final = {
             "Set the folder of that member aside, and let it join ([details](backup.md#lost-members-return)).",
         ),
         "two_clusters": Kind(
-            "Another cluster has a member at the address of this node.",
+            "Another cluster has a member at the address of this node, or names it in `--cluster` or `--join`.",
             "The text says what each side holds ([details](clusters.md#rival-data-folders)).",
         ),
         "copied_folder": Kind(
@@ -175,7 +181,7 @@ KINDS: Final = {
         ),
         "lost_data": Kind(
             "So many members have returned without data that no majority is left.",
-            "Put their data folders back, or [recover](../guides/recover.md) from one member.",
+            "Put their data folders back, promote a standby site, or [recover](../guides/recover.md) from one member.",
         ),
         "address_taken": Kind("Two members have the same address.", "Give each its own address with `--advertise`."),
     },

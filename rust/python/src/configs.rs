@@ -436,6 +436,10 @@ impl Configs {
         self.lock().configs_mut().reserve_id()
     }
 
+    fn skip_ids(&self, last_id: u64) {
+        self.lock().configs_mut().skip_ids(last_id);
+    }
+
     fn annotate(&self, after_id: u64, message: &str) {
         self.lock().configs_mut().annotate(after_id, message);
     }

@@ -22,6 +22,7 @@ const PHRASES: readonly (readonly [RegExp, string])[] = [
   [/it stays, and nothing watches it/g, "该灰度发布将保留，但不再受到观察"],
   [/the next step cannot be published/g, "无法发布下一步"],
   [/the new version cannot become the formal one/g, "新版本无法成为正式版本"],
+  [/held since a forced promotion: abort it, or release it with/g, "因强制提升而暂停：请将其中止，若要继续请执行"],
   [/this cluster is a restored copy, so it watches no client and takes no step until/g, "此集群是恢复的副本，已停止观察和推进，请执行"],
   [/the member (.+?) does not answer, so its clients are unknown/g, "成员 $1 没有响应，其客户端状态未知"],
   [/a member was interrupted, so the step is watched again/g, "有成员曾中断，因此重新观察此步骤"],

@@ -8,7 +8,7 @@ from typing import Final
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.backup.copies import RESUME_COMMAND, find_paused
+from nacos_core.features.backup.copies import RESUME_COMMAND, find_paused, report_held
 from nacos_core.features.backup.tasks import Backups, make_backups
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
@@ -35,6 +35,7 @@ def _open(host: Host) -> None:
 
 async def _start(host: Host) -> None:
     cluster = host.context.cluster
+    host.context.standing.sources.append(partial(report_held, host.context.state))
     if cluster.is_paused_copy:
         host.context.standing.sources.append(lambda: [_PAUSED] if cluster.is_paused_copy else [])
         if len(cluster.members()) == 1 and not find_paused(host.context.state):

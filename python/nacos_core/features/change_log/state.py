@@ -18,6 +18,7 @@ from nacos_core.features.change_log.records import (
     State,
     ValueItem,
 )
+from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -27,6 +28,10 @@ RECORDS_COUNT_MAX: Final = 5000
 RECORDS_BYTES_MAX: Final = 8 * 1024 * 1024
 """Beyond one of these limits, the oldest closed records go until a tenth is free. All members must use the same."""
 _NUMBER_CHARACTERS_MAX: Final = 18
+_COUNTED: Final = ("apply", "bulk", "instance", "rollout")
+"""The counters that jump with an era. Rollouts count by themselves, so theirs is only a lower bound."""
+_GAP: Final = "skipped-after-"
+"""With the last id before an era, it names the counter that has the last skipped id. 0.4.0 keeps unknown counters."""
 
 
 class Fields(TypedDict, total=False):
@@ -110,8 +115,22 @@ class ChangeLog:
         return f"change-{id}" in self._keys and self.find_range(id) is None
 
     def count_reserved(self, after_id: int) -> int:
-        """Return how many of the later ids are reserved."""
-        return sum(each.number > after_id and self.is_reserved(each.number) for each in self._records.values())
+        """Return how many of the later ids are reserved or skipped."""
+        skipped_count = sum(max(0, last - max(before, after_id)) for before, last in self._list_gaps())
+        records = self._records.values()
+        return skipped_count + sum(each.number > after_id and self.is_reserved(each.number) for each in records)
+
+    def find_next_ids(self, after_id: int) -> tuple[int, int]:
+        """Return the next run of ids that no era has skipped: the id before its first one, and its last one."""
+        for before, last in self._list_gaps():
+            if after_id < before:
+                return after_id, before
+            after_id = max(after_id, last)
+        return after_id, self._configs.last_event_id
+
+    def _list_gaps(self) -> list[tuple[int, int]]:
+        counters = self._counters.items()
+        return sorted((int(name.removeprefix(_GAP)), last) for name, last in counters if name.startswith(_GAP))
 
     def last_number(self, prefix: str) -> int:
         """Return the latest result of ``take_number``."""
@@ -159,11 +178,25 @@ class ChangeLog:
         if (record := self.find(name)) is not None and record.is_open:
             self._add(replace(record, state="withdrawn"))
 
+    def restate(self, name: str, state: State, reason: str = "") -> None:
+        """Set the state of a change outside an entry of the log."""
+        if (record := self.find(name)) is not None:
+            self._add(replace(record, state=state, reason=reason))
+
     def _open(self) -> _Draft:
         self._draft = self._draft or _Draft()
         return self._draft
 
     # --- for the state machine
+
+    def begin_era(self, state: "StateMachine", era: int) -> None:
+        """See ``EraObserver``."""
+        last_id = self._configs.last_event_id
+        self._configs.skip_ids(skip_to_era(last_id, era))
+        if self.is_numbering:  # otherwise no snapshot has the counters
+            self._counters[f"{_GAP}{last_id}"] = self._configs.last_event_id
+            for prefix in _COUNTED:
+                self._counters[prefix] = skip_to_era(self.last_number(prefix), era)
 
     def begin_entry(self) -> None:
         """See ``EntryObserver``."""

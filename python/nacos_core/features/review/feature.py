@@ -47,7 +47,7 @@ def _free_surplus(context: Context, missing_bytes: int) -> Iterator[commands.For
 FEATURE: Final = Feature(
     state=[Reviews],
     commands=commands.COMMANDS,
-    rare_endpoints=[f"{__package__}.api.protections", f"{__package__}.api.requests"],
+    rare_endpoints=[f"{__package__}.api.protections", f"{__package__}.api.requests", f"{__package__}.api.resuming"],
     open=_open,
     steps=_steps,
     start=_start,

@@ -15,6 +15,7 @@ from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edit
 from nacos_core.features.review.resources import ResourceChange
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Refusal, find_resources, walk
+from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -31,6 +32,9 @@ REQUEST_KEPT_MS: Final = 90 * 86_400_000
 """A request is deleted this long after its last change, unless it is scheduled."""
 RESOURCES_VERSION: Final = 3
 """The first cluster version that reviews resources of the AI registry, instead of their configurations."""
+_HELD: Final = "held since a forced promotion: withdraw it, or release it with `nacos-core cluster resume`"
+"""The start of the comment that marks a held schedule. Snapshots store it, so it must not change."""
+_DOUBTED: Final = "it was open at a forced promotion: the former primary may have changed, rejected or withdrawn it"
 
 Stage: TypeAlias = Literal["draft", "open", "scheduled", "applied", "rejected", "withdrawn"]
 PENDING: Final = ("draft", "open", "scheduled")
@@ -93,7 +97,17 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
     @property
     def is_unreviewed(self) -> bool:
         """Whether its author has scheduled it without a second person."""
-        return self.stage in ("scheduled", "applied") and not self.reviewer
+        return (self.stage in ("scheduled", "applied") or self.is_held) and not self.reviewer
+
+    @property
+    def is_held(self) -> bool:
+        """Whether it was scheduled until a forced promotion. Users cannot set the comment of an open request."""
+        return self.stage == "open" and self.comment.startswith(_HELD)
+
+    @property
+    def comment_before_hold(self) -> str:
+        """The comment of its reviewer, if it is held."""
+        return self.comment.removeprefix(_HELD).removeprefix("; ")
 
     @property
     def origin(self) -> str:
@@ -160,6 +174,10 @@ class Reviews:
     def closed(self) -> list[Request]:
         """Return the closed requests in the order in which they were closed."""
         return sorted((each for each in self if each.stage not in PENDING), key=lambda it: (it.changed_ms, it.id))
+
+    def list_held(self) -> list[Request]:
+        """Return the schedules that a forced promotion holds, in the order of their times."""
+        return sorted((each for each in self._requests.values() if each.is_held), key=lambda it: (it.at_ms, it.id))
 
     def next_due(self, deletion_delay_ms: int = 0) -> Request | None:
         """Return the request that is applied or deleted first."""
@@ -298,6 +316,25 @@ class Reviews:
         for id, each in self._requests.items():
             self._requests[id] = msgspec.structs.replace(
                 each, created_ms=min(each.created_ms, now_ms), changed_ms=min(each.changed_ms, now_ms)
+            )
+        self.on_change()
+
+    def begin_era(self, state: "StateMachine", era: int) -> None:
+        """See ``EraObserver``. A schedule becomes an open request, which no leader of any version applies.
+
+        Revisions jump too, so an approval never names a revision that only the former primary had.
+        """
+        self.last_id = skip_to_era(self.last_id, era)
+        for request in [each for each in self if each.stage in PENDING]:
+            stage, comment = request.stage, request.comment
+            if stage == "scheduled":
+                stage, comment = "open", "; ".join(filter(None, (_HELD, comment)))
+            if stage == "open":
+                comment = comment or _DOUBTED
+                state[ChangeLog].restate(request.name, stage, comment)
+            revision = skip_to_era(request.revision, era)
+            self._requests[request.id] = msgspec.structs.replace(
+                request, stage=stage, comment=comment, revision=revision
             )
         self.on_change()
 

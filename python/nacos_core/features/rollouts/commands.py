@@ -15,6 +15,7 @@ from nacos_core.features.rollouts.checks import NAMES, Checks
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
 from nacos_core.features.rollouts.staging import AnyApply, Release
 from nacos_core.features.rollouts.state import (
+    ERA_IDS_VERSION,
     ROLLOUTS_COUNT_MAX,
     Baseline,
     Ending,
@@ -58,7 +59,7 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
     """Start a rollout. Its release selects no client until the leader has recorded them. The outcome is its id."""
 
     min_version: ClassVar[int] = 2
-    best_version = RECORDS_VERSION
+    best_version = ERA_IDS_VERSION
 
     steps: list[int]
     pause_seconds: int
@@ -78,7 +79,7 @@ class StartRollout(WithGray, frozen=True, tag="rollout.start"):
         if isinstance(outcome, Refusal):
             return outcome
         rollout = Rollout(
-            id=rollouts.last_id + 1,
+            id=rollouts.find_next_id(state),
             release=replace(release, content=b""),
             steps=self.steps,
             pause_seconds=self.pause_seconds,
@@ -134,6 +135,7 @@ class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
     """Start the rollout of a set of changes (``staging``). The outcome is its id."""
 
     min_version = RECORDS_VERSION
+    best_version = ERA_IDS_VERSION
     shown_tag = "rollout.start"
 
     changes: AnyApply
@@ -168,7 +170,7 @@ class StartChangeRollout(Command, frozen=True, tag="rollout.start.change"):
             return refused
         # Others work on while it runs.
         changes = replace(self.changes, message=self.message, guards=[], counts={}, compared_event_id=None)
-        id, first = rollouts.last_id + 1, releases[0][0]
+        id, first = rollouts.find_next_id(state), releases[0][0]
         rollouts.stage(id, staged := staging.stage(state, changes, releases, now_ms))
         if self.checks.kinds:
             rollouts.evidence[id] = Evidence(self.checks)

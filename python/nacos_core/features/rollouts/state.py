@@ -7,12 +7,15 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.features.change_log.records import State
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.evidence import Evidence, summarize
 from nacos_core.features.rollouts.staging import Staged
 from nacos_core.features.rollouts.survey import RELEASE, Address
 from nacos_core.replication.commands import encode, md5
+from nacos_core.replication.era_ids import skip_to_era
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, GrayView
@@ -21,6 +24,10 @@ if TYPE_CHECKING:
 _PAUSED_COPY: Final = (
     "this cluster is a restored copy, so it watches no client and takes no step until `nacos-core cluster resume`"
 )
+_HELD: Final = "held since a forced promotion: abort it, or release it with `nacos-core cluster resume`"
+"""The reason that marks a held rollout. Snapshots store it, so it must not change."""
+ERA_IDS_VERSION: Final = 5
+"""The first cluster version in which the ids of rollouts jump with an era."""
 ROLLOUTS_COUNT_MAX: Final = 32
 """Rollouts at the same time. All nodes must use the same limit, because it affects the log."""
 ROLLOUTS_ENDED_COUNT: Final = 200
@@ -157,6 +164,16 @@ class Rollouts:
         """Iterate over the active rollouts and then the ended ones, the newest first."""
         return iter([*reversed(self.active.values()), *reversed(self._ended)])
 
+    def find_next_id(self, state: "StateMachine") -> int:
+        """Return the id of a new rollout."""
+        if state[VersionState].used < ERA_IDS_VERSION:
+            return self.last_id + 1
+        return max(self.last_id, state[ChangeLog].last_number("rollout")) + 1
+
+    def list_held(self) -> list[Rollout]:
+        """Return the rollouts that a forced promotion has paused."""
+        return [each for each in self.active.values() if each.reason == _HELD]
+
     def find_active(self, key: Key) -> Rollout | None:
         """Return the rollout that has a release of a configuration."""
         return self.active.get(self._first_keys.get(key, key))
@@ -207,6 +224,16 @@ class Rollouts:
         for key, each in self.active.items():
             round_ms = each.round_ms and each.round_ms + by_ms
             self.active[key] = msgspec.structs.replace(each, started_ms=each.started_ms + by_ms, round_ms=round_ms)
+
+    def begin_era(self, state: "StateMachine", era: int) -> None:
+        """See ``EraObserver``. Running rollouts are paused; the others wait for a person already."""
+        for each in list(self.active.values()):
+            if each.phase == "running":
+                paused = msgspec.structs.replace(each, phase="paused", reason=_HELD, is_cleared=False)
+                state[ChangeLog].restate(each.name, "paused")
+                self.put(paused)
+        for key, each in self.active.items():  # this refuses late decisions of the former primary
+            self.active[key] = msgspec.structs.replace(each, revision=skip_to_era(each.revision, era))
 
     def save(self) -> SavedRollouts:
         """See ``snapshot.Stored``."""

@@ -60,7 +60,7 @@ def build_parser() -> Parser:
         command("unmerged", "list the changes that only the former primary had at a forced promotion")
     )
     command("finish-upgrade", "allow the features of the new version, once all members have it; ends the way back")
-    command("resume", "allow the webhooks, scheduled changes, rollouts and backups of a restored copy")
+    command("resume", "release the work that waits after a restore or a forced promotion")
     help = "make a new cluster from one survivor after a majority was lost for good"
     recover.add_arguments(
         commands.add_parser("recover", help=help, description=recover.DESCRIPTION, epilog=recover.EPILOG)

@@ -181,6 +181,11 @@ impl Configs {
         self.history.last_id
     }
 
+    /// Give out no further id up to `last_id`.
+    pub fn skip_ids(&mut self, last_id: u64) {
+        self.history.last_id = self.history.last_id.max(last_id);
+    }
+
     /// Attach a message to the events after the event `after_id`.
     pub fn annotate(&mut self, after_id: u64, message: &str) {
         let message = Arc::new(message.to_owned());

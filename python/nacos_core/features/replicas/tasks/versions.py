@@ -87,7 +87,7 @@ class Versions:
         founding_version = self._replica.machine.state.founding_version
         if needed and state.used < founding_version <= self.cluster_version:
             best = max(each.best_version for each in commands.walk(command, self._machine))
-            needed = max(needed, best) if best <= founding_version else needed
+            needed = max(needed, min(best, founding_version))
         if needed <= state.used:
             return encoded
         try:

@@ -182,9 +182,10 @@ class Delivery:
         """Return the changes for the next request, and the position in the history after them."""
         configs = self._host.hub.configs
         found: list[HistoryEvent] = []
-        id, last_id = self._progress.change_id, configs.last_event_id
-        first_id = id = max(id, last_id - (FILTERED_CHANGES_COUNT_MAX if self.target.namespaces else QUEUE_COUNT_MAX))
-        lost_count = id - self._progress.change_id
+        done_id, last_id = self._host.state[ChangeLog].find_next_ids(self._progress.change_id)
+        count_max = FILTERED_CHANGES_COUNT_MAX if self.target.namespaces else QUEUE_COUNT_MAX
+        first_id = id = max(done_id, last_id - count_max)
+        lost_count = id - done_id
         while id < min(last_id, first_id + _SCAN_COUNT) and (self._is_chat or not found):
             change = configs.history_event(id + 1)
             if change is None and self._host.state[ChangeLog].is_reserved(id + 1):
