@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 SITES_PATH: Final = "/nacos/v3/admin/core/cluster/sites"
 PATIENCE_SECONDS: Final = 45.0
 """The server answers when the promotion has ended, and waits up to 30 s for that."""
+_REVOCATIONS: Final = (
+    "users, tokens, permissions and passwords that were revoked since then work again: revoke them again"
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -35,13 +38,18 @@ async def promote(admin: "Admin", args: argparse.Namespace) -> int:
         plan = await _send(admin, args, is_dry_run=True)
         if plan["source"] is not None:
             print_message("cluster promote", _explain_loss(plan))
+            print_message("cluster promote", _REVOCATIONS)
+            _print_open_work(plan)
         if args.dry_run:
             return _report(args, plan, f"{args.site} would become the primary site")
         is_asking = plan["source"] is not None and sys.stdin.isatty() and not args.yes
         if is_asking and not await remote.confirm(f"Promote {args.site} without these changes?"):
             print_message("cluster promote", "nothing was changed")
             return REFUSED
-    return _report(args, await _send(admin, args, is_dry_run=False), f"{args.site} is the primary site")
+    result = await _send(admin, args, is_dry_run=False)
+    if args.force and result.get("openWork") != plan.get("openWork"):  # another member had newer data
+        _print_open_work(result)
+    return _report(args, result, f"{args.site} is the primary site")
 
 
 async def _send(admin: "Admin", args: argparse.Namespace, *, is_dry_run: bool) -> Any:
@@ -64,6 +72,19 @@ def _explain_loss(plan: Any) -> str:
     changes = f"changes after {timestamp(until_ms)}" if until_ms else "all changes"
     contact = f"last heard the primary at {timestamp(contact_ms)}" if contact_ms else "has not heard it since its start"
     return f"{changes} may be missing. {plan['source']} has the newest data of {plan['site']}, and {contact}"
+
+
+def _print_open_work(plan: Any) -> None:
+    if "openWork" not in plan:
+        print_message("cluster promote", "this server has 0.4.0, which does not hold scheduled changes and rollouts")
+    elif plan["openWork"]:
+        print_message(
+            "cluster promote",
+            "these changes will wait for a person, because the other site may have cancelled them. Withdraw or undo "
+            "the unwanted ones, then run `nacos-core cluster resume`:",
+        )
+        for each in plan["openWork"]:
+            print_message("cluster promote", f"  {each}")
 
 
 def _report(args: argparse.Namespace, result: Any, text: str) -> int:

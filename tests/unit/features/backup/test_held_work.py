@@ -150,4 +150,4 @@ async def test_webhooks_and_pages_cross_the_skipped_ids(machine: Machine) -> Non
                 ids, cursor = ids + [each["changeId"] for each in page["changes"]], page["next"]
             assert ids == ["change-1", "change-3000000001", "change-1000000001", "change-2"]
             await post(node, "change/undo", id="change-3000000001")
-            assert node.config.get("app").content == "(1,)"
+            assert node.config.get("app").content == b"(1,)"

@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.errors import MembershipRefused, OutcomeUnknown
+from nacos_core.features.backup.copies import list_open_work
 from nacos_core.features.sites.tasks.promotions import Promotions, Successor
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
@@ -49,6 +50,8 @@ class Promotion(msgspec.Struct, rename="camel"):
     """Forced: the time of the last change of that member. Later changes of the other site are missing."""
     last_contact_ms: int | None = None
     """Forced: when that member last heard a leader; null: not since its start."""
+    open_work: list[str] = []
+    """Forced: the changes that wait for a person afterwards. A dry run has those that the answering member knows."""
 
 
 @endpoint(GET(_PATH, "/nacos/v3/console/core/cluster/sites"), access="reader", response=Sites)
@@ -98,6 +101,8 @@ async def promote_site(call: Call, asked: PromotedSite) -> Promotion:
         call.note("site.promote", f"site {site}", f"{kind}, not ended")
         raise
     call.note("site.promote", f"site {site}", kind)
+    if asked.is_forced:
+        result.open_work = list_open_work(context.state)
     return result
 
 
@@ -110,4 +115,5 @@ def _describe(context: Context, site: str, successor: Successor) -> Promotion:
         source="" if member is None else member.address,
         complete_until_ms=position.stamp_ms and context.log_clock.time.date(position.stamp_ms),
         last_contact_ms=None if silent_seconds is None else context.log_clock() - round(silent_seconds * 1000),
+        open_work=list_open_work(context.state),
     )
