@@ -19,9 +19,9 @@ from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configur
 from nacos_core.errors import FolderDamaged, StartError
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication.stream import Stream
-from nacos_core.system.damage import DAMAGED_FOLDER, note_damage
+from nacos_core.system.damage import DAMAGED_FOLDER, note_damage, set_aside
 from nacos_core.system.identity import NODE_ID_BYTES, Identity, load_identity, read_identity, remember
-from nacos_core.system.storage import DescriptorSync, LogSync, MemoryFiles, Storage
+from nacos_core.system.storage import DescriptorSync, LogSync, MemoryFiles, Storage, lock_log
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
@@ -79,7 +79,7 @@ def open_log(storage: Storage) -> tuple[Log, LogSync]:
 
 
 def open_identity(storage: Storage, log: Log, cluster: ClusterSettings | None, runtime: Runtime) -> Identity:
-    """Load the identity for this start. That of a single node is in its log too. Raise FolderDamaged for a member."""
+    """Load the identity for this start. That of the only voter is in its log too. Raise FolderDamaged for others."""
     now_ms, is_log_empty = runtime.wall_clock(), not log.last_index
     try:
         return load_identity(storage, runtime.random_bytes, is_log_empty=is_log_empty, wall_ms=now_ms)
@@ -87,6 +87,8 @@ def open_identity(storage: Storage, log: Log, cluster: ClusterSettings | None, r
         if (configuration := _find_last_configuration(log)) is None:
             raise
         first, *others = configuration.members
+        if cluster is not None and configuration.primary_site and list(configuration.voters) == [log.vote]:
+            first, others = configuration.find(log.vote) or first, []  # no majority can run without the only voter
         if others or (cluster is not None and first.peer_port and first.address != cluster.own.name):
             error.peers = configuration.list_others("" if cluster is None else cluster.own.name)
             raise
@@ -112,6 +114,11 @@ def judge_damage(error: LogCorrupt | FolderDamaged, storage: Storage, settings: 
             f"If a majority of the members is intact, run `nacos-core cluster set-aside {folder}` and start this "
             "member again: it then fetches their data. Never start it with an older copy"
         )
+        if settings.site:
+            remedy += (
+                ". If the primary site has lost its majority, promote the standby with "
+                "`nacos-core cluster promote SITE --force`"
+            )
     elif isinstance(error, FolderDamaged):
         remedy = "Move the folder aside: a member then joins with a new id, and a single node needs a backup"
     else:
@@ -130,15 +137,23 @@ def stand_in(runtime: Runtime, place: Path, damage: Damage) -> Runtime:
     return msgspec.structs.replace(runtime, storage=storage, shown=lambda state_machine: state_machine)
 
 
-def heal(storage: Storage, runtime: Runtime, peers: tuple[str, ...]) -> None:
-    """Turn the folder into that of an empty node which joins these members. Raise StartError on failure."""
+def heal(storage: Storage, runtime: Runtime, damage: Damage, cluster: Configuration, peers: tuple[str, ...]) -> None:
+    """Turn the folder into that of an empty node which joins this cluster. Raise StartError on failure."""
+    from nacos_core.node.salvage import keep_unmerged
+
     try:
-        runtime.set_aside(storage)
-        note_damage(storage, runtime.wall_clock())
-        _begin_anew(storage, runtime, peers)
+        lasting = keep_unmerged(storage, runtime, damage.node_id, cluster)  # it locks the log itself
+        with lock_log(storage.place):
+            if lasting is None:
+                runtime.set_aside(storage)
+            else:
+                set_aside(storage, lasting)
+            note_damage(storage, runtime.wall_clock())
+            _begin_anew(storage, runtime, peers)
     except OSError as error:
         raise StartError(f"cannot set the damaged files in {storage.place} aside: {error}. Check the disk") from None
-    _logger.warning("moved the damaged files to %s; this member joins with a new id", storage.place / DAMAGED_FOLDER)
+    place = lasting or storage.place / DAMAGED_FOLDER
+    _logger.warning("moved the damaged files to %s; this member joins with a new id", place)
 
 
 def _begin_anew(storage: Storage, runtime: Runtime, peers: tuple[str, ...]) -> None:

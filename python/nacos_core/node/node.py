@@ -386,8 +386,8 @@ class Node:
         self._standing.open()
         self._process_events()
 
-    async def _wait_for_majority(self, damage: healing.Damage) -> tuple[str, ...]:
-        """Stand in for a damaged member, in place of ``_start``. Return the other members once it may heal."""
+    async def _wait_for_majority(self, damage: healing.Damage) -> "tuple[Configuration, tuple[str, ...]]":
+        """Stand in for a damaged member, in place of ``_start``. Return its cluster and peers once it may heal."""
         assert self._cluster is not None, "only a member heals"
         assert self._peer_listener is not None, "only a member heals"
         self._peer_listener.close()  # for the others, this member is down

@@ -82,10 +82,10 @@ async def _heal(error: LogCorrupt | FolderDamaged, settings: Settings, runtime: 
     with ExitStack() as resources:
         storage = runtime.storage or open_folder(settings.data, resources, open_keyring(settings.data_key_file))
         damage = healing.judge_damage(error, storage, settings)
-        resources.enter_context(lock_log(storage.place))  # no command may change the folder meanwhile
-        async with _assemble(settings, healing.stand_in(runtime, storage.place, damage)) as node:
-            peers = await node._wait_for_majority(damage)
-        healing.heal(storage, runtime, peers)
+        with lock_log(storage.place):  # no command may change the folder meanwhile
+            async with _assemble(settings, healing.stand_in(runtime, storage.place, damage)) as node:
+                cluster, peers = await node._wait_for_majority(damage)
+        healing.heal(storage, runtime, damage, cluster, peers)
 
 
 @asynccontextmanager

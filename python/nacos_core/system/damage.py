@@ -40,15 +40,19 @@ def note_damage(storage: Storage, now_ms: int) -> list[int]:
     return times
 
 
-def set_aside(storage: Storage) -> None:
+def set_aside(storage: Storage, lasting: Path | None = None) -> None:
     """Move the log into ``DAMAGED_FOLDER``, in place of an earlier copy. Raise OSError on failure.
 
+    With ``lasting``, move it there instead, where neither its age nor a full disk removes it.
     The identity stays until the caller replaces it, so a start after a crash in between finds the damage again.
     """
-    log, copy = storage.place / LOG_FOLDER, storage.place / DAMAGED_FOLDER
+    log, copy = storage.place / LOG_FOLDER, lasting or storage.place / DAMAGED_FOLDER
     if any(each.name != LOCK_FILE for each in log.glob("*")):
         shutil.rmtree(copy, ignore_errors=True)
-        copy.mkdir(mode=0o700, exist_ok=True)
+        for folder in (copy.parent, copy):
+            if not folder.exists():
+                folder.mkdir(mode=0o700)
+                make_durable(folder)
         with suppress(OSError):
             shutil.copy(storage.place / IDENTITY_FILE, copy)
         make_durable(log.rename(copy / LOG_FOLDER))

@@ -293,9 +293,10 @@ class ClusterDriver(Listener):
         """Wait until a node that is joining has its vote."""
         await self._enrolment.wait_for_vote()
 
-    async def wait_for_majority(self, node_id: str, cluster_id: str) -> tuple[str, ...]:
-        """Wait until a majority of the cluster of a damaged member runs without it. Return the other members."""
-        return (await self._enrolment.wait_for_majority(node_id, cluster_id)).list_others(self._own.name)
+    async def wait_for_majority(self, node_id: str, cluster_id: str) -> tuple[Configuration, tuple[str, ...]]:
+        """Wait until a majority of the cluster of a damaged member runs without it. Return cluster and peers."""
+        configuration = await self._enrolment.wait_for_majority(node_id, cluster_id)
+        return configuration, configuration.list_others(self._own.name)
 
     async def drain(self) -> None:
         """Wait up to ``LEAVE_SECONDS`` until all messages queued for members were passed to the network."""

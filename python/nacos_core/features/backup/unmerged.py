@@ -1,27 +1,27 @@
 """Unmerged changes: those that a member had, and that a site which was promoted by force lacked.
 
-A member saves them before the data of that site replaces its own: as a list with the contents of the configurations,
-and as a backup of its whole state.
+A member saves them before the data of that site replaces its own, or when it learns that this site has removed it: as
+a list with the last configurations and values, and as a backup of its whole state (docs/reference/unmerged.md).
 """
 
 import logging
-import shutil
 from collections.abc import Callable
-from datetime import UTC, datetime
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
 
 from nacos_core import limits
-from nacos_core._core import DataKeys, LogError, __version__
+from nacos_core._core import LogError
 from nacos_core.common.names import Key
-from nacos_core.consensus.raft.eras import Divergence
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError
-from nacos_core.features.backup import folder
-from nacos_core.features.backup.file_format import Description, pack
-from nacos_core.features.backup.unmerged_list import UnmergedChange, UnmergedList, Version, list_unmerged
-from nacos_core.system.storage import Folder
+from nacos_core.consensus.raft.eras import Divergence, Takeover, era_of, find_divergence
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.backup.unmerged_comparison import infer_revocations
+from nacos_core.features.backup.unmerged_files import Report, UnmergedFiles
+from nacos_core.features.backup.unmerged_list import KeptChange, KeptValue, UnmergedList, Version
+from nacos_core.features.backup.unmerged_search import Search
+from nacos_core.system.damage import DAMAGED_FOLDER
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
@@ -31,88 +31,138 @@ if TYPE_CHECKING:
 
 _logger = logging.getLogger(__name__)
 
-UNMERGED_FILE: Final = "unmerged.bin"
-UNMERGED_FOLDER: Final = "unmerged"
 TOPIC: Final = "unmerged"
-_BACKUPS_COUNT_MAX: Final = 8
-_PLAIN, _SEALED = b"p", b"s"
+_LOGGED_COUNT: Final = 100
+"""Changes that a removed member names in its log, because nobody can log in there."""
 _TROUBLE: Final = Trouble(
     "unmerged_changes",
     "changes from before a forced promotion are missing in the cluster, and this member has kept them: list them with "
     "`nacos-core cluster unmerged`, apply those that are still needed, and end this trouble with --dismiss",
 )
+_TROUBLE_OF_REMOVED: Final = Trouble(
+    "unmerged_changes",
+    "changes from before a forced promotion are missing in the cluster, and this removed member has kept them: do not "
+    "delete its data folder. Its log names them, and so does `nacos-core cluster unmerged` at this member. To bring "
+    "them back, stop it, run `nacos-core cluster set-aside` on its folder, and let it join again",
+)
 
 
 class Question(msgspec.Struct, frozen=True):
-    """Asks a member for its list; or for the kept version of one configuration; or to forget both."""
+    """Asks a member for its list; or for the kept version of one ``Item.key``; or to forget both."""
 
     key: Key | None = None
     dismisses: bool = False
+    settles: list[Report] = []
+    era: int = 0
+    """That of the member that asks. A member with older data does not answer."""
 
 
 class Part(msgspec.Struct, frozen=True):
     """The answer of one member."""
 
-    changes: list[UnmergedChange] = []
+    changes: list[KeptChange] = []
     version: Version | None = None
     is_complete: bool = True
     backup: str = ""
+    value: KeptValue | None = None
+    gaps: tuple[str, ...] | None = None
+    """None: the member runs 0.4.0."""
+    damaged: str = ""
+    settled: list[Report] = []
 
 
 class Unmerged:
     """The unmerged changes of this member. It is a ``Holder`` of encrypted files."""
 
     def __init__(self, host: "Host") -> None:
-        self._host, self._storage = host, host.storage
-        self._folder = host.storage.place / UNMERGED_FOLDER
+        assert host.cluster is not None, "only a member has unmerged changes"
+        self._host, self._replica = host, host.raft.replica
+        self._files = UnmergedFiles(host.storage)
         self._turn = trio.Lock()
-        self._key_id: str | None = None
-        """The key of the file."""
-        self._kept = self._load()
+        self._is_searching = False
         host.raft.before_yielding(self._keep)
+        host.cluster.when_removed(self._handle_removal)
         host.context.cluster_query.answer(TOPIC, self._answer)
-        host.context.standing.sources.append(lambda: [] if self._kept is None else [_TROUBLE])
+        host.context.standing.sources.append(self._list_troubles)
         if host.storage.keyring is not None:
             host.storage.keyring.holders.append(self)
+
+    @property
+    def takeovers(self) -> tuple[Takeover, ...]:
+        """The forced promotions that have led to the data of this member."""
+        configuration = self._replica.machine.state.configuration
+        return () if configuration is None else configuration.takeovers
+
+    @property
+    def era(self) -> int:
+        """The era of this member's data."""
+        return era_of(self._host.raft.log.last_term)
+
+    @property
+    def is_removed(self) -> bool:
+        """Whether this member was removed, so that its data is not that of the cluster."""
+        return self._replica.machine.state.is_removed
 
     async def stored_keys(self) -> "StoredKeys":
         """See ``Holder.stored_keys``."""
         async with self._turn:
-            if self._kept is None:
-                return []
-            backups = await self._host.run_in_thread(folder.stored_keys, self._folder, self._cluster_id)
-            return [(UNMERGED_FILE, self._key_id), *backups]
+            return [] if self._files.kept is None else await self._host.run_in_thread(self._files.stored_keys)
 
     async def encrypt_again(self) -> None:
         """See ``Holder.encrypt_again``."""
         async with self._turn:
-            if self._kept is not None and (keys := self._keys) is not None:
-                await self._host.run_in_thread(self._save, self._kept)
-                await self._host.run_in_thread(folder.encrypt_again, self._folder, self._cluster_id, keys)
+            if self._files.kept is not None:
+                await self._host.run_in_thread(self._files.encrypt_again)
 
-    @property
-    def _keys(self) -> DataKeys | None:
-        return None if self._storage.keyring is None else self._storage.keyring.keys
+    async def settle(self, reports: set[Report]) -> None:
+        """Remember settled reports, and those of this member if it has kept no changes."""
+        if not self._files.has_changes:
+            reports = reports | {Report.of(each, self._replica.node_id) for each in self.takeovers}
+        if not reports <= self._files.settled:
+            async with self._turn:
+                await self._try("the settled reports", partial(self._files.settle, reports))
 
-    @property
-    def _cluster_id(self) -> str:
-        return self._host.context.cluster.cluster_id
+    def _list_troubles(self) -> list[Trouble]:
+        if not self._files.has_changes:
+            return []
+        return [_TROUBLE_OF_REMOVED if self.is_removed else _TROUBLE]
+
+    def _handle_removal(self) -> None:
+        later = self._replica.machine.state.later_takeovers
+        if later and later != self.takeovers:
+            self._is_searching = True
+            self._host.tasks("unmerged changes").start_soon(partial(self._keep_after_removal, later))
+
+    async def _keep_after_removal(self, later: tuple[Takeover, ...]) -> None:
+        if (divergence := find_divergence(self._host.raft.log, self.takeovers, later)) is not None:
+            self._replica.apply_rest(trio.current_time())
+            await self._keep(divergence)
+        self._is_searching = False
+        changes = self._files.kept.changes if self._files.kept else []
+        for each in sorted(changes, key=lambda each: not each.is_revocation)[:_LOGGED_COUNT]:
+            _logger.warning("unmerged change: %s %r", each.action, each.object)
 
     async def _keep(self, divergence: Divergence) -> None:
-        """See ``KeepChanges``. Without room for the list, the member waits instead of losing the changes."""
-        found = await list_unmerged(self._host.raft.log, self._host.state, divergence, trio.lowlevel.checkpoint)
-        if found.is_complete and not found.changes:
+        """See ``KeepChanges``. Without room for the files, the member waits instead of losing the changes."""
+        host, files = self._host, self._files
+        search = Search(host.raft.log, host.state, divergence)
+        for _ in search.run():
+            await trio.lowlevel.checkpoint()
+        if (found := search.found) is None:
             return
         async with self._turn:
-            kept = found if self._kept is None else self._kept.merged(found)
-            while not await self._try("the list", lambda: self._save(kept)):  # noqa: ASYNC110 - no event tells of room
-                await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
-            self._kept = kept
-            if isinstance(self._storage, Folder):
-                await self._try("the backup", self._prepare_backup())
-        _logger.warning("%s: count=%d", _TROUBLE.text, len(found.changes))
+            if files.kept is None or files.kept.log_end != found.log_end:  # a removed member comes here at each start
+                frozen, cluster_id = self._replica.freeze(), host.context.cluster.cluster_id
+                await self._insist("the backup", partial(files.add_backup, frozen, cluster_id, host.wall_clock()))
+                await self._insist("the list", partial(files.add, found))
+        for trouble in self._list_troubles():
+            _logger.warning("%s: count=%d", trouble.text, len(found.changes))
 
-    async def _try(self, subject: str, save: Callable[[], object]) -> bool:
+    async def _insist(self, subject: str, save: Callable[[], None]) -> None:
+        while not await self._try(subject, save):  # noqa: ASYNC110 - no event tells of room
+            await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
+
+    async def _try(self, subject: str, save: Callable[[], None]) -> bool:
         try:
             await self._host.run_in_thread(save)
         except (OSError, LogError, NacosCoreError) as error:
@@ -120,64 +170,31 @@ class Unmerged:
             return False
         return True
 
-    def _prepare_backup(self) -> Callable[[], object]:
-        frozen, cluster_id, keys = self._host.raft.replica.freeze(), self._cluster_id, self._keys
-        created = datetime.fromtimestamp(self._host.wall_clock() // 1000, UTC)
-
-        def save() -> None:
-            state = frozen.encode()
-            description = Description(
-                version=__version__,
-                created=created,
-                cluster_id=cluster_id,
-                index=frozen.index,
-                term=frozen.term,
-                is_current=False,
-                state_bytes=len(state),
-            )
-            folder.save(self._folder, cluster_id, created, pack(description, state, keys), _BACKUPS_COUNT_MAX)
-
-        return save
-
-    def _save(self, kept: UnmergedList) -> None:
-        data, keys = msgspec.msgpack.encode(kept), self._keys
-        sealed = _PLAIN + data if keys is None else _SEALED + keys.seal(UNMERGED_FILE.encode(), data)
-        self._storage.replace(UNMERGED_FILE, sealed)
-        self._key_id = None if keys is None else keys.ids[0]
-
-    def _load(self) -> UnmergedList | None:
-        try:
-            content, keys = self._storage.read(UNMERGED_FILE), self._keys
-            data = content[1:]
-            if content[:1] == _SEALED:
-                self._key_id = DataKeys.id_of(data)
-                if keys is None or self._key_id not in keys.ids:
-                    raise ValueError(f"it needs the data key {self._key_id}")
-                data = keys.open(UNMERGED_FILE.encode(), data)
-            return msgspec.msgpack.decode(data, type=UnmergedList)
-        except FileNotFoundError:
-            return None
-        except (OSError, ValueError, *DECODING_ERRORS) as error:
-            _logger.error("cannot read %s, so only the backup has its changes: %s", UNMERGED_FILE, error)
-            return UnmergedList(is_complete=False)
-
     async def _answer(self, text: str) -> "list[Row]":
-        if self._host.context.cluster.is_outdated:
-            return []  # it may be about to keep changes
         question = msgspec.json.decode(text, type=Question)
+        is_behind = self._host.context.cluster.is_outdated or self.era < question.era
+        if self._is_searching or (is_behind and not self.is_removed):
+            return []  # it may be about to keep changes
         async with self._turn:
-            kept = self._kept or UnmergedList()
+            kept = self._files.kept or UnmergedList(gaps=())
             if question.key is not None:
-                part = Part(version=kept.versions.get(question.key))
+                part = Part(version=kept.versions.get(question.key), value=kept.values.get(question.key))
             else:
-                has_backup = isinstance(self._storage, Folder) and any(self._folder.glob("*.backup"))
-                part = Part(kept.changes, None, kept.is_complete, str(self._folder) if has_backup else "")
-            if question.dismisses and self._kept is not None:
-                await self._host.run_in_thread(self._remove)
-                self._kept = None
+                part = self._describe(kept)
+            if question.dismisses and self._files.kept is not None:
+                await self._host.run_in_thread(self._files.dismiss)
+        await self.settle(set(question.settles))
+        part = msgspec.structs.replace(part, settled=sorted(self._files.settled))
         return [(msgspec.json.encode(part).decode(),)]
 
-    def _remove(self) -> None:
-        if isinstance(self._storage, Folder) and self._folder.exists():
-            shutil.rmtree(self._folder)
-        self._storage.remove(UNMERGED_FILE)
+    def _describe(self, kept: UnmergedList) -> Part:
+        files, changes = self._files, list(kept.changes)
+        for grants in kept.grants:
+            changes += infer_revocations(self._host.state, grants, kept.changes)
+        return Part(
+            changes=changes,
+            is_complete=not kept.gaps,
+            backup=str(files.folder) if files.find("*.backup") else "",
+            gaps=kept.gaps,
+            damaged=str(files.folder) if files.find(f"{DAMAGED_FOLDER}-*") else "",
+        )

@@ -5,9 +5,19 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.backup.unmerged import TOPIC, Part, Question
-from nacos_core.features.backup.unmerged_list import UnmergedChange, Version, keep_latest
+from nacos_core.features.backup.unmerged import TOPIC, Part, Question, Unmerged
+from nacos_core.features.backup.unmerged_comparison import Comparison, Now, is_shared
+from nacos_core.features.backup.unmerged_files import Report, list_due_reports
+from nacos_core.features.backup.unmerged_list import (
+    RELEASED,
+    KeptChange,
+    KeptValue,
+    UnmergedChange,
+    Version,
+    keep_latest,
+)
 from nacos_core.server import responses
+from nacos_core.server.authorization import is_administrator, needs_no_login
 from nacos_core.server.call import Call
 from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
@@ -17,31 +27,45 @@ from nacos_core.server.response_styles import RequestError
 _PATH: Final = "/nacos/v3/admin/core/cluster/unmerged"
 
 
+class ComparedChange(UnmergedChange, frozen=True):
+    """The last change of one thing, compared with the cluster."""
+
+    now: Now = ""
+    """`differs`: repeating it reverts nothing. `conflict`: both sides have changed it. Empty: it was not compared."""
+    value: tuple[str, str] | None = None
+    """Namespace and name, if it has set a value."""
+    is_revocation: bool = False
+    """Whether it has taken access away, which the cluster may allow again."""
+
+
 class UnmergedChanges(msgspec.Struct, rename="camel"):
     """The changes that members have kept."""
 
-    changes: list[UnmergedChange]
-    """The last change of each thing, the oldest first."""
+    changes: list[ComparedChange]
+    """The last change of each thing: the revocations and then all others, each with the oldest first."""
     equal: list[Key]
     """The configurations among them that the cluster has in the same state."""
     is_complete: bool
-    """False: there were further changes, which only the backups have."""
+    """False: there may be further changes, for the reasons in `gaps`."""
     backups: dict[str, str]
     """By member: its folder with a backup of all that it had."""
     silent: list[str]
     """The members that have not answered. They may have further changes."""
+    gaps: list[str]
+    damaged: dict[str, str]
+    """By member: its folder with a damaged log."""
 
 
 @endpoint(GET(_PATH), access="reader", response=UnmergedChanges)
 async def list_unmerged(call: Call) -> UnmergedChanges:
     """Return the changes that only the former primary site had."""
-    return await _collect(call, Question())
+    return await _collect(call, dismisses=False)
 
 
 @endpoint(DELETE(_PATH), access="administrator", response=UnmergedChanges)
 async def dismiss_unmerged(call: Call) -> UnmergedChanges:
     """Delete these changes and their backups on all members that answer, and return them."""
-    dismissed = await _collect(call, Question(dismisses=True))
+    dismissed = await _collect(call, dismisses=True)
     call.note("unmerged.dismiss", "cluster", f"{len(dismissed.changes)} changes")
     return dismissed
 
@@ -61,7 +85,23 @@ async def reveal_unmerged_config(call: Call, asked: UnmergedConfig) -> Version:
     if not versions:
         raise RequestError(404, responses.NOT_FOUND, "no member that answers has kept this configuration")
     call.note("unmerged.reveal", "{}:{}:config/{}".format(*key))
-    return max(versions, key=lambda each: each.time_ms)
+    return max(versions, key=lambda each: (each.time_ms, each.number))
+
+
+class UnmergedValue(Parameters):
+    namespace: str = text("namespaceId", "Id of the namespace.", required=ALWAYS)
+    name: str = text("name", "Name of the value.", required=ALWAYS)
+
+
+@endpoint(POST(f"{_PATH}/value/reveal"), access="administrator", response=KeptValue, statuses=(404,))
+async def reveal_unmerged_value(call: Call, asked: UnmergedValue) -> KeptValue:
+    """Return the last version of a value or a secret that the former primary site had."""
+    parts, _ = await _ask(call, Question((asked.namespace, "", asked.name)))
+    values = [part.value for part in parts.values() if part.value is not None]
+    if not values:
+        raise RequestError(404, responses.NOT_FOUND, "no member that answers has kept this value")
+    call.note("unmerged.reveal", f"{asked.namespace}:*:value/{asked.name}")
+    return max(values, key=lambda each: (each.time_ms, each.number))
 
 
 async def _ask(call: Call, question: Question) -> tuple[dict[str, Part], list[str]]:
@@ -70,14 +110,68 @@ async def _ask(call: Call, question: Question) -> tuple[dict[str, Part], list[st
     return await ask_parts(call.context, TOPIC, question, Part)
 
 
-async def _collect(call: Call, question: Question) -> UnmergedChanges:
-    parts, silent = await _ask(call, question)
-    changes = keep_latest(each for part in parts.values() for each in part.changes)
-    get = call.context.hub.configs.get
+async def _collect(call: Call, *, dismisses: bool) -> UnmergedChanges:
+    if call.context.cluster.stands_alone:
+        return UnmergedChanges([], [], True, {}, [], [], {})
+    own = call.context.own(Unmerged)
+    parts, silent = await _ask(call, Question(dismisses=dismisses, era=own.era))
+    settled = {report for part in parts.values() for report in part.settled}
+    due = list_due_reports(own.takeovers) - settled
+    addresses = {each.node_id: each.address for each in call.context.cluster.members()}
+    gaps = _find_gaps(parts, due, addresses)
+    if own.is_removed:
+        gaps.append("this member was removed, so it can neither ask the cluster nor compare with its data")
+    if dismisses:
+        settled |= {each for each in due if addresses.get(each.node_id) not in silent}
+    if any(part.gaps is not None and set(part.settled) != settled for part in parts.values()):
+        await _ask(call, Question(settles=sorted(settled)))  # so that they outlast the members that they concern
+    changes = await _compare(call, own, [each for part in parts.values() for each in part.changes])
     return UnmergedChanges(
-        changes=changes,
-        equal=[each.key for each in changes if each.key and each.md5 == getattr(get(*each.key), "md5", "")],
-        is_complete=all(part.is_complete for part in parts.values()),
+        changes=sorted(changes, key=lambda each: not each.is_revocation),
+        equal=[each.key for each in changes if each.key and each.now == "equal"],
+        is_complete=not gaps,
         backups={address: part.backup for address, part in sorted(parts.items()) if part.backup},
         silent=silent,
+        gaps=gaps,
+        damaged={address: part.damaged for address, part in sorted(parts.items()) if part.damaged},
     )
+
+
+def _find_gaps(parts: dict[str, Part], due: set[Report], addresses: dict[str, str]) -> list[str]:
+    gaps, due_ids = [], {each.node_id for each in due}
+    for address, part in sorted(parts.items()):
+        if part.gaps is not None:
+            gaps += [f"{address} {each}" for each in part.gaps]
+        elif part.changes or not part.is_complete or address in map(addresses.get, due_ids):
+            gaps.append(f"{address} {RELEASED}")
+    if "" in due_ids:
+        gaps.append("version 0.4.0 has made a forced promotion, and that version did not keep every lost change")
+    if gone := sorted(due_ids - {"", *addresses}):
+        gaps.append(
+            f"members of the former primary site were removed or replaced ({', '.join(gone)}), and their old data "
+            "folders may have further changes"
+        )
+    return gaps
+
+
+async def _compare(call: Call, own: Unmerged, kept: list[KeptChange]) -> list[ComparedChange]:
+    context, lost, compared = call.context, list[KeptChange](), list[ComparedChange]()
+    has_present_data = not own.is_removed and not context.cluster.is_outdated
+    # "equal" would confirm a guess of a secret.
+    sees_secrets = needs_no_login(context, call.request) or is_administrator(context, call.request)
+
+    def select(change: KeptChange) -> None:
+        if not (has_present_data and is_shared(context.state, change)):
+            lost.append(change)
+
+    def compare(change: KeptChange) -> None:
+        shown = {name: getattr(change, name) for name in UnmergedChange.__struct_fields__}
+        now = comparison.judge(change) if has_present_data and (sees_secrets or not change.is_secret) else ""
+        value = (change.item.key[0], change.item.key[2]) if change.item and change.action == "value.set" else None
+        compared.append(ComparedChange(**shown, now=now, value=value, is_revocation=change.is_revocation))
+
+    await context.background.for_each(kept, select)
+    latest = keep_latest(lost)
+    comparison = Comparison(context.state, own.takeovers, latest)
+    await context.background.for_each(latest, compare)
+    return compared

@@ -1,28 +1,51 @@
-"""Finds the changes of a member after the point at which a promoted site has left its log."""
+"""The list of unmerged changes, as a member stores it and sends it to the others.
 
-from collections.abc import Awaitable, Callable, Iterable, Iterator
-from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+Members of 0.4.0 read and write the same structures without the newer fields, so each of those has a default.
+"""
+
+from collections.abc import Iterable
+from typing import Final, Literal
 
 import msgspec
 
-from nacos_core._core import LogCorrupt
 from nacos_core.common.names import Key
-from nacos_core.consensus.raft.eras import Divergence
-from nacos_core.errors import DECODING_ERRORS
-from nacos_core.replication.log_time import LogTime
-from nacos_core.replication.versions import unwrap_entry
-
-if TYPE_CHECKING:
-    from nacos_core._core import HistoryEvent, Log
-    from nacos_core.replication.state_machine import StateMachine
 
 CHANGES_COUNT_MAX: Final = 20_000
 """Changes in the list of one member. The backup has the older ones."""
-_SLICE_COUNT: Final = 500
-_SLICE_BYTES: Final = 1024 * 1024
-_IN_HISTORY: Final = ("config.", "transaction")
-"""Beginnings of the tags of commands whose effects the history of configurations shows."""
+
+TOO_MANY: Final = f"had more than {CHANGES_COUNT_MAX} changes, and only its backup has the older ones"
+COMPACTED: Final = "no longer had all those entries in its log, so only its backup has some of the changes"
+DAMAGED: Final = "had a damaged data folder, and has kept only the changes that it could read"
+UNREADABLE: Final = "cannot read its list, so only its backup has the changes"
+RELEASED: Final = "has a list of version 0.4.0, which omits values and some other changes"
+
+REVOCATIONS: Final = frozenset(
+    ("user.remove", "user.password", "administrator.set", "token.remove", "role.unbind", "permission.remove")
+)
+
+
+class Item(msgspec.Struct, frozen=True, array_like=True, order=True):
+    """A configuration, a gray release or a value. These have a history, so two sites can be compared."""
+
+    kind: Literal["config", "gray", "value"]
+    key: Key
+    """The group of a value is empty."""
+    release: str = ""
+
+    @property
+    def object(self) -> str:
+        """Its name in the audit log."""
+        namespace, group, name = self.key
+        return f"{namespace}:*:value/{name}" if self.kind == "value" else f"{namespace}:{group}:config/{name}"
+
+
+class Mark(msgspec.Struct, frozen=True, array_like=True):
+    """The identity of one version of an item. Both sites may have given out its number."""
+
+    number: int
+    time_ms: int
+    digest: str
+    """Of the content with all attributes; empty for a removal. That of a secret must never reach a client."""
 
 
 class UnmergedChange(msgspec.Struct, frozen=True, rename="camel"):
@@ -33,16 +56,43 @@ class UnmergedChange(msgspec.Struct, frozen=True, rename="camel"):
     object: str
     detail: str = ""
     user: str | None = None
-    """Known for configurations. The audit log names the users of the other changes."""
+    """Known for configurations and values. The audit log names the users of the other changes."""
     key: Key | None = None
     """Namespace, group and data id, if it is a configuration."""
     md5: str = ""
     """Of the content of a configuration; empty if it was removed."""
 
+
+class KeptChange(UnmergedChange, frozen=True, omit_defaults=True):
+    """A change with the facts that its comparison with the cluster needs. Only members see them."""
+
+    item: Item | None = None
+    marks: tuple[Mark, ...] = ()
+    """Its version, and then earlier ones that the other site may have."""
+    fork_stamp_ms: int | None = None
+    """See ``Divergence.stamp_ms``."""
+    has_existed: bool = False
+    """Whether the item existed before the sites diverged."""
+    has_namespace: bool = False
+    """Whether its namespace was in the list of namespaces."""
+    is_secret: bool = False
+    references: tuple[Item, ...] = ()
+    """The values that a template needs."""
+
     @property
-    def identity(self) -> tuple[str, ...]:
+    def identity(self) -> tuple[str, ...] | Item:
         """Equal for two changes of which only the later one matters."""
-        return self.key or (self.action, self.object, self.detail, "")
+        return self.key or self.item or (self.action, self.object, self.detail, "")
+
+    @property
+    def order(self) -> tuple[int, int]:
+        """Its place among the changes."""
+        return self.time_ms, self.marks[0].number if self.marks else 0
+
+    @property
+    def is_revocation(self) -> bool:
+        """Whether it has taken access away, which its loss gives back."""
+        return self.action in REVOCATIONS
 
 
 class Version(msgspec.Struct, frozen=True, rename="camel"):
@@ -53,78 +103,77 @@ class Version(msgspec.Struct, frozen=True, rename="camel"):
     type: str
     encrypted_data_key: str
     attributes: dict[str, str]
+    number: int = 0
+    """Orders the versions of one millisecond."""
+
+
+class KeptValue(msgspec.Struct, frozen=True, rename="camel"):
+    """The last version of a value."""
+
+    time_ms: int
+    number: int
+    """Orders the versions of one millisecond."""
+    text: str
+    is_secret: bool
+    shared_with: tuple[str, ...]
+
+    def __repr__(self) -> str:
+        return f"KeptValue({self.number})"  # the text may be a secret
+
+
+class Grant(msgspec.Struct, frozen=True, array_like=True, order=True):
+    """A user, password, token, role binding or permission, in the words of the change that would revoke it."""
+
+    action: str
+    object: str
+    detail: str = ""
+    digest: str = ""
+
+
+class Grants(msgspec.Struct, frozen=True):
+    """All access that the former primary site allowed in the end."""
+
+    time_ms: int
+    allowed: list[Grant]
 
 
 class UnmergedList(msgspec.Struct, frozen=True):
     """The changes of one member, the oldest first."""
 
-    changes: list[UnmergedChange] = []
+    changes: list[KeptChange] = []
     versions: dict[Key, Version] = {}
     is_complete: bool = True
-    """False: there were further changes, which only the backup has."""
+    """Whether it has no ``gaps``. Version 0.4.0 reads this."""
+    values: dict[Key, KeptValue] = {}
+    gaps: tuple[str, ...] = (RELEASED,)
+    """Why changes may be missing. Each text continues a sentence that begins with the member."""
+    grants: list[Grants] = []
+    """One for each log that could not name all its revocations."""
+    log_end: tuple[int, int] = (0, 0)
+    """Term and index of the last entry that it covers."""
 
     def merged(self, later: "UnmergedList") -> "UnmergedList":
-        """Return both lists as one, within the limit."""
+        """Return both lists as one, within the limit. Revocations are the last to be dropped."""
         changes = keep_latest([*self.changes, *later.changes])
-        kept, versions = changes[-CHANGES_COUNT_MAX:], self.versions | later.versions
-        published = {each.key: versions[each.key] for each in kept if each.key is not None and each.md5}
-        return UnmergedList(kept, published, self.is_complete and later.is_complete and len(kept) == len(changes))
+        kept = keep_latest(sorted(changes, key=lambda each: each.is_revocation)[-CHANGES_COUNT_MAX:])
+        gaps = [*self.gaps, *later.gaps]
+        if len(kept) < len(changes):
+            gaps.append(TOO_MANY)
+        times = {each.item.key: each.time_ms for each in kept if each.item is not None and not each.item.release}
+        versions = (*self.versions.items(), *later.versions.items())
+        values = (*self.values.items(), *later.values.items())
+        return UnmergedList(
+            changes=kept,
+            versions={key: each for key, each in versions if times.get(key) == each.time_ms},
+            is_complete=not gaps,
+            values={key: each for key, each in values if times.get(key) == each.time_ms},
+            gaps=tuple(dict.fromkeys(gaps)),
+            grants=self.grants + later.grants,
+            log_end=later.log_end,
+        )
 
 
-def keep_latest(changes: Iterable[UnmergedChange]) -> list[UnmergedChange]:
+def keep_latest(changes: Iterable[KeptChange]) -> list[KeptChange]:
     """Return the last change of each thing, the oldest first."""
-    latest = {each.identity: each for each in sorted(changes, key=lambda each: each.time_ms)}
-    return sorted(latest.values(), key=lambda each: each.time_ms)
-
-
-async def list_unmerged(
-    log: "Log", state: "StateMachine", divergence: Divergence, pause: Callable[[], Awaitable[None]]
-) -> UnmergedList:
-    """Return the changes after a divergence. The whole log must be applied, and must not change meanwhile.
-
-    Configurations come from the history, which has their contents and outlasts the log. All else comes from the log.
-    """
-    date, index = state[LogTime].date, max(divergence.index + 1, log.first_index)
-    is_complete = index == divergence.index + 1
-    first_ms, others = None, dict[tuple[str, ...], UnmergedChange]()
-    try:
-        while index <= log.last_index:
-            for run in log.runs(index, min(log.last_index, index + _SLICE_COUNT), _SLICE_BYTES):
-                for _, stamp_ms, entry in run:
-                    first_ms = first_ms or stamp_ms
-                    others.update((each.identity, each) for each in _describe_entry(state, date(stamp_ms), entry))
-                index = run.last_index + 1
-            await pause()
-    except LogCorrupt:
-        is_complete = False
-    since_ms = first_ms if is_complete else divergence.stamp_ms
-    configs = UnmergedList() if since_ms is None else await _list_configs(state, date(since_ms), pause)
-    return UnmergedList(list(others.values()), {}, is_complete).merged(configs)
-
-
-def _describe_entry(state: "StateMachine", time_ms: int, entry: bytes) -> Iterator[UnmergedChange]:
-    with suppress(*DECODING_ERRORS):  # it has changed nothing
-        command = state.decode_command(unwrap_entry(msgspec.Raw(entry))).unwrap()
-        tag = str(command.__struct_config__.tag)
-        if not tag.startswith(_IN_HISTORY) and (described := command.describe()) is not None:
-            yield UnmergedChange(time_ms, command.shown_tag or tag, *described)
-
-
-async def _list_configs(state: "StateMachine", since_ms: int, pause: Callable[[], Awaitable[None]]) -> UnmergedList:
-    configs, latest = state.hub.configs, dict[Key, "HistoryEvent"]()
-    before_id = configs.last_event_id + 1
-    while events := [each for each in configs.events_before(before_id, _SLICE_COUNT) if each.stamped_ms >= since_ms]:
-        for event in events:
-            if event.gray is None:
-                latest.setdefault((event.namespace, event.group, event.data_id), event)
-        before_id = events[-1].id
-        await pause()
-    changes, versions = [], {}
-    for key, event in latest.items():
-        config, name = event.updated, "{}:{}:config/{}".format(*key)
-        action, md5 = ("config.remove", "") if config is None else ("config.publish", config.md5)
-        changes.append(UnmergedChange(event.stamped_ms, action, name, event.message, event.source_user, key, md5))
-        if config is not None:
-            attributes = {name: value for name, value in config.attributes().items() if value}
-            versions[key] = Version(event.stamped_ms, config.text, config.type, config.encrypted_data_key, attributes)
-    return UnmergedList(changes, versions)
+    latest = {each.identity: each for each in sorted(changes, key=lambda each: each.order)}
+    return sorted(latest.values(), key=lambda each: each.order)

@@ -67,6 +67,7 @@ _BETTER_MEMBER: Final = "better-member.invalid:8848"
 """The target of requests to move. Clients take the next server of their list if the target is not in it. The Go client
 ignores a request without a target, and never gives up a listed target that it cannot reach."""
 _STARTING: Final = "Server is starting, please try again later!"
+_UNMERGED_PATH: Final = "/nacos/v3/admin/core/cluster/unmerged"
 _OPERATORS_PATHS: Final = (
     "/nacos/actuator/prometheus",
     "/nacos/v3/admin/core/raft/state",
@@ -163,6 +164,8 @@ class MemberHealth:
         """Return the message with which an HTTP request is refused; empty if the node answers it."""
         if self.is_serving:
             return ""
+        if (method, path) == ("GET", _UNMERGED_PATH) and self._replica.machine.state.is_removed:
+            return ""  # its start may never end, and no other member has its list
         if self._is_stopping or not self._has_started:
             return _STARTING  # data that is not loaded yet must not look like data that does not exist
         return "" if method == "GET" and path.startswith(_OPERATORS_PATHS) else self._refusal

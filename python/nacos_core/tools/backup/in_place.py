@@ -14,12 +14,14 @@ from nacos_core.system.data_keys import make_durable
 from nacos_core.system.identity import IDENTITY_FILE
 from nacos_core.system.storage import LOG_FOLDER, lock_log
 
+_UNMERGED: Final = "unmerged*"
 FILES_OF_NODE: Final = (
     *(LOG_FOLDER, "instances.log*", "fatal-entries.json", "digest.key", "clock.json", "audit*.jsonl", "reserve"),
     *(
         "instance-history.log*",
         "addresses.json",
-        "unmerged*",
+        _UNMERGED,
+        "settled.json",
         "memory-limits.json",
         DAMAGE_FILE,
         DAMAGED_FOLDER,
@@ -75,7 +77,9 @@ def describe_old(folder: Path, old: Path | None) -> str:
 
 
 def _move_aside(folder: Path, new_names: list[str]) -> Path | None:
-    found = dict.fromkeys(each for pattern in (*FILES_OF_NODE, *new_names) for each in folder.glob(pattern))
+    # Without new files, the node joins its cluster again, and must still report its unmerged changes.
+    patterns = [each for each in (*FILES_OF_NODE, *new_names) if new_names or each != _UNMERGED]
+    found = dict.fromkeys(each for pattern in patterns for each in folder.glob(pattern))
     if not found:
         return None
     old = folder / Path(tempfile.mkdtemp(prefix=f"old-{datetime.now(UTC):%Y%m%d-%H%M%S}-", dir=folder)).name

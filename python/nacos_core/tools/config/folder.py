@@ -18,7 +18,7 @@ from nacos_core.migration.model import Config
 from nacos_core.migration.server import Server, open_server
 from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
 from nacos_core.seeds.reading import check_config, check_namespace
-from nacos_core.seeds.values import SeedValue, write_values
+from nacos_core.seeds.values import SeedValue, ValueKey, write_values
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.config import checkout, line_ends, plan
 from nacos_core.tools.config.plan import Current
@@ -99,11 +99,20 @@ async def export(args: argparse.Namespace) -> int:
     return DONE if is_complete else REFUSED
 
 
-def write_new_folder(root: Path, configs: dict[Key, Config]) -> None:
-    """Write configurations of any namespaces into a folder that has none."""
-    for namespace in sorted({key[0] for key in configs}):
-        own = {key: each for key, each in sorted(configs.items()) if key[0] == namespace and _is_valid(key, each)}
+def write_new_folder(root: Path, configs: dict[Key, Config], values: dict[ValueKey, SeedValue]) -> bool:
+    """Write configurations and values of any namespaces into a new folder. Return whether it can hold all of them."""
+    valid = {key: each for key, each in sorted(configs.items()) if _is_valid(key, each)}
+    for namespace in sorted({key[0] for key in valid}):
+        own = {key: each for key, each in valid.items() if key[0] == namespace}
         _write_namespace(SeedFolder(root), namespace, own, prunes=False)
+    for namespace in sorted({key[0] for key in values}):
+        if namespace != DEFAULT_NAMESPACE:
+            _check_namespace(namespace)
+        named = {key[1]: each for key, each in values.items() if key[0] == namespace}
+        _write_values(SeedFolder(root), namespace, named, prunes=False)
+    if not valid and not values:
+        locate_configs(root, DEFAULT_NAMESPACE).mkdir(parents=True)  # so that its apply changes nothing
+    return len(valid) == len(configs)
 
 
 def _read_target(root: Path) -> SeedFolder:
