@@ -60,7 +60,7 @@ def write_values(user: User) -> None:
     done(set_value(user, "password", PASSWORD, **STAGE, secret="true"))
     for name, template in TEMPLATES.items():
         kind = name.partition(".")[2].replace("ini", "text").replace("env", "text")
-        done(publish_template(user, template, **STAGE, dataId=name, type=kind))
+        done(publish_template(user, template, **STAGE, dataId=name, type=kind, force="true"))
 
 
 def read_values(user: User) -> dict[str, Any]:

@@ -9,7 +9,7 @@ import pytest
 
 from released import surface
 
-FILES = {"0.1.0": "surface.json", "0.2.0": "0.2.0/surface.json", "0.3.0": "0.3.0/surface.json"}
+FILES = {"0.1.0": "surface.json"} | {release: f"{release}/surface.json" for release in ("0.2.0", "0.3.0", "0.4.0")}
 
 
 @pytest.fixture(scope="module", params=FILES)

@@ -17,11 +17,11 @@ from nacos_core.node.backup_content import BackupContent
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
-from released import content, content_0_2, content_0_3
+from released import content, content_0_2, content_0_3, content_0_4
 from support.accounts import ADMINISTRATOR_PASSWORD
 
 FOLDER = Path(content.__file__).parent
-READERS = {"0.2.0": content_0_2.read, "0.3.0": content_0_3.read}
+READERS = {"0.2.0": content_0_2.read, "0.3.0": content_0_3.read, "0.4.0": content_0_4.read}
 
 
 async def test_released_data_folder_is_readable(tmp_path: Path) -> None:
