@@ -86,6 +86,22 @@ def test_waiting_standby_joins_a_restored_primary(cluster_of: MakeCluster) -> No
 
 
 @pytest.mark.sweep
+def test_first_site_waits_for_a_restored_member_that_does_not_lead_yet(cluster_of: MakeCluster) -> None:
+    cluster, first, second = one_in_each_site(cluster_of)
+    wait_ready(third := add(cluster, "--site", "b", "--standby"))
+    awaited, restored = sorted((second, third), key=lambda each: each.address)
+    keep_only(cluster, restored)
+    restored.arguments += ["--cluster", f"{awaited.address},{restored.address}"]
+    restored.launch()
+    wait_for_log(restored, f"waiting for {awaited.address}:")
+    first.launch()
+    wait_for_log(first, f"waiting until the cluster of {restored.address}")
+    start_and_check([awaited])
+    wait_ready(first)
+    assert read(first, "key") == "kept"
+
+
+@pytest.mark.sweep
 def test_site_that_starts_before_the_restored_one_reports_it_and_then_joins(cluster_of: MakeCluster) -> None:
     cluster, first, second = one_in_each_site(cluster_of)
     keep_only(cluster, second)

@@ -214,9 +214,8 @@ class Enrolment:
         own, now = self.introduce(), trio.current_time()
         if own.replaced_by or sender is None:
             return own
-        theirs = sender.configuration
-        if self._site and own.configuration is None and theirs and theirs.primary_site and sender.seeks(own.address):
-            self._lookout.remember(theirs)  # its options may name only nodes that are empty too, or lost
+        if self._site and sender.site and own.configuration is None and sender.seeks(own.address):
+            self._lookout.note_inviter(sender)  # its options may name only nodes that are empty too, or lost
         if sender.configuration and (trouble := member_list.claim(own, sender)) is not None:
             self._claims = {name: each for name, each in self._claims.items() if now < each[0]}
             # Keep the first text, because each new one would be reported as a new trouble.

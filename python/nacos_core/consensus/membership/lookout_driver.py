@@ -56,6 +56,8 @@ class Lookout:
         self._introduce = introduce
         self._reported: tuple[Member, ...] = ()
         """Members according to the newest configuration that another node has reported."""
+        self._inviters: dict[str, PeerAddress] = {}
+        """The nodes that have sought this one while it was empty."""
         self._moves: dict[str, tuple[PeerAddress, PeerAddress]] = {}
         """Stored and real address of members that have moved, by their ids."""
         self._first_addresses: frozenset[str] | None = None
@@ -83,6 +85,10 @@ class Lookout:
         """Ask these members too from now on."""
         self._reported = configuration.members
 
+    def note_inviter(self, other: Introduction) -> None:
+        """Ask this node too while this one is empty. A restored node may not have stored its address yet."""
+        self._inviters[other.address] = peer_address(other)
+
     async def ask_all(self, on_answer: Callable[[Introduction], None] = lambda other: None) -> dict[str, Introduction]:
         """Ask the contacts and all known members, and return ``found``. ``on_answer`` gets each answer at once."""
         own = self._introduce()
@@ -103,6 +109,8 @@ class Lookout:
         for member in (*stored, *self._reported):
             if member.peer_port:  # a single node without peers has none
                 known.setdefault(member.address, peer_address(member))
+        if own.configuration is None:
+            known = self._inviters | known
         known.pop(own.address, None)
         return known
 
