@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core._core import Log
-from nacos_core.consensus.raft.configuration import AddMember, Member, MemberChange, RemoveMember
+from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, MemberChange, RemoveMember
+from nacos_core.consensus.raft.eras import find_first_term
 from support.raft_cluster import Cluster, Flight, Node, log_of, members
 
 if TYPE_CHECKING:
@@ -43,6 +44,15 @@ class Story:
         """Start nodes with the same configuration, which is entry 1 of term 1; ``+d`` is a learner."""
         voters = [node_id for node_id in node_ids if node_id[0] != "+"]
         self._cluster.bootstrap(*voters, learners=[node_id[1:] for node_id in node_ids if node_id[0] == "+"])
+        self._cluster.start()
+
+    def sites(self, *node_ids: str) -> None:
+        """Start nodes in the sites that their first letters name. The site ``a`` is the primary."""
+        placed = [
+            Member(each, f"{each}:8848", 9849, "voter" if each[0] == "a" else "learner", each[0]) for each in node_ids
+        ]
+        for node_id in node_ids:
+            self._cluster.add(node_id, log_of(1, configuration=Configuration.make("cluster", placed)))
         self._cluster.start()
 
     def logs(self, *nodes: str) -> None:
@@ -142,13 +152,21 @@ class Story:
 
         self._cluster.read(node_id, confirmed)
 
-    def add(self, leader_id: str, node_id: str, part: str = "joining") -> None:
+    def add(self, leader_id: str, node_id: str, part: str = "joining", site: str = "") -> None:
         """Add a member as an operator."""
-        self._change(leader_id, AddMember(Member(node_id, f"{node_id}:8848", 9849, part)))  # type: ignore[arg-type]
+        self._change(leader_id, AddMember(Member(node_id, f"{node_id}:8848", 9849, part, site)))  # type: ignore[arg-type]
 
     def remove(self, leader_id: str, node_id: str) -> None:
         """Remove a member as an operator."""
         self._change(leader_id, RemoveMember(node_id))
+
+    def force(self, node_id: str) -> None:
+        """Order a node to begin the next era of its site."""
+        node = self._node(node_id)
+        configuration, site = node.replica.machine.state.configuration, node_id[0]
+        term = find_first_term(node.log.term, site, configuration.sites)
+        node.replica.take_over(term, configuration.ids_in(site), self._cluster.now)
+        node.work()
 
     def transfer(self, leader_id: str, target_id: str = "") -> None:
         """Transfer the leadership."""

@@ -8,13 +8,16 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from nacos_core._core import Log, LogError
+from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.interfaces import Listener
-from nacos_core.consensus.raft.jobs import LoadSnapshot, RestoreSnapshot, SaveSnapshot
+from nacos_core.consensus.raft.jobs import BeginEra, LoadSnapshot, RestoreSnapshot, SaveSnapshot
 from nacos_core.consensus.raft.machine import BOOTSTRAP_TERM, bootstrap
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.state import Timing
+from nacos_core.consensus.sites.guard import EraGuard
+from nacos_core.consensus.sites.placement import Placement
 from nacos_core.errors import NotReady
 from nacos_core.replication.stream import Stream
 
@@ -22,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from nacos_core.consensus.raft.messages import ReplicaMessage
+    from nacos_core.consensus.sites.lineage import Lineage
     from nacos_core.errors import NacosCoreError
 
 MANY_BYTES = 1 << 60
@@ -72,6 +76,7 @@ class Flight(msgspec.Struct, frozen=True):
     sender: str
     to: str
     message: ReplicaMessage
+    lineage: Lineage | None = None
 
 
 class Node(Listener):
@@ -101,9 +106,11 @@ class Node(Listener):
             rng=lambda: self.rng,
             timing=self.cluster.timing,
             listener=self,
+            policy=Placement(),
             snapshot_log_bytes=MANY_BYTES,
             trailing_entries_count=0,
         )
+        self.guard = EraGuard(self.replica, str, lambda: self.cluster.now)
         self.is_up = True
         self.replica.start(self.cluster.now)
         self.work()
@@ -128,7 +135,7 @@ class Node(Listener):
             for job in jobs:
                 self._carry_out(job)
             for to, message in self.replica.take_outbox():
-                self.cluster.send(self.node_id, to, message)
+                self.cluster.send(self.node_id, to, message, self.guard.find_lineage())
             if not jobs and not self.replica.has_work:
                 return
         raise AssertionError(f"{self.node_id} never finishes its work")
@@ -156,7 +163,13 @@ class Node(Listener):
                 self.replica.snapshot_saved(len(data))
             case LoadSnapshot():
                 self.replica.snapshot_loaded(self.log.load_snapshot())
+            case BeginEra(index, term, _, encode):
+                self.log.save_snapshot(index, term, data := encode())
+                self.replica.era_begun(job, len(data), self.cluster.now)
             case RestoreSnapshot(index, term, data):
+                head, _ = snapshots.read_head(Stream.of(bytes(data)))
+                if divergence := self.replica.find_divergence(head.configuration):
+                    self.cluster.say(self.node_id, f"keeps its entries after {divergence.index}")
                 self.log.save_snapshot(index, term, data)
                 self.replica.snapshot_installed(job, self.cluster.now)
 
@@ -197,10 +210,10 @@ class Cluster:
             if not node.is_up:
                 node.start()
 
-    def send(self, sender: str, to: str, message: ReplicaMessage) -> None:
+    def send(self, sender: str, to: str, message: ReplicaMessage, lineage: Lineage | None = None) -> None:
         self._sent_count += 1
         if sender not in self.cut_off and to not in self.cut_off:
-            self.flights.append(Flight(self._sent_count, sender, to, message))
+            self.flights.append(Flight(self._sent_count, sender, to, message, lineage))
 
     def say(self, node_id: str, what: RoleChanged | str) -> None:
         if isinstance(what, RoleChanged):
@@ -221,6 +234,9 @@ class Cluster:
             self.said(f"{flight.sender} -> {flight.to}: lost")
             return
         self.said(f"{flight.sender} -> {flight.to}: {describe(flight.message)}")
+        if not node.guard.admits(flight.sender, flight.message, flight.lineage):
+            self.said(f"{flight.to}: ignores that era")
+            return
         try:
             node.replica.receive(flight.sender, flight.message, self.now)
         except (ValueError, LogError) as error:
@@ -322,6 +338,8 @@ def describe(message: ReplicaMessage) -> str:
     for field, value in msgspec.structs.asdict(message).items():
         if field in ("entries", "data"):
             shown.append(f"{field}={len(value)}B")
+        elif field == "takeovers" and value:
+            shown.append(f"takeovers={len(value)}")
         elif field == "command":
             shown.append(f"command={msgspec.msgpack.decode(value)}")
         elif value not in (0, False, None, ()):

@@ -12,7 +12,7 @@ export type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
 /** Texts by kind. The English ones come from the node, so that they are the same everywhere. */
 const CHINESE: Record<string, string> = {
   address_taken: "{first} 被两个成员同时使用：请用 --advertise 为每个成员指定各自的地址",
-  awaiting_promotion: "有站点被强制提升，该成员在取得该站点的数据之前不接受写入：若持续如此，请修复链路；若该站点也已丢失，请用 --force 提升另一个站点",
+  awaiting_promotion: "有站点被强制提升，该成员在取得该站点的数据之前不接受写入：若该站点接受写入，请修复链路；若没有站点接受写入，则提升已中断且不会自行继续，请对应当接管的站点再次运行 `nacos-core cluster promote SITE --force`",
   behind: "变更延迟到达或无法到达，存储的数据已过期：请检查磁盘、网络和日志",
   clock_differs: "该机器的时钟与集群时间不一致：请同步所有成员的时钟；多数成员的时钟保持一致 30 秒后，集群时间会随之校正",
   clock_needs_upgrade: "该机器的时钟与集群时间不一致：请同步所有成员的时钟；若时钟无误，请运行 `nacos-core cluster finish-upgrade`，以便校正集群时间",
@@ -25,6 +25,7 @@ const CHINESE: Record<string, string> = {
   disk_hangs: "磁盘已有 5 秒未完成写入，该节点无法存储变更：请检查磁盘",
   disk_unreliable: "该节点的磁盘在一周内多次损坏数据。节点已修复数据，但未必每次都能修复：请更换磁盘",
   encryption_stalled: "该成员无法加密仍为明文或使用旧密钥的数据：运行 `nacos-core key status` 查看原因",
+  era_refused: "已过时或已被移除的成员被强制提升，该成员与 {all} 互不跟随。双方都保留各自的数据，且可能都接受写入：请停止已过时的一方，并按手册“Sites”页的“A promotion that is not followed”处理",
   folder_damaged: "该成员的数据目录已损坏。其余成员构成多数后它会自行修复：请启动其他成员，或按手册 Failures 一页中的“No majority”处理",
   folder_unmended: "该节点无法检查或修复数据目录，下次启动可能失败：请立即备份，并在其日志中查看原因",
   leader_unreachable: "无法连接领导者，客户端将被转到其他成员：请修复网络",

@@ -65,7 +65,11 @@ KINDS: Final = {
         ),
         "awaiting_promotion": Kind(
             "This member knows of a forced promotion, but does not have the data of the promoted site yet.",
-            "If it lasts, repair the link. If that site is lost too, force the promotion of the other one.",
+            "Repair the link. If no site takes writes, [force a promotion again](sites.md#an-interrupted-promotion).",
+        ),
+        "era_refused": Kind(
+            "Members that were removed or are out of date were promoted by force, and the others do not follow them.",
+            "Stop the side that is out of date ([details](sites.md#a-promotion-that-is-not-followed)).",
         ),
         "unmerged_changes": Kind(
             "A member has kept changes that the site lacked when it was promoted by force.",

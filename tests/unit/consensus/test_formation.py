@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import trio
 
+from nacos_core._core import Log
 from nacos_core.consensus.membership.driver import ClusterDriver
 from nacos_core.consensus.membership.formation import Adopt, AskToJoin, Decision, Follow, Wait, decide
 from nacos_core.consensus.membership.requests import Introduce, Introduction, Join, Members
@@ -168,7 +169,7 @@ class Asking:
         self.joined_count = 0
         self.changes: list[MemberChange] = []
         """Changes that it has appended as the leader; only used in one test."""
-        self.replica = SimpleNamespace(machine=SimpleNamespace(state=self.state), is_leader=False)
+        self.replica = SimpleNamespace(machine=SimpleNamespace(state=self.state), is_leader=False, log=Log.in_memory())
         raft = SimpleNamespace(replica=self.replica, process_messages=None, peer_lost=None, change=self._change)
         self.driver = ClusterDriver(
             node_id="n",

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 from msgspec import Raw
 from msgspec.structs import replace
@@ -25,7 +27,9 @@ from nacos_core.consensus.raft.events import TakeoverRequested
 from nacos_core.consensus.raft.messages import Heartbeat, RequestVote, VoteResponse
 from nacos_core.consensus.raft.progress import Progress
 from nacos_core.consensus.raft.state import Role
+from nacos_core.consensus.sites.guard import REPORTED_SECONDS, EraGuard
 from nacos_core.consensus.sites.lags import Lag, measure_lag
+from nacos_core.consensus.sites.lineage import Lineage, is_trusted
 from nacos_core.consensus.sites.placement import Placement, place
 from nacos_core.errors import MembershipRefused
 from nacos_core.features.sites.rules import Position, choose_successor
@@ -172,12 +176,25 @@ def test_lag_is_the_age_of_the_oldest_missing_write_even_after_compaction() -> N
 LOST = Position(2, 10, 0)
 
 
+def without(*node_ids: str) -> Configuration:
+    return replace(SITES, members=tuple(each for each in SITES.members if each.node_id not in node_ids))
+
+
 @pytest.mark.parametrize(
     ("positions", "text"),
     [
         ({"b1": LOST, "b2": replace(LOST, leader_id="a1")}, "the site a answers and takes writes"),
         (dict.fromkeys(("a1", "a2", *B), LOST), "a majority of the voters answers"),
         ({"b1": LOST, "b2": replace(LOST, can_lead=False)}, "only 1 of the 3 members .* b2:1, b3:1"),
+        (
+            {"b1": LOST, "b2": LOST, "a1": Position(2, 20, 0, configuration=without("b1", "b2"))},
+            "out of date, or was removed: the site b now has b3:1",
+        ),
+        (  # the site b has only missed the era in which the others are electing
+            dict.fromkeys(B, replace(LOST, is_outdated=True, term=2 * ERA_TERMS))
+            | dict.fromkeys(A, Position(2 * ERA_TERMS, 10**11, 0)),
+            "a majority of the voters answers",
+        ),
     ],
 )
 def test_forced_promotion_is_refused(positions: dict[str, Position], text: str) -> None:
@@ -188,3 +205,49 @@ def test_forced_promotion_is_refused(positions: dict[str, Position], text: str) 
 def test_forced_promotion_takes_the_newest_log_of_its_site() -> None:
     positions = {"a1": Position(4, 99, 0), "b1": LOST, "b2": Position(3, 9, 0), "b3": Position(3, 8, 0)}
     assert choose_successor(SITES, "b", positions) == "b2"
+
+
+@pytest.mark.parametrize("site", ["a", "b"])
+def test_interrupted_promotion_can_be_repeated_or_abandoned(site: str) -> None:
+    positions = dict.fromkeys((*A, *B), replace(LOST, is_outdated=True, term=ERA_TERMS))
+    assert choose_successor(SITES, site, positions) == f"{site}3"
+
+
+def begun_by(*supporter_ids: str, era: int = 1) -> Lineage:
+    """Return the lineage of an era that continues the log after entry 10."""
+    return Lineage(era, (era * ERA_TERMS, era * 10**10), (Takeover("b", 10, 2, 10, 0, supporter_ids),))
+
+
+AHEAD, BEHIND = Lineage.of(SITES, 2, (2, 20)), Lineage.of(SITES, 2, (2, 5))
+
+
+@pytest.mark.parametrize(
+    ("configuration", "own", "theirs", "expected"),
+    [
+        pytest.param(SITES, AHEAD, begun_by("b1", "b2"), True, id="majority"),
+        pytest.param(without("b3"), AHEAD, begun_by("b1"), True, id="one member was added since"),
+        pytest.param(SITES, AHEAD, begun_by("b1"), False, id="two members were added since"),
+        pytest.param(without("b1", "b2"), AHEAD, begun_by("b1", "b2"), False, id="removed members"),
+        pytest.param(without(*B), AHEAD, begun_by("b1", "b2"), False, id="removed site"),
+        pytest.param(SITES, BEHIND, begun_by("b8", "b9"), True, id="the receiver is the stale one"),
+        pytest.param(SITES, begun_by("b2", "b3"), begun_by("b1", "b2"), False, id="two eras with one number"),
+        pytest.param(SITES, begun_by("b2", "b3"), begun_by(), True, id="the same era, stored by 0.4.0"),
+        pytest.param(SITES, begun_by("b2", "b3", era=3), begun_by("b9"), True, id="an earlier era"),
+        pytest.param(SITES, AHEAD, Lineage.of(SITES, ERA_TERMS, (2, 10)), True, id="candidate"),
+        pytest.param(SITES, AHEAD, Lineage.of(without("b2", "b3"), ERA_TERMS, (2, 10)), False, id="stale candidate"),
+        pytest.param(without("b1"), AHEAD, Lineage.of(SITES, ERA_TERMS, (2, 10)), False, id="removed candidate"),
+    ],
+)
+def test_era_is_trusted_only_with_half_of_the_known_site(configuration, own, theirs, expected) -> None:
+    assert is_trusted(configuration, own, "b1", theirs) == expected
+
+
+def test_era_without_a_lineage_is_followed_only_from_members() -> None:
+    log, now = log_of((1, [SITES.encode()])), 0.0
+    guard = EraGuard(SimpleNamespace(machine=Server("a1", log).machine, log=log), str, lambda: now)
+    assert guard.admits("b1", Heartbeat(ERA_TERMS, 0, 1), None)
+    assert guard.admits("new", Heartbeat(2, 0, 1), None)
+    assert not guard.admits("retired", Heartbeat(ERA_TERMS, 0, 1), None)
+    assert [(each.kind, each.members) for each in guard.troubles()] == [("era_refused", ("retired",))]
+    now += REPORTED_SECONDS
+    assert guard.troubles() == []

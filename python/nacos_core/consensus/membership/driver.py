@@ -24,7 +24,7 @@ from nacos_core.consensus.membership.requests import (
 from nacos_core.consensus.peers.address_book import AddressBook, plain_ip
 from nacos_core.consensus.peers.addresses import Member as ListedMember
 from nacos_core.consensus.peers.addresses import PeerAddress, parse_member
-from nacos_core.consensus.peers.declarations import Notice, NoticeEnvelope, Question, QuestionEnvelope
+from nacos_core.consensus.peers.declarations import Notice, NoticeEnvelope, Question, QuestionEnvelope, name_of, pack
 from nacos_core.consensus.peers.envelopes import Envelopes
 from nacos_core.consensus.peers.handshake import Identity as PeerIdentity
 from nacos_core.consensus.peers.network import TcpNetwork
@@ -42,6 +42,8 @@ from nacos_core.consensus.raft.configuration import (
 from nacos_core.consensus.raft.effects import RoleChanged
 from nacos_core.consensus.raft.interfaces import Listener
 from nacos_core.consensus.raft.state import Role, State
+from nacos_core.consensus.sites.guard import LINEAGE_VERSION, EraGuard, EraRefused, WithLineage
+from nacos_core.consensus.sites.lineage import Lineage
 from nacos_core.consensus.sites.placement import SITES_VERSION
 from nacos_core.errors import MembershipRefused, NotReady, OutcomeUnknown, StartError
 from nacos_core.replication.versions import VERSION, VersionState, explain_unfinished, find_older
@@ -179,6 +181,9 @@ class ClusterDriver(Listener):
     ) -> None:
         """Set the driver of the replica whose listener this is, and parts of its node."""
         self._raft, self._versions = raft, versions or self._versions
+        self.era_guard = EraGuard(raft.replica, self._name_peer, trio.current_time)
+        self.listen(EraRefused, self.era_guard.handle_refusal)
+        self.listen(WithLineage, lambda sender_id, it: self._handle_raft_message(sender_id, it.message, it.lineage))
         callbacks = self._peers.callbacks
         callbacks.process_events = partial(self._supervisor.attempt, "messages of members", process_events)
         callbacks.process_messages = partial(self._supervisor.attempt, "messages of members", self._process_messages)
@@ -216,7 +221,7 @@ class ClusterDriver(Listener):
 
     def troubles(self) -> list[Trouble]:
         """Return the current troubles of the member list."""
-        return self._enrolment.troubles()
+        return self._enrolment.troubles() + self.era_guard.troubles()
 
     def listen(self, kind: type[Notice], handler: Callable[[str, Any], None]) -> None:
         """Register a handler for a type of notice. Its arguments are the id of the sender and the notice."""
@@ -247,7 +252,7 @@ class ClusterDriver(Listener):
             return await self._envelopes.ask(node_id, request, seconds)
         return await self._peers.ask(node_id, request, seconds=seconds)
 
-    def send(self, to: str, message: "ReplicaMessage | DistroMessage | Notice") -> int:
+    def send(self, to: str, message: "DistroMessage | Notice") -> int:
         """Queue a message, which may be lost, and return its size in bytes; 0 if it was dropped."""
         if self._enrolment.is_waiting:
             return 0
@@ -255,8 +260,16 @@ class ClusterDriver(Listener):
 
     def send_now(self, messages: "list[tuple[str, ReplicaMessage]]") -> None:
         """Send messages, which may be lost, to their receivers; see ``Peers.send_now``."""
-        if not self._enrolment.is_waiting:
+        if self._enrolment.is_waiting:
+            return
+        if (lineage := self.era_guard.find_lineage()) is None:
             self._peers.send_now(messages)
+        else:
+            self._peers.send_now((to, self._add_lineage(to, message, lineage)) for to, message in messages)
+
+    def _add_lineage(self, to: str, message: "ReplicaMessage", lineage: Lineage) -> "msgspec.Struct":
+        is_understood = (self.version_of(to) or 0) >= LINEAGE_VERSION
+        return pack(WithLineage(lineage, message)) if is_understood else message
 
     def is_connected(self, node_id: str) -> bool:
         """Return whether there is a connection to a member."""
@@ -437,6 +450,10 @@ class ClusterDriver(Listener):
         member = configuration.find(node_id) if configuration is not None else None
         return f"node={node_id}" if member is None else f"node={node_id} address={member.address}"
 
+    def _name_peer(self, node_id: str) -> str:
+        peer = self._peers.identity_of(node_id)
+        return f"node {node_id}" if peer is None else peer.address
+
     def _leader_id(self) -> str:
         leader_id = self.raft.replica.leader_id
         if not leader_id:
@@ -482,7 +499,7 @@ class ClusterDriver(Listener):
         if self._enrolment.is_waiting:
             return
         if isinstance(message, NoticeEnvelope):
-            self._has_other_messages = True
+            self._has_other_messages |= message.name != name_of(WithLineage)
             self._envelopes.handle_notice(sender_id, message)
             return
         if isinstance(message, Message):
@@ -492,6 +509,12 @@ class ClusterDriver(Listener):
                 self._has_other_messages = True
             if self._distro is not None:
                 self._distro.receive(sender_id, message)
+            return
+        self._handle_raft_message(sender_id, message, None)
+
+    def _handle_raft_message(self, sender_id: str, message: "ReplicaMessage", lineage: Lineage | None) -> None:
+        if not self.era_guard.admits(sender_id, message, lineage):
+            self.send(sender_id, EraRefused())
             return
         self._has_raft_messages = True
         try:

@@ -59,6 +59,11 @@ def answer_type(kind: type) -> Any:
     return get_args(kind.__orig_bases__[0])[0]  # type: ignore[attr-defined]
 
 
+def pack(notice: Notice) -> NoticeEnvelope:
+    """Return a notice in its envelope."""
+    return NoticeEnvelope(name_of(type(notice)), msgspec.msgpack.encode(notice))
+
+
 def unpack(body: bytes, kind: Any) -> Any:
     """Decode the content of an envelope.
 

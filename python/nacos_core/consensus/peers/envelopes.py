@@ -15,6 +15,7 @@ from nacos_core.consensus.peers.declarations import (
     QuestionEnvelope,
     answer_type,
     name_of,
+    pack,
     unpack,
 )
 from nacos_core.errors import CallRefused
@@ -47,7 +48,7 @@ class Envelopes:
         """Queue a notice and return its size in bytes; 0 if it was dropped or the member is too old."""
         if self._is_too_old(node_id):
             return 0
-        return self._peers.send(node_id, NoticeEnvelope(name_of(type(notice)), _encode(notice)))
+        return self._peers.send(node_id, pack(notice))
 
     async def ask(self, node_id: str, question: "Question[Any]", seconds: float) -> Any:
         """Return the answer of a member. Raise PeerTooOld or an exception of ``Peers.ask``."""

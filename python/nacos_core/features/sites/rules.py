@@ -5,6 +5,8 @@ from collections.abc import Mapping
 import msgspec
 
 from nacos_core.consensus.raft.configuration import Configuration
+from nacos_core.consensus.raft.eras import era_of
+from nacos_core.consensus.sites.lineage import is_backed
 from nacos_core.errors import MembershipRefused
 
 
@@ -23,39 +25,72 @@ class Position(msgspec.Struct, frozen=True, array_like=True):
     is_outdated: bool = False
     term: int = 0
     """Its current term; 0 from 0.4.0."""
+    configuration: Configuration | None = None
+    """The members that it knows; None from 0.4.0."""
+
+    @property
+    def log_end(self) -> tuple[int, int]:
+        """Higher for a newer log."""
+        return self.last_term, self.last_index
 
 
 def choose_successor(configuration: Configuration, site: str, positions: Mapping[str, Position]) -> str | None:
     """Return the member with the newest data of a site; None if that site already leads.
 
     Args:
+        configuration: that of the member which has got the command.
         positions: of the members that have answered, by their ids.
 
     Raises:
         MembershipRefused: the promotion must not be forced.
     """
-    node_ids = configuration.ids_in(site)
+    newest = max(positions.values(), key=lambda each: each.log_end).configuration or configuration
     has_begun = any(each.is_outdated for each in positions.values())
     if leader_id := next((each.leader_id for each in positions.values() if each.leader_id), ""):
-        if leader_id in node_ids and (has_begun or configuration.primary_site == site):
+        if leader_id in newest.ids_in(site) and (has_begun or newest.primary_site == site):
             return None
         raise MembershipRefused(
-            f"the site {configuration.site_of(leader_id)} answers and takes writes: promote {site} without --force, "
+            f"the site {newest.site_of(leader_id)} answers and takes writes: promote {site} without --force, "
             "which loses nothing"
         )
-    fit = [node_id for node_id, each in positions.items() if each.can_lead]
-    if not has_begun and _is_majority(fit, configuration.voters):
+    if _can_elect(newest, positions):
+        if has_begun and newest.primary_site == site:
+            return None
         raise MembershipRefused("a majority of the voters answers and is electing a leader: try again without --force")
     if not configuration.standby_site:
         raise MembershipRefused(f"{site} is the only site: start its members, or use `nacos-core cluster recover`")
-    candidates = [node_id for node_id in fit if node_id in node_ids]
-    if not _is_majority(candidates, node_ids):
-        missing = sorted(each.address for each in configuration.members if each.node_id in {*node_ids} - {*fit})
+    fit = [node_id for node_id, each in positions.items() if each.can_lead and node_id in configuration.ids_in(site)]
+    chosen_id = max(fit, key=lambda each: (positions[each].log_end, each), default="")
+    _check_electorate((positions[chosen_id].configuration if fit else None) or configuration, site, fit)
+    if chosen_id not in newest.node_ids or not is_backed(newest, site, fit):
+        present = ", ".join(sorted(newest.require(each).address for each in newest.ids_in(site))) or "no members"
         raise MembershipRefused(
-            f"only {len(candidates)} of the {len(node_ids)} members of the site {site} answer and are intact, which is "
-            f"no majority: start or repair {', '.join(missing)}, or use `nacos-core cluster recover`"
+            f"this member is out of date, or was removed: the site {site} now has {present}. Start a majority of "
+            "them, and send the command to one with the present data"
         )
-    return max(candidates, key=lambda each: (positions[each].last_term, positions[each].last_index, each))
+    return chosen_id
+
+
+def _can_elect(newest: Configuration, positions: Mapping[str, Position]) -> bool:
+    """Return whether the voters of the newest log can elect a leader without a further era."""
+    era = max(era_of(each.last_term) for each in positions.values())
+    if any(
+        each.is_outdated and (era_of(each.last_term) == era or era_of(each.term) > era) for each in positions.values()
+    ):
+        return False  # a later promotion was interrupted, or its site is lost
+    fit = [node_id for node_id, each in positions.items() if each.can_lead and node_id in newest.voters]
+    return _is_majority(fit, newest.voters) and any(era_of(positions[each].last_term) == era for each in fit)
+
+
+def _check_electorate(configuration: Configuration, site: str, fit_ids: list[str]) -> None:
+    node_ids = configuration.ids_in(site)
+    if not _is_majority(fit_ids, node_ids):
+        missing = sorted(configuration.require(each).address for each in node_ids if each not in fit_ids)
+        raise MembershipRefused(
+            f"only {len(node_ids) - len(missing)} of the {len(node_ids)} members of the site {site} answer and are "
+            f"intact, which is no majority: start or repair {', '.join(missing)}. If they run, send the command to one "
+            "of them; if they are lost, use `nacos-core cluster recover`"
+        )
 
 
 def _is_majority(node_ids: list[str], among: tuple[str, ...]) -> bool:

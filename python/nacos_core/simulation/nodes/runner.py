@@ -9,8 +9,10 @@ from typing import Final
 
 import trio
 
+from nacos_core.consensus.peers.declarations import NoticeEnvelope, name_of, unpack
 from nacos_core.consensus.peers.frames import FrameReader
 from nacos_core.consensus.peers.protocol import PROTOCOL, Notify
+from nacos_core.consensus.sites.guard import WithLineage
 from nacos_core.errors import FrameError
 from nacos_core.simulation.invariants import Invariants, Violation
 from nacos_core.simulation.links import describe
@@ -120,9 +122,12 @@ class Runner(trio.abc.Instrument):
             return  # the last message of a handshake that was refused
         for frame in frames:
             if type(frame) is Notify:
+                message = frame.message
+                if type(message) is NoticeEnvelope and message.name == name_of(WithLineage):
+                    message = unpack(message.body, WithLineage).message
                 if is_traced:
-                    self.timeline.note(end.owner, f"-> {end.peer} {describe(frame.message)}")
-                self.invariants.on_sending(host.process, end.peer, frame.message)
+                    self.timeline.note(end.owner, f"-> {end.peer} {describe(message)}")
+                self.invariants.on_sending(host.process, end.peer, message)
 
 
 @contextmanager

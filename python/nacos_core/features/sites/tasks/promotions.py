@@ -140,7 +140,8 @@ class Promotions:
 
         async with trio.open_nursery() as nursery:
             for node_id in self._replica.machine.peers:
-                nursery.start_soon(ask, node_id)
+                if not self._cluster.era_guard.ignores(node_id):
+                    nursery.start_soon(ask, node_id)
         return positions | {self._replica.node_id: self._find_position()}
 
     async def _check_at_leader(self, site: str) -> None:
@@ -206,6 +207,7 @@ class Promotions:
             can_lead=machine.can_lead() and state.configuration is not None,
             is_outdated=machine.is_outdated,
             term=machine.current_term,
+            configuration=state.configuration,
         )
 
     async def _handle_take_over(self, peer: "Identity", question: TakeOver) -> Done:
