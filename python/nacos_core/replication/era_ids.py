@@ -1,22 +1,11 @@
 """Ids after a forced promotion. The former primary has given out ids that the promoted site has never seen."""
 
-from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
-
-if TYPE_CHECKING:
-    from nacos_core.replication.state_machine import StateMachine
+from typing import Final
 
 ERA_IDS: Final = 10**9
 """The ids of one era. More than half of them lie between the last known id and the first one of a new era."""
 _ERAS_COUNT: Final = 100
 """Two eras never share their ids unless they differ by a multiple of this."""
-
-
-@runtime_checkable
-class EraObserver(Protocol):
-    """A part of the replicated state that gives out ids, or has work that the former primary may have cancelled."""
-
-    def begin_era(self, state: "StateMachine", era: int) -> None:
-        """Prepare the snapshot that begins an era. Only one member calls this, and 0.4.0 must read the result."""
 
 
 def skip_to_era(last_id: int, era: int) -> int:

@@ -21,7 +21,6 @@ from nacos_core.common.names import Key
 from nacos_core.errors import ApplyFailed, CommandRefused
 from nacos_core.replication import snapshot
 from nacos_core.replication.commands import Command, Failure, Problem, RawOutcome, Refusal, StoredOutcome
-from nacos_core.replication.era_ids import EraObserver
 from nacos_core.replication.fatal_entries import FatalEntries, FatalRecord
 from nacos_core.replication.log_time import LogTime
 from nacos_core.replication.stream import Stream
@@ -72,6 +71,14 @@ class EntryObserver(Protocol):
         """Conclude an entry, which was applied or refused."""
 
 
+@runtime_checkable
+class EraObserver(Protocol):
+    """A part of the replicated state that gives out ids, or has work that the former primary may have cancelled."""
+
+    def begin_era(self, state: "StateMachine", era: int) -> None:
+        """Prepare the snapshot that begins an era. Only one member calls this, and 0.4.0 must read the result."""
+
+
 class StateMachine:
     """The replicated state. ``state[Locks]`` returns the part of this class.
 
@@ -79,7 +86,7 @@ class StateMachine:
 
     Args:
         parts: create the parts. Those that are a ``snapshot.Stored`` are saved in snapshots. One may be an
-            ``Interceptor``, and any an ``EntryObserver``.
+            ``Interceptor``, and any an ``EntryObserver`` or an ``EraObserver``.
         fatal_entries: None: no entry has stopped this node, and none is remembered.
     """
 

@@ -8,8 +8,9 @@ from typing import Final
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.backup.copies import RESUME_COMMAND, find_paused, report_held
+from nacos_core.features.backup.copies import RESUME_COMMAND, find_paused
 from nacos_core.features.backup.tasks import Backups, make_backups
+from nacos_core.features.sites.held_work import report_held
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, Sample, single

@@ -8,11 +8,11 @@ import pytest
 import trio
 
 from nacos_core.errors import CommandRefused
-from nacos_core.features.backup.copies import list_open_work
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.features.review.commands import ApproveRequest, SaveRequest
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.sites.held_work import list_open_work
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.replication.commands import encode
 from nacos_core.replication.era_ids import ERA_IDS, skip_to_era

@@ -5,7 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.errors import MembershipRefused, OutcomeUnknown
-from nacos_core.features.backup.copies import list_open_work
+from nacos_core.features.sites.held_work import list_open_work
 from nacos_core.features.sites.tasks.promotions import Promotions, Successor
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
