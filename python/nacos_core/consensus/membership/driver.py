@@ -396,7 +396,7 @@ class ClusterDriver(Listener):
         known = {each.address: self.version_of(each.node_id) or recorded.get(each.node_id) for each in members}
         older = [] if self._versions.used >= SITES_VERSION else find_older(known, SITES_VERSION)
         if older or not self._versions.allows(SITES_VERSION, self._state.founding_version):
-            raise MembershipRefused(explain_unfinished(SITES_VERSION, older))
+            raise MembershipRefused(explain_unfinished(VERSION, find_older(known, VERSION)))
 
     async def add(self, address: str) -> Configuration:
         """Add the empty node that waits at ``host:port``. It becomes a voter once it has caught up.

@@ -19,6 +19,7 @@ from typing import TypeAlias
 from nacos_core.consensus.membership.requests import Introduction
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.consensus.raft.machine import BOOTSTRAP_INDEX
+from nacos_core.replication.versions import ORDERED_ERAS_VERSION
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +84,12 @@ def decide(
             return Follow(newest)
         if own.site and not all(member.peer_port for member in newest.members):
             return Wait(f"waiting until the cluster of {sender} has stored the site and address of its first member")
+        is_confirmed = any(name in names or current[name].version >= ORDERED_ERAS_VERSION for _, name, _ in found)
+        if newest.takeovers and not is_confirmed:
+            return Wait(
+                f"waiting for a member at {', '.join(names)}: {sender} runs 0.4.0, and may be a retired machine "
+                "that has promoted itself. If it is a current member, name it in --join"
+            )
         former = newest.at(own.address)
         for other in introductions.values():
             # A new node replaces the member at its address, but this one has only moved.

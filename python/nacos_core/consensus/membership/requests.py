@@ -55,6 +55,8 @@ class Introduction(_Response, frozen=True, tag="introduction"):
     """The address of a member of the cluster that was recovered from this node's, if it knows of one."""
     sought: tuple[str, ...] = ()
     """The nodes that it expects in its cluster: those of its options, and after a restore the former members."""
+    version_min: int = 0
+    """Its cluster refuses nodes with a lower version; 0 before 0.5.0."""
 
     @property
     def listed_names(self) -> list[str]:
