@@ -118,6 +118,14 @@ def test_hearing_of_an_era_starts_no_other(node_id: str) -> None:
     assert (server.state.role, server.machine.is_outdated) == (Role.FOLLOWER, True)
 
 
+def test_old_copy_of_the_only_voter_follows_the_promoted_site() -> None:
+    server = member("a1", first=without("a2", "a3"))
+    assert server.machine.current_term == 1
+    server.receives("b1", Heartbeat(2, 9, 1))
+    server.times_out()
+    assert (server.state.role, server.machine.has_lost_entries) == (Role.FOLLOWER, True)
+
+
 def test_order_for_a_past_era_does_nothing() -> None:
     assert member("b1", term=2 * ERA_TERMS).step(TakeoverRequested(ERA_TERMS, B)) == []
 

@@ -55,6 +55,8 @@ Response: TypeAlias = VoteResponse | AppendResponse | HeartbeatResponse | Snapsh
 BOOTSTRAP_INDEX = 1
 BOOTSTRAP_TERM = 1
 """The term of the first configuration, which all first members append by themselves."""
+LISTEN_SECONDS = 1.5
+"""How long a starting single voter listens for a far leader. Its log may be a copy from before the votes moved."""
 
 
 class Machine:
@@ -220,7 +222,9 @@ class Machine:
 
     def _start(self, now: float) -> None:
         server = self._server
-        if self.is_alone and not server.state.has_other_history:
+        if self.is_alone and server.far:
+            server.state.deadline = now + LISTEN_SECONDS
+        elif self.is_alone and not server.state.has_other_history:
             # A single voter elects itself at once, without waiting for an election timeout.
             self._lead_if(self._elections.campaign(now, is_transfer=False), now)
         else:

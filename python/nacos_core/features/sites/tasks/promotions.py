@@ -11,7 +11,8 @@ import trio
 from nacos_core.consensus.membership.requests import Done
 from nacos_core.consensus.peers.declarations import Question
 from nacos_core.consensus.raft.configuration import Configuration, MembershipChangeError, PromoteSite
-from nacos_core.consensus.raft.eras import era_of, find_first_term
+from nacos_core.consensus.raft.eras import find_first_term, find_owner
+from nacos_core.consensus.raft.state import Role
 from nacos_core.consensus.sites import placement
 from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.sites.rules import Position, choose_successor
@@ -197,12 +198,14 @@ class Promotions:
     def _find_position(self) -> Position:
         log, machine, now = self._raft.log, self._replica.machine, trio.current_time()
         state = machine.state
-        leader_id = state.node_id if state.is_taking_over else state.leader_id
+        leader_id = state.leader_id if machine.hears_leader(now) else ""
+        if state.role is Role.CANDIDATE and machine.is_outdated:
+            leader_id = state.node_id  # a second command waits for this era, instead of ordering a further one
         return Position(
             last_term=log.last_term,
             last_index=log.last_index,
             stamp_ms=self._replica.last_stamp_ms,
-            leader_id=leader_id if machine.hears_leader(now) else "",
+            leader_id=leader_id,
             silent_seconds=None if state.leader_message_at == -inf else now - state.leader_message_at,
             can_lead=machine.can_lead() and state.configuration is not None,
             is_outdated=machine.is_outdated,
@@ -223,8 +226,10 @@ class Promotions:
             while machine.current_term < term:
                 self._raft.take_over(term, configuration.ids_in(site))
                 await trio.sleep(_RETRY_SECONDS)
-        if era_of(machine.current_term) != era_of(term):
+        if machine.current_term < term:
             machine.cancel_takeover()
+        has_begun = machine.current_term >= term and find_owner(machine.current_term, configuration.sites) == site
+        if not has_begun and self._find_position().leader_id not in configuration.ids_in(site):
             raise MembershipRefused(
                 "the members of the site have not voted for the promotion, because they hear a leader again or do not "
                 "reach each other: see `nacos-core cluster list`, and try again"
