@@ -14,6 +14,8 @@ from nacos_core.consensus.raft.leader import Leader
 from nacos_core.consensus.raft.machine import Machine
 from nacos_core.consensus.raft.server import Server
 from nacos_core.consensus.raft.visibility import Visibility
+from nacos_core.consensus.sites.guard import EraGuard
+from nacos_core.features.backup import unmerged_api
 from nacos_core.features.sites import rules
 from nacos_core.simulation.sites import SitesSimulation
 from simulation.mutation import assert_found, rewrite
@@ -47,6 +49,10 @@ def without_random_faults(seed: int) -> SitesSimulation:
     return SitesSimulation(seed, seconds=0)
 
 
+def one_member_a_site(seed: int) -> SitesSimulation:
+    return SitesSimulation(seed, nodes_count=1, seconds=0)
+
+
 class Mutant(NamedTuple):
     patch: Callable[[pytest.MonkeyPatch], None]
     rules: tuple[str, ...]
@@ -76,12 +82,17 @@ def step_down_instead_of_transferring(patch):
 
 
 def force_beside_a_leader(patch):
-    rewrite(patch, rules.choose_successor, "    has_begun = any(", "    return max(node_ids)\n    has_begun = any(")
+    rewrite(
+        patch,
+        rules.choose_successor,
+        "    has_begun = any(",
+        "    return max(newest.ids_in(site))\n    has_begun = any(",
+    )
     patch.setattr(Server, "hears_leader", lambda self, now: False)
 
 
 def take_the_oldest_data(patch):
-    rewrite(patch, rules.choose_successor, "return max(", "return min(")
+    rewrite(patch, rules.choose_successor, "chosen_id = max(", "chosen_id = min(")
     rewrite(
         patch,
         Elections._may_grant,
@@ -104,7 +115,49 @@ def keep_nothing(patch):
     patch.setattr(eras, "find_divergence", lambda log, own, theirs: None)
 
 
+def promote_without_an_order(patch):
+    """The rule of 0.4.0: a member that hears of an era of its own site begins the next one."""
+    handle_timeout = Elections.handle_election_timeout
+
+    def continue_the_promotion(self, now):
+        server, configuration = self._server, self._server.state.configuration
+        if server.is_outdated:
+            site = configuration.site_of(server.state.node_id)
+            if eras.find_owner(server.current_term, configuration.sites) == site:
+                server.reset_election_timer(now)
+                term = eras.find_first_term(server.current_term, site, configuration.sites)
+                return self.take_over(term, configuration.ids_in(site), now)
+        return handle_timeout(self, now)
+
+    patch.setattr(Elections, "handle_election_timeout", continue_the_promotion)
+
+
+def trust_every_era(patch):
+    patch.setattr(EraGuard, "admits", lambda self, sender_id, message, theirs: True)
+
+
+def commit_alone_in_later_eras(patch):
+    majority = Server.majority
+    patch.setattr(Server, "majority", lambda self: 1 if eras.era_of(self.current_term) else majority(self))
+
+
+def forget_values(patch):
+    keep_latest = unmerged_api.keep_latest
+    patch.setattr(
+        unmerged_api, "keep_latest", lambda kept: [it for it in keep_latest(kept) if it.action != "value.set"]
+    )
+
+
+def call_every_list_complete(patch):
+    patch.setattr(unmerged_api, "_find_gaps", lambda *arguments: [])
+
+
 MUTANTS = [
+    Mutant(promote_without_an_order, ("Only a Person Promotes",), one_member_a_site),
+    Mutant(trust_every_era, ("Retired Machines Replace Nothing",), one_member_a_site),
+    Mutant(commit_alone_in_later_eras, ("Committed Is Durable",)),
+    Mutant(forget_values, ("Unmerged Changes Are Kept",), one_member_a_site),
+    Mutant(call_every_list_complete, ("Unmerged Changes Are Kept",), one_member_a_site, 30),
     Mutant(wait_for_the_standby, ("The Link Delays Nothing",)),
     Mutant(forget_the_other_standbys, ("Visible in Its Site",)),
     Mutant(move_all_votes_at_once, ("One Change at a Time",)),
@@ -113,7 +166,7 @@ MUTANTS = [
     Mutant(take_the_oldest_data, ("Newest Data Wins",)),
     Mutant(continue_the_indexes, ("Tokens Never Fall",)),
     Mutant(ignore_the_new_era, ("The Old Primary Yields",)),
-    Mutant(keep_nothing, ("Unmerged Changes Are Kept",)),
+    Mutant(keep_nothing, ("Unmerged Changes Are Kept",), one_member_a_site),
 ]
 
 

@@ -1,13 +1,14 @@
 """Invariants of Raft, checked after every step. Only changes since the last check are checked, to save time.
 
 Names follow figure 3 of the Raft paper. Names that end in ``Inv`` are from etcd's TLA+ specification of Raft
-(etcd-io/raft, tla/etcdraft.tla).
+(etcd-io/raft, tla/etcdraft.tla). All of them hold within each era.
 """
 
 from dataclasses import dataclass, field
 from typing import Final
 
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
+from nacos_core.consensus.raft.eras import Takeover, era_of, find_first_index
 from nacos_core.consensus.raft.messages import (
     AppendResponse,
     Heartbeat,
@@ -32,8 +33,24 @@ class Violation(Exception):
 
 
 @dataclass(slots=True)
+class Era:
+    """Knowledge about the log of one era."""
+
+    commit_index: int
+    committed_terms: dict[int, int]
+    """The term of each committed entry, by index. It is 0 for the index at which the era begins."""
+    leaders: dict[int, tuple[str, int]] = field(default_factory=dict)
+    """Id and incarnation, by term."""
+    entries: dict[tuple[int, int], tuple[int, bytes]] = field(default_factory=dict)
+    """By index and term: the term of the previous entry, and the payload."""
+
+
+@dataclass(slots=True)
 class NodeHistory:
     """Knowledge about a node. It is stored by node id and survives the node's processes."""
+
+    era: Era
+    """That of its log."""
 
     # Promises to other nodes. A restart must not revoke them.
     promised_term: int = 0
@@ -68,14 +85,12 @@ class Invariants:
 
     def __init__(self) -> None:
         self.elections_count = 0
-        self.committed_terms: list[int] = [0]
-        """The term of each committed entry, by index."""
+        self.first_era = Era(0, {0: 0})
+        self._eras: dict[tuple[int, tuple[Takeover, ...]], Era] = {(0, ()): self.first_era}
+        """By number and origin. Retired machines may begin an era whose number is taken."""
         self.position = 0
         """Number of operations applied by any node."""
         self._nodes: dict[str, NodeHistory] = {}
-        self._leaders: dict[int, tuple[str, int]] = {}
-        self._entries: dict[tuple[int, int], tuple[int, bytes]] = {}
-        """By index and term: the term of the previous entry, and the payload."""
         self._digests: list[int] = [0]
         self._numbers: set[int] = set()
         self._refused: set[int] = set()
@@ -84,8 +99,18 @@ class Invariants:
 
     def on_started(self, process: Process) -> None:
         """Check the persistent state of a process after its start."""
-        node = self._nodes.setdefault(process.node_id, NodeHistory())
+        node = self._nodes.setdefault(process.node_id, NodeHistory(self.first_era))
         self._check_promises_kept(node, process)
+        self._load(node, process)
+
+    def _load(self, node: NodeHistory, process: Process) -> None:
+        """Read the whole log of a node that has started, or has entered another era."""
+        configuration, term = process.replica.machine.state.configuration, process.log.last_term
+        takeovers = () if configuration is None else configuration.takeovers
+        if (key := (era_of(term), takeovers)) not in self._eras:
+            first_index = find_first_index(takeovers[-1], term)
+            self._eras[key] = Era(first_index, {first_index: 0})
+        node.era = self._eras[key]
         self._reload_log(node, process)
         node.process, node.leading, node.stopped_at = process, None, float("inf")
         node.commit_index = process.replica.machine.state.commit_index
@@ -100,12 +125,17 @@ class Invariants:
 
     def on_rolled_back(self, node_id: str) -> None:
         """Forget the promises of a node whose folder was replaced by an earlier copy."""
-        self._nodes[node_id] = NodeHistory(configurations=self._nodes[node_id].configurations)
+        self._nodes[node_id] = NodeHistory(self.first_era, configurations=self._nodes[node_id].configurations)
 
     def on_stepped(self, process: Process) -> None:
         """Check a node after one of its steps."""
         node = self._nodes[process.node_id]
         replica, log = process.replica, process.log
+        if era_of(log.term) > era_of(node.last_term):
+            if replica.machine.state.is_installing:
+                return  # it applies the rest of its log, committed or not, and then replaces it
+            if era_of(log.last_term) > era_of(node.last_term):
+                self._load(node, process)
         configurations = node.configurations
         was_leading = node.leading is not None
         if log.last_index != node.last_index or log.last_term != node.last_term:
@@ -123,7 +153,8 @@ class Invariants:
             is_offered = node.terms.get(commit_index) == replica.machine.current_term
             may_be_first = was_leading or leading is not None or is_offered
             self._check_committed(node, process, before, configurations, may_be_first)
-        if replica.last_applied != node.last_applied:
+        # A member that a later era has removed applies the rest of its log, to list its changes.
+        if replica.last_applied != node.last_applied and not replica.machine.state.later_takeovers:
             self._check_applied(node, process)
 
     def on_sending(self, process: Process, to: str, message: ReplicaMessage) -> None:
@@ -173,7 +204,7 @@ class Invariants:
 
     def committed_payload(self, index: int) -> bytes:
         """Return the payload of a committed entry; empty if only its term is known."""
-        return self._entries.get((index, self.committed_terms[index]), (0, b""))[1]
+        return self.first_era.entries.get((index, self.first_era.committed_terms[index]), (0, b""))[1]
 
     def configurations_in_force(self, node_ids: list[str]) -> list[Configuration]:
         """Return the different configurations that these nodes currently use."""
@@ -187,7 +218,7 @@ class Invariants:
         self.elections_count += 1
         term = process.replica.machine.current_term
         leader = (process.node_id, process.host.incarnation)
-        other = self._leaders.setdefault(term, leader)
+        other = node.era.leaders.setdefault(term, leader)
         if other != leader:
             raise Violation("Election Safety", f"{process.node_id} leads in term {term}, and so did {other[0]}")
         node.leads_in_term = term
@@ -214,14 +245,14 @@ class Invariants:
 
         Checking the newest entry is sufficient, because Log Matching covers all earlier ones.
         """
-        index = len(self.committed_terms) - 1
-        while self.committed_terms[index] >= node.leads_in_term:
+        index, committed = node.era.commit_index, node.era.committed_terms
+        while committed[index] >= node.leads_in_term:
             index -= 1  # committed by a later leader
-        if not node.has_entry(index, self.committed_terms[index]):
+        if not node.has_entry(index, committed[index]):
             raise Violation(
                 "Leader Completeness",
                 f"{node_id} leads in term {node.leads_in_term} without entry {index} of term "
-                f"{self.committed_terms[index]}, which is committed",
+                f"{committed[index]}, which is committed",
             )
 
     def _check_vote(self, node: NodeHistory, node_id: str, term: int, candidate_id: str) -> None:
@@ -296,9 +327,9 @@ class Invariants:
         before = node.terms.get(index - 1) if index - 1 > node.base_index else log.term_at(index - 1)
         while index <= node.last_index:
             for at, term, payload in log.slice(index, node.last_index, SLICE_BYTES):
-                known = self._entries.get((at, term))
+                known = node.era.entries.get((at, term))
                 if known is None:
-                    self._entries[(at, term)] = (before or 0, payload)
+                    node.era.entries[(at, term)] = (before or 0, payload)
                     self._check_change(node, process, at, term, payload)
                 elif known[1] != payload:
                     raise Violation("Log Matching", f"{node_id} has a different entry {at} of term {term}")
@@ -368,15 +399,15 @@ class Invariants:
         after, node_id = node.commit_index, process.node_id
         if after < before:
             raise Violation("Monotonic Commit", f"{node_id} lowers its commit index from {before} to {after}")
-        committed = self.committed_terms
-        for index in range(max(before, node.base_index) + 1, min(after + 1, len(committed))):
+        era, committed = node.era, node.era.committed_terms
+        for index in range(max(before, node.base_index) + 1, min(after, era.commit_index) + 1):
             if node.terms.get(index) != committed[index]:
                 raise Violation(
                     "State Machine Safety",
                     f"{node_id} commits entry {index} of term {node.terms.get(index)}, another node committed it "
                     f"with term {committed[index]}",
                 )
-        if after < len(committed):
+        if after <= era.commit_index:
             return
         if not may_be_first:
             raise Violation("State Machine Safety", f"{node_id} commits entry {after} without a leader")
@@ -385,9 +416,11 @@ class Invariants:
                 "Own Term by Counting", f"{node_id} commits entry {after} of an older term by counting (5.4.2)"
             )
         self._check_durable(node, node_id, after, configurations_before)
-        committed += [node.terms.get(index, 0) for index in range(len(committed), after + 1)]
+        committed.update((index, node.terms.get(index, 0)) for index in range(era.commit_index + 1, after + 1))
+        era.commit_index = after
         for other_id, other in self._nodes.items():
-            if other.leading is not None and other.process is not None and other.leads_in_term > committed[after]:
+            is_leading = other.leading is not None and other.process is not None
+            if is_leading and other.era is era and other.leads_in_term > committed[after]:
                 self._check_completeness(other, other_id)
 
     def _check_durable(
@@ -426,6 +459,6 @@ class Invariants:
         last_applied = process.replica.last_applied
         if last_applied < node.last_applied:
             raise Violation("Monotonic Applied", f"{process.node_id} goes back to {last_applied}")
-        if last_applied >= len(self.committed_terms):
+        if last_applied > node.era.commit_index:
             raise Violation("Applied Is Committed", f"{process.node_id} applies entry {last_applied}")
         node.last_applied = last_applied

@@ -59,6 +59,8 @@ class NodesCluster(Members[Process]):
         self.failures: list[str] = []
         """Each stop of a node that was neither requested nor a crash, with its reason."""
         self.invariants = invariants
+        self.on_disk_lost: Callable[[Machine], None] = self.replace
+        """Handles a machine that does not start with its damaged disk."""
         self._profile = profile
         self._nursery = nursery
         self._on_ready = on_ready
@@ -77,7 +79,7 @@ class NodesCluster(Members[Process]):
     @property
     def has_begun(self) -> bool:
         """Return whether a majority has the first configuration."""
-        return len(self.invariants.committed_terms) > 1
+        return self.invariants.first_era.commit_index > 0
 
     def running(self) -> list[Process]:
         """Return the processes that are not paused."""
@@ -126,7 +128,7 @@ class NodesCluster(Members[Process]):
             machine.crash(is_power_cut=True)
             self.restart_later(machine, REPAIR_SECONDS)
         elif machine.node_id in self.lost_ids:
-            self.replace(machine)
+            self.on_disk_lost(machine)
         else:
             details = "".join(traceback.format_exception(error))
             raise Violation("Starts Again", f"{machine.node_id} does not start: {error}\n{details}")
@@ -179,7 +181,7 @@ class NodesCluster(Members[Process]):
         machine = self.wipe(host)
         self._enrol(machine)
         # A node that joins at the address of a lost one replaces it. But the lost one may have been about to move.
-        self._remove(host.node_id, lambda: None)
+        self.remove(host.node_id)
 
     def grow(self, *, is_learner: bool) -> None:
         """Add a node, which gets a vote once it has caught up. ``is_learner``: by a list, not by ``--join``."""
@@ -196,13 +198,22 @@ class NodesCluster(Members[Process]):
         machine.start()
         self._enrol(machine)
 
+    def remove(self, node_id: str, after: Callable[[], None] = lambda: None) -> None:
+        """Request the removal of a member until it is committed, and then call ``after``."""
+
+        async def remove(process: Process) -> None:
+            assert process.node.cluster is not None, "it has peers"
+            await process.node.cluster.change_members(RemoveMember(node_id))
+
+        self.tasks.append(Task(f"remove {node_id}", lambda members: members.find(node_id) is None, remove, after))
+
     def shrink(self, node_id: str) -> None:
         """Remove a node."""
 
         def retire() -> None:
             self.timeline.after(RETIREMENT_SECONDS, self._retire, node_id)
 
-        self._remove(node_id, retire)
+        self.remove(node_id, retire)
 
     def add_again(self, node_id: str) -> None:
         """Remove a running member, and add it again with all its data."""
@@ -216,7 +227,7 @@ class NodesCluster(Members[Process]):
         def is_over(members: Configuration) -> bool:
             return members.find(node_id) is not None or node_id in self.lost_ids
 
-        self._remove(node_id, lambda: None)
+        self.remove(node_id)
         self.tasks.append(Task(f"add {node_id} again", is_over, add))
 
     def move(self, node_id: str) -> None:
@@ -258,13 +269,6 @@ class NodesCluster(Members[Process]):
 
     def _list_with(self, address: str) -> str:
         return ",".join(sorted({address, *(host.address for host in self.hosts.values())}))
-
-    def _remove(self, node_id: str, after: Callable[[], None]) -> None:
-        async def remove(process: Process) -> None:
-            assert process.node.cluster is not None, "it has peers"
-            await process.node.cluster.change_members(RemoveMember(node_id))
-
-        self.tasks.append(Task(f"remove {node_id}", lambda members: members.find(node_id) is None, remove, after))
 
     def _enrol(self, machine: Machine) -> None:
         def is_done(members: Configuration) -> bool:
@@ -314,4 +318,4 @@ class NodesCluster(Members[Process]):
         # A node that was removed before it learned of its cluster is empty, and asked to join while it was running. The
         # operator did not switch it off before the removal, so it must be removed again.
         if any(some.find(node_id) is not None for some in self.invariants.configurations_in_force(list(self.hosts))):
-            self._remove(node_id, lambda: None)
+            self.remove(node_id)

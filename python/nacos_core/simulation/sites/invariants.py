@@ -1,40 +1,49 @@
-"""Raft's invariants across forced promotions, which give up Leader Completeness on purpose."""
+"""Who may begin an era, and who may follow it. ``simulation/invariants.py`` checks Raft within each era."""
 
-from nacos_core.consensus.raft.eras import era_of
-from nacos_core.consensus.raft.messages import ReplicaMessage
-from nacos_core.simulation.interfaces import Process
-from nacos_core.simulation.invariants import Invariants, Violation
+from typing import Final
+
+import trio
+
+from nacos_core.consensus.raft.state import Role
+from nacos_core.features.sites.tasks.promotions import BEGIN_SECONDS
+from nacos_core.simulation.invariants import Violation
+from nacos_core.simulation.nodes.machine import Process
+
+ORDER_SECONDS: Final = 3 * BEGIN_SECONDS
+"""The time within which an order leads to its campaign."""
 
 
-class FirstEraInvariants(Invariants):
-    """Checks all rules until the first forced promotion, and afterwards that no term has two leaders."""
+class EraInvariants:
+    """The promises about forced promotions that hold after every step."""
 
     def __init__(self) -> None:
-        super().__init__()
-        self.is_over = False
-        """Whether a later era has begun."""
-        self._leader_ids: dict[int, str] = {}
+        self.retired_ids: set[str] = set()
+        """The machines whose removal all members have stored."""
+        self._orders: list[tuple[str, float]] = []
+        """Site and time of each order that has not led to a campaign yet."""
+        self._campaigns: set[tuple[str, int]] = set()
 
-    def on_started(self, process: Process) -> None:
-        """See ``Invariants``."""
-        if not self.is_over:
-            super().on_started(process)
-
-    def on_stopped(self, process: Process) -> None:
-        """See ``Invariants``."""
-        if not self.is_over:
-            super().on_stopped(process)
-
-    def on_sending(self, process: Process, to: str, message: ReplicaMessage) -> None:
-        """See ``Invariants``."""
-        if not self.is_over:
-            super().on_sending(process, to, message)
+    def on_ordered(self, site: str) -> None:
+        """Record that a person forces the promotion of a site."""
+        self._orders.append((site, trio.current_time()))
 
     def on_stepped(self, process: Process) -> None:
-        """See ``Invariants``."""
-        term, node_id = process.log.term, process.node_id
-        self.is_over |= era_of(term) > 0
-        if not self.is_over:
-            super().on_stepped(process)
-        elif process.replica.is_leader and (other := self._leader_ids.setdefault(term, node_id)) != node_id:
-            raise Violation("Election Safety", f"{node_id} leads in term {term}, and so did {other}")
+        """Check a node after one of its steps."""
+        machine = process.replica.machine
+        if machine.state.role is Role.CANDIDATE and machine.is_outdated:
+            self._check_ordered(process, machine.current_term)
+        configuration = machine.state.configuration
+        if configuration is not None and configuration.takeovers and process.node_id not in self.retired_ids:
+            takeover = configuration.takeovers[-1]
+            if self.retired_ids.issuperset(takeover.supporter_ids):
+                raise Violation("Retired Machines Replace Nothing", f"{process.node_id} follows {takeover}")
+
+    def _check_ordered(self, process: Process, term: int) -> None:
+        if (process.node_id, term) in self._campaigns:
+            return
+        self._campaigns.add((process.node_id, term))
+        site, since = process.node.settings.site, trio.current_time() - ORDER_SECONDS
+        order = next((each for each in self._orders if each[0] == site and each[1] >= since), None)
+        if order is None:
+            raise Violation("Only a Person Promotes", f"{process.node_id} campaigns for term {term} without an order")
+        self._orders.remove(order)

@@ -1,4 +1,4 @@
-"""One simulation of two sites: a rehearsal, random faults and promotions, and the loss of the primary."""
+"""One simulation of two sites: a rehearsal, new machines, random faults and promotions, and the loss of the primary."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -10,18 +10,18 @@ import trio
 from nacos_core.consensus.raft.eras import era_of
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.sites.tasks.promotions import BEGIN_SECONDS, SURVEY_SECONDS, Promotions
-from nacos_core.simulation.cuts import Link
+from nacos_core.simulation.cuts import Link, both_ways
 from nacos_core.simulation.invariants import Violation
 from nacos_core.simulation.links import LinkProfile
 from nacos_core.simulation.nodes.cluster import NodesCluster
 from nacos_core.simulation.nodes.machine import Machine, Process, current_process
 from nacos_core.simulation.nodes.runner import Runner
 from nacos_core.simulation.promises.day import RECOVERY_SECONDS, Day
-from nacos_core.simulation.sites.invariants import FirstEraInvariants
+from nacos_core.simulation.sites.invariants import EraInvariants
+from nacos_core.simulation.sites.machines import SITES, Machines
 from nacos_core.simulation.sites.users import Users, has_key
 from nacos_core.simulation.timeline import Trace
 
-SITES: Final = ("a", "b")
 LINK_SECONDS: Final = 0.04
 """The usual delay between the sites lies between 0 and this, in each direction."""
 PAUSE_SECONDS_MAX: Final = 2.0
@@ -31,6 +31,8 @@ LOCAL_SECONDS_MAX: Final = 0.5
 FORCED_SECONDS_MAX: Final = 10.0
 CONTACT_SECONDS: Final = 4.0
 """Members are connected this long after a link has returned."""
+PERSON_SECONDS: Final = 8.0
+"""A person looks at a cluster that has not settled for this long."""
 
 
 class SitesSimulation(Runner):
@@ -44,28 +46,24 @@ class SitesSimulation(Runner):
     def __init__(self, seed: int, *, nodes_count: int = 3, seconds: float = 15.0, trace: Trace | None = None) -> None:
         super().__init__(seed, nodes_count, trace)
         self.seconds = seconds
-        self.invariants = FirstEraInvariants()
+        self._eras = EraInvariants()
         node = replace(self.profile.node, has_quotas=False, settings={"site": SITES[0]})
         self.profile = replace(self.profile, links=LinkProfile(0.0002, 0.002), node=node)
         self._rng = self.timeline.rng("sites")
 
     async def _play(self, cluster: NodesCluster, nursery: trio.Nursery) -> None:
-        self._day, self._users = Day(cluster), Users(cluster)
-        standby_count = self._rng.choice([self._nodes_count] * 4 + [1])
-        self._hosts = {SITES[0]: list(cluster.hosts.values()), SITES[1]: []}
-        for number in range(1, standby_count + 1):
-            host = cluster.new_machine(f"s{number}", f"s{number}", cluster=None, join=self._hosts[SITES[0]][0].address)
-            host.settings = {"site": SITES[1], "standby": True}
-            host.start()
-            self._hosts[SITES[1]].append(host)
+        self._machines = Machines(cluster)
+        self._day, self._users, self._hosts = Day(cluster), Users(cluster, self._machines), self._machines.by_site
+        for _ in range(self._rng.choice([self._nodes_count] * 4 + [1])):
+            self._machines.add(SITES[1])
         await self._heal()
         try:
             async with trio.open_nursery() as users:
                 users.start_soon(self._users.run)
-                for act in (self._rehearse, self._stir, self._lose_primary):
+                for act in (self._rehearse, self._renew, self._stir, self._lose_primary, self._revive):
                     self._day.note(act.__name__)
                     await act()
-                    await self._heal()
+                    await self._heal(may_need_person=act == self._stir)
                 users.cancel_scope.cancel()
         finally:
             self._report.calls_count = len(self._users.writes)
@@ -98,9 +96,22 @@ class SitesSimulation(Runner):
             if write.host in primary and (write.era is None or write.seconds >= LOCAL_SECONDS_MAX):
                 raise Violation("The Link Delays Nothing", f"{write.key} failed or took {write.seconds:.1f} s")
 
+    async def _renew(self) -> None:
+        """Replace the machines of the standby. The old ones miss that, so they remember a site of their own."""
+        site = self._standby()
+        old = list(self._hosts[site])
+        for host in old:
+            self._day.kill(host)
+            self._machines.add(site)
+        await trio.sleep(1)
+        for host in old:
+            self._machines.retire(host)
+        self._eras.retired_ids = {host.node_id for host in old}
+
     async def _stir(self) -> None:
-        """Let faults and both kinds of promotion happen at any moment. In half of the seeds, none is forced."""
-        forced_share = self._rng.choice([0.0, 0.5])
+        """Let all faults and both kinds of promotion happen at any moment. In some seeds, none is forced."""
+        forced_share, machines = self._rng.choice([0.0, 0.5, 0.5]), self._machines
+        machines.copy_folders()
 
         def promote() -> None:
             if processes := self._cluster.running():
@@ -124,9 +135,28 @@ class SitesSimulation(Runner):
                 self._day.kill(host)
                 self._cluster.restart_later(host, self._rng.uniform(0.1, 5))
 
+        def take_over() -> None:
+            site = self._rng.choice(SITES)
+            self._day.cut(self._links())
+            if forced_share and (process := self._rng.choice(self._hosts[site]).process) is not None:
+                self._attempt(site, process, is_forced=True)
+
+        def lose_disk() -> None:
+            host = self._rng.choice(machines.present)
+            if host.process is not None and machines.may_lose_one():
+                is_damaged = self._rng.random() < 0.5
+                self._count("damaged disk" if is_damaged else "replaced member")
+                (machines.damage if is_damaged else machines.wipe)(host)
+                self._cluster.restart_later(host, self._rng.uniform(0.1, 3))
+
+        def restart() -> None:
+            if machines.may_lose_one() and machines.roll_back(self._rng.choice(machines.present)):
+                self._count("old folder")
+
+        actions = [promote, promote_twice, take_over, cut, slow, kill, lose_disk, restart, machines.start_retired]
         end = trio.current_time() + self.seconds
         while trio.current_time() < end:
-            action = self._rng.choice([promote, promote, promote_twice, cut, slow, kill, self._mend, self._mend])
+            action = self._rng.choice([*actions, restart, self._mend, self._mend])
             self._count(action.__name__.strip("_").replace("_", " "))
             action()
             await trio.sleep(self._rng.choice([0.02, 0.1, 0.5, 2.0]) * self._rng.uniform(0.5, 1.5))
@@ -147,6 +177,9 @@ class SitesSimulation(Runner):
         self._count("lost primary" if is_killed else "cut off primary")
         for host in old * is_killed:
             self._day.kill(host)
+        if self._rng.random() < 0.3:
+            self._count("damaged disk")
+            self._machines.damage(self._rng.choice(old))
         await trio.sleep(2)  # until the longest election timeout, a member may still count on the leader
         standby = [self._day.process_of(host) for host in new]
         stored = [write.key for write in self._users.writes if any(has_key(each, write.key) for each in standby)]
@@ -168,9 +201,28 @@ class SitesSimulation(Runner):
         if late := [write.key for write in self._users.since(contact_at) if write.era == old_era]:
             raise Violation("The Old Primary Yields", f"it has acknowledged {', '.join(late)} after the contact")
 
-    async def _heal(self) -> None:
-        """End all faults. The cluster must settle without a person."""
+    async def _revive(self) -> None:
+        """Start the retired machines. In half of the seeds, a person promotes them before they reach the others."""
+        retired, began_at = self._machines.retired, trio.current_time()
+        self._machines.start_retired()
+        if self._rng.random() < 0.5:
+            present_ids = [host.node_id for host in self._machines.present]
+            self._day.cut([link for host in retired for link in both_ways(host.node_id, present_ids)])
+            await trio.sleep(1)
+            self._count("order to retired machines")
+            with trio.move_on_after(FORCED_SECONDS_MAX):
+                await self._promote(
+                    self._machines.site_of(retired[0]), self._day.process_of(retired[0]), is_forced=True
+                )
+            self._mend()
+        await trio.sleep(CONTACT_SECONDS)
+        if failed := [write.key for write in self._users.since(began_at) if write.era is None]:
+            raise Violation("Retired Machines Replace Nothing", f"{', '.join(failed)} failed after their return")
+
+    async def _heal(self, *, may_need_person: bool = False) -> None:
+        """End all faults, and wait until the cluster has settled."""
         self._mend()
+        self._machines.stop_retired()
         cluster = self._cluster
 
         def is_settled() -> bool:
@@ -181,13 +233,31 @@ class SitesSimulation(Runner):
                 return False
             is_ready = all(each.node.standing.is_ready and not each.replica.machine.is_outdated for each in processes)
             voters = {host.node_id for host in self._hosts[configuration.primary_site]}
-            return is_ready and len(configuration.members) == len(processes) and {*configuration.voters} == voters
+            return is_ready and {*configuration.node_ids} == {*cluster.hosts} and {*configuration.voters} == voters
 
+        for site in self._rng.sample(SITES, 2) * 2 if may_need_person else ():
+            with trio.move_on_after(PERSON_SECONDS):
+                await self._expect("Heals", "", RECOVERY_SECONDS, is_settled)
+                break
+            await self._help(site)
         await self._expect("Heals", "one leader, and votes only in its site", RECOVERY_SECONDS, is_settled)
         await trio.sleep(1.5)  # until all members count for the visibility again
         await self._expect("Heals", "one leader, and votes only in its site", RECOVERY_SECONDS, is_settled)
 
     # --- the operator ----------------------------------------------------------------------------------------------
+
+    async def _help(self, site: str) -> None:
+        """Follow the troubles: force a promotion again, and replace a member whose addition a promotion has lost."""
+        processes = self._cluster.processes()
+        for process in processes:
+            if process.replica.machine.state.is_removed:
+                self._machines.wipe(process.host)
+        is_interrupted = any(each.replica.machine.is_outdated for each in processes)
+        is_lost = not self._machines.may_lose_one()
+        running = [each for each in processes if each.host in self._hosts[site] and each.log.last_index]
+        if running and self._cluster.leader() is None and (is_interrupted or is_lost):
+            self._count("repeated order")
+            await self._promote(site, max(running, key=lambda each: each.log.last_index), is_forced=True)
 
     async def _promote(self, site: str, process: Process, *, is_forced: bool) -> str:
         """Promote a site like the command. Return why it failed; empty if it succeeded."""
@@ -196,7 +266,9 @@ class SitesSimulation(Runner):
         current_process.set(process)
         try:
             if promotions.check(site) and is_forced:
-                await promotions.force(site, await promotions.find_successor(site))
+                if (successor := await promotions.find_successor(site)) is not None:
+                    self._eras.on_ordered(site)
+                await promotions.force(site, successor)
             elif promotions.check(site):
                 await promotions.promote(site)
         except NacosCoreError as error:
@@ -251,5 +323,6 @@ class SitesSimulation(Runner):
             raise Violation("Members Keep Running", self._cluster.failures[0])
 
     def _on_stepped(self, process: Process) -> None:
+        self._eras.on_stepped(process)
         if process.replica.is_repairing or process.replica.machine.state.has_other_history:
             raise Violation("No False Alarms", f"{process.node_id} takes its data for wrong")
