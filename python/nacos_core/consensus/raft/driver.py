@@ -51,6 +51,8 @@ if TYPE_CHECKING:
 
 COMMAND_BYTES_MAX: Final = 30 * 1024 * 1024
 """A message between members has at most 32 MiB, and may carry 1 MiB of other entries, too."""
+LARGE_COMMAND_BYTES: Final = 1024 * 1024
+"""On a busy machine, a larger command can keep the leader from sending heartbeats for an election timeout."""
 VISIBILITY_WAIT_SECONDS: Final = 1.0
 """How long responses and notifications wait for a member that does not apply the log. Then they ignore it."""
 
@@ -165,7 +167,17 @@ class RaftDriver:
         if len(encoded) > COMMAND_BYTES_MAX:
             _call(complete, CommandRefused(f"this change has {len(encoded)} bytes; the limit is {COMMAND_BYTES_MAX}"))
             return
+        if len(encoded) > LARGE_COMMAND_BYTES and self.replica.is_leader:
+            self._announce_pause()
         self.replica.propose(encoded, complete, self._now())
+
+    def _announce_pause(self) -> None:
+        """Ask the followers for patience at once. Queued messages leave only after the work on a large command."""
+        machine, heartbeat = self.replica.machine, Heartbeat(self._log.term, 0, 0, is_busy=True)
+        machine.expect_pause(self._now())
+        self._update_leader()
+        if machine.state.hard_state_ticket <= self.replica.synced_ticket:  # otherwise a crash could lose the term
+            self._send([(to, self._visibility.stamp(heartbeat, to)) for to in machine.peers])
 
     def propose_all(self, entries: "Sequence[bytes]", completes: "Sequence[Complete]") -> None:
         """Queue several small entries, like ``propose``."""
@@ -312,8 +324,12 @@ class RaftDriver:
             ValueError, LogError: the message is invalid.
         """
         if type(message) is Forward and self.replica.is_leader:
+            if len(message.command) > LARGE_COMMAND_BYTES:
+                self._announce_pause()
             self._admit_forwarded(message.command, partial(self._take_forwarded, sender_id, message))
             return
+        if type(message) is Heartbeat and message.is_busy:
+            self.replica.machine.expect_pause(self._now())
         if type(message) is InstallSnapshot and not message.offset and not message.is_last:
             with suppress(ValueError):  # the whole snapshot is checked later
                 LoadWatch().require(snapshots.read_head(Stream.of(message.data))[1])

@@ -159,6 +159,10 @@ class Machine:
         effects, server.effects = server.effects, []
         return effects
 
+    def expect_pause(self, now: float) -> None:
+        """Extend the timeouts for a while, because a large write will keep the members busy."""
+        self._server.election_timeouts.expect_pause(now)
+
     def withdraw(self) -> None:
         """Take no part in the cluster any more; see ``State.has_other_history``."""
         self.state.has_other_history, self.state.last_leader = True, (0, "")

@@ -87,6 +87,8 @@ class Heartbeat(_Message, frozen=True, tag="beat"):
     """The receiver has acknowledged the entries up to here, but no longer has them."""
     offered_index: Number = 0
     """The leader has synced the entries up to here, and the receiver completes a majority once it has synced them."""
+    is_busy: bool = False
+    """The leader begins a large write, during which it may be silent for longer than usual."""
 
 
 class HeartbeatResponse(_Message, frozen=True, tag="beaten"):

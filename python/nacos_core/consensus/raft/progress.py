@@ -12,6 +12,9 @@ APPENDS_IN_FLIGHT_MAX: Final = 64
 IN_FLIGHT_BYTES_MAX: Final = 8 * 1024 * 1024
 """Unacknowledged entries per follower. All other messages to it wait behind them."""
 
+BUSY_BYTES_PER_SECOND: Final = 1024 * 1024
+"""A busy machine still packs, checks and syncs entries at this rate."""
+
 
 class ProgressState(Enum):
     """The mode of replication to a follower (compare the progress states of etcd's raft)."""
@@ -113,10 +116,16 @@ class Progress(msgspec.Struct):
             self.in_flight.append((last_index, size_bytes))
             self.in_flight_bytes += size_bytes
         else:
+            self.in_flight_bytes = size_bytes
             self.pause(now)
 
     def is_overdue(self, now: float, timeout_seconds: float) -> bool:
-        """Return whether a message has been unacknowledged for ``timeout_seconds``, so that it must be lost."""
+        """Return whether a message has been unacknowledged for ``timeout_seconds``, so that it must be lost.
+
+        Large entries get more time. Otherwise sending one again could itself outlast the timeout, and each waiting
+        response to a heartbeat would cause another copy.
+        """
+        timeout_seconds += self.in_flight_bytes // BUSY_BYTES_PER_SECOND
         return (self.is_paused or bool(self.in_flight)) and now - self.advanced_at >= timeout_seconds
 
     def matched(self, index: int, now: float) -> bool:
@@ -129,7 +138,7 @@ class Progress(msgspec.Struct):
         self.next_index = max(self.next_index, index + 1)
         if self.pace is ProgressState.PROBE:
             self.pace = ProgressState.REPLICATE
-            self.is_paused = False
+            self.is_paused, self.in_flight_bytes = False, 0
             self.next_index = self.match_index + 1
         return has_advanced
 
