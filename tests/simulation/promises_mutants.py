@@ -85,7 +85,7 @@ def move_to_any_member(patch: pytest.MonkeyPatch) -> None:
 
 
 def serve_after_removal(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, troubles.find_troubles, "return [_REMOVED]", "return []")
+    rewrite(patch, troubles.find_troubles, "return [_REMOVED, ", "return [")
 
 
 def be_unready_without_majority(patch: pytest.MonkeyPatch) -> None:
