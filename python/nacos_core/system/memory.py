@@ -1,7 +1,7 @@
 """The memory of the process: the share of stored data, loads that would exhaust it, and settings of its management."""
 
 import gc
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
@@ -16,9 +16,6 @@ _MARGIN_BYTES: Final = 32 * MIB
 _UNWATCHED_BYTES: Final = MIB
 
 LARGE_BUFFER_BYTES: Final = 1024 * 1024
-HUGE_PAGES_CONNECTIONS_COUNT: Final = 4096
-HUGE_PAGES_LIMIT_BYTES_MIN: Final = 1024 * MIB
-_HUGE_PAGES_SECONDS: Final = 1.0
 
 
 class LoadWatch:
@@ -83,26 +80,6 @@ def return_large_buffers() -> bool:
     freed (mallopt(3), M_MMAP_THRESHOLD). Each snapshot would then leave holes of tens of MB in the heap.
     """
     return PLATFORM.return_buffers_above(LARGE_BUFFER_BYTES)
-
-
-async def use_huge_pages(count_connections: Callable[[], int]) -> None:
-    """Run until cancelled, and use huge pages from the time when there are thousands of clients.
-
-    Only for processes dedicated to a node. Their data is spread so widely that huge pages save a tenth of the processor
-    time. They cost some tens of MiB, which a small node or one with a tight limit must not lose.
-    """
-    import trio
-
-    if any(limit_bytes < HUGE_PAGES_LIMIT_BYTES_MIN for _, limit_bytes in PLATFORM.memory_budgets()):
-        return
-    marked_bytes = 0
-    while True:
-        await trio.sleep(_HUGE_PAGES_SECONDS)
-        if not marked_bytes and count_connections() < HUGE_PAGES_CONNECTIONS_COUNT:
-            continue
-        if abs((resident_bytes := PLATFORM.memory_use().resident_bytes) - marked_bytes) > MIB:
-            marked_bytes = resident_bytes
-            PLATFORM.prefer_huge_pages()
 
 
 @contextmanager

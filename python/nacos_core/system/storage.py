@@ -3,7 +3,7 @@
 import errno
 import logging
 import shutil
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from io import FileIO
 from pathlib import Path
@@ -15,7 +15,6 @@ from nacos_core._core import Log, LogError
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.system.atomic_file import retry_while_in_use
 from nacos_core.system.data_keys import Keyring, check_keys, make_durable
-from nacos_core.system.descriptors import serve_readable
 from nacos_core.system.platforms import PLATFORM
 
 RESERVE_BYTES: Final = 1024 * 1024
@@ -49,15 +48,6 @@ class DescriptorSync:
     async def wait(self) -> None:
         """See ``LogSync.wait``."""
         await trio.lowlevel.wait_readable(self._log.fileno())
-
-
-async def follow_syncs(log: Log, sync: LogSync, handle: Callable[[], None]) -> None:
-    """Call ``handle`` whenever ``Log.poll`` should be called, until it raises an error."""
-    if isinstance(sync, DescriptorSync):
-        await serve_readable(log.fileno(), handle, then_lingers=True)
-    while True:
-        await sync.wait()
-        handle()
 
 
 class Storage(Protocol):

@@ -218,11 +218,9 @@ async def _serve(chosen: "Settings", companion: Companion | None) -> None:
     import trio
 
     from nacos_core.node import run_node
-    from nacos_core.system.descriptors import allow_lingering
-    from nacos_core.system.memory import freeze_gc, use_huge_pages
+    from nacos_core.system.memory import freeze_gc
     from nacos_core.system.service_manager import notify
 
-    allow_lingering()
     serving: trio.CancelScope | None = None
 
     async def stop_at_a_signal() -> None:
@@ -251,7 +249,6 @@ async def _serve(chosen: "Settings", companion: Companion | None) -> None:
                     _announce_ready(chosen.log_format)
                     notify(f"READY=1\nSTATUS=serving clients on port {node.http_port}")
                     freeze_gc()
-                    nursery.start_soon(use_huge_pages, lambda: node.hub.counts()["connections"])
                     with trio.CancelScope() as serving:
                         if companion is not None:
                             await companion.accompany(node)

@@ -11,7 +11,6 @@ from typing import TypeAlias
 import trio
 
 from nacos_core.limits import PEER_RECEIVE_BYTES
-from nacos_core.system.descriptors import serve_readable
 from nacos_core.system.platforms import PLATFORM
 
 SendNowait: TypeAlias = Callable[[bytes], bool]
@@ -29,10 +28,6 @@ async def receive_all(stream: trio.abc.Stream, take: Callable[[bytes], None]) ->
     else:
         while data := await stream.receive_some(PEER_RECEIVE_BYTES):
             take(bytes(data))
-
-
-class _InputEnded(Exception):
-    """The other side has closed the connection."""
 
 
 class TcpStream(trio.abc.Stream):
@@ -88,22 +83,19 @@ class TcpStream(trio.abc.Stream):
 
     async def receive_all(self, take: Callable[[bytes], None]) -> None:
         """See the function ``receive_all``."""
-
-        def read() -> None:
+        while True:
+            self._check_open()
+            await trio.lowlevel.wait_readable(self._descriptor)
             self._check_open()
             try:
                 data = PLATFORM.receive(self._descriptor, PEER_RECEIVE_BYTES)
             except BlockingIOError:
-                return
+                continue
             except OSError as error:
                 raise _broken(error) from error
             if not data:
-                raise _InputEnded
+                return
             take(data)
-
-        self._check_open()
-        with suppress(_InputEnded):
-            await serve_readable(self._descriptor, read)
 
     async def aclose(self) -> None:
         """See ``trio.abc.AsyncResource``."""

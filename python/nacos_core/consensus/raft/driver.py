@@ -34,7 +34,6 @@ from nacos_core.replication.commands import Outcome, StoredOutcome, read_outcome
 from nacos_core.replication.stream import Stream
 from nacos_core.system.memory import LoadWatch
 from nacos_core.system.stalls import NO_LEADER
-from nacos_core.system.storage import follow_syncs
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
@@ -494,7 +493,9 @@ class RaftDriver:
         self.replica.stop("the node stopped before the write was confirmed")
 
     async def _follow_log(self) -> None:
-        await follow_syncs(self._log, self._sync, self._note_sync)
+        while True:
+            await self._sync.wait()
+            self._note_sync()
 
     def _note_sync(self) -> None:
         now = self._now()

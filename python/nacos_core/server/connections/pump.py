@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.system.descriptors import serve_readable
+import trio
 
 if TYPE_CHECKING:
     from nacos_core._core import Event, Reactor
@@ -35,9 +35,8 @@ async def run_pump(
             dispatch(events)
             process_events()
 
-    def handle() -> None:
+    while True:
+        await trio.lowlevel.wait_readable(reactor.fileno())
         supervisor.attempt("clients", turn)
         if reactor.more:
             reactor.wake()
-
-    await serve_readable(reactor.fileno(), handle, then_stays=True)

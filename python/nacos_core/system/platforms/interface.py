@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import IO, Any, NamedTuple, Protocol, TextIO
+from typing import IO, Any, NamedTuple, TextIO
 
 
 class MemoryUse(NamedTuple):
@@ -15,19 +15,6 @@ class MemoryUse(NamedTuple):
 
     resident_bytes: int
     virtual_bytes: int | None = None
-
-
-class Poller(Protocol):
-    """Waits until one of some descriptors is readable, like ``select.poll``."""
-
-    def register(self, descriptor: int, events: int, /) -> None:
-        """Add a descriptor."""
-
-    def unregister(self, descriptor: int, /) -> None:
-        """Remove a descriptor."""
-
-    def poll(self, timeout_ms: int, /) -> list[tuple[int, int]]:
-        """Return the readable descriptors, each with its events."""
 
 
 class Platform(ABC):
@@ -119,10 +106,6 @@ class Platform(ABC):
         """Make the allocator return larger buffers to the system when they are freed. Return False if it cannot."""
         return False
 
-    def prefer_huge_pages(self) -> None:
-        """Ask for huge pages for the heaps that this process has now, if the system needs that."""
-        return
-
     def processors_count(self) -> int:
         """Return the number of processors that this process may use."""
         return os.cpu_count() or 1
@@ -188,10 +171,6 @@ class Platform(ABC):
     def describe_socket_error(self, error: OSError, number: int) -> str:
         """Return the text for the number of an error."""
         return os.strerror(number)
-
-    def open_poller(self) -> tuple[Poller, int] | None:
-        """Return a poller that works for the core's descriptors, and its event "readable". None if there is none."""
-        return None
 
     # Processes and threads
 

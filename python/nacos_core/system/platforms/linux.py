@@ -2,7 +2,6 @@
 
 import os
 import resource
-import select
 import sys
 import time
 from collections.abc import Iterable
@@ -10,7 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from nacos_core.system.platforms.control_groups import find_memory_limits, find_processor_limits
-from nacos_core.system.platforms.interface import MemoryUse, Poller
+from nacos_core.system.platforms.interface import MemoryUse
 from nacos_core.system.platforms.unix import Unix, find_soft_limit
 
 if sys.platform != "linux":  # type checkers then skip the rest
@@ -58,11 +57,6 @@ class Linux(Unix):
         mallopt = getattr(ctypes.CDLL(None), "mallopt", None)  # only glibc has it
         return mallopt is not None and mallopt(_M_MMAP_THRESHOLD, bytes_count) == 1
 
-    def prefer_huge_pages(self) -> None:
-        from nacos_core.system.platforms.huge_pages import prefer_huge_pages
-
-        prefer_huge_pages(_read("/proc/self/maps"))
-
     def processors_count(self) -> int:
         return min([len(os.sched_getaffinity(0)), *find_processor_limits()])
 
@@ -70,9 +64,6 @@ class Linux(Unix):
         # User, nice, system, idle, iowait, irq, softirq, steal. The rest is part of user and nice.
         ticks = [int(each) for each in _read("/proc/stat").partition("\n")[0].split()[1:9]]
         return sum(ticks) - sum(ticks[3:5]), sum(ticks)
-
-    def open_poller(self) -> tuple[Poller, int]:
-        return select.poll(), select.POLLIN
 
     def is_thread_listed(self, native_id: int) -> bool:
         return os.path.exists(f"/proc/self/task/{native_id}")
