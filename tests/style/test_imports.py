@@ -5,6 +5,8 @@ from __future__ import annotations
 import ast
 import importlib
 import re
+import subprocess
+import sys
 from functools import cache
 from pathlib import Path
 
@@ -212,3 +214,24 @@ def test_files_of_the_registry_do_not_import_each_other_in_cycles() -> None:
             needs[path] |= {each for each in (module.with_suffix(".rs"), module / "mod.rs") if each.exists()}
     assert sum(map(len, needs.values())) > 150, "the imports were read"
     assert in_cycles(needs) == []
+
+
+IMPORTED_AT_THE_START = (
+    "consensus.distro.forwarding_driver",
+    "consensus.membership.driver",
+    "consensus.peers.encryption",
+    "features.accounts.tasks",
+    "features.dns",
+    "features.telemetry.tasks.traces",
+)
+"""A starting node imports these if its settings need them."""
+
+
+def test_running_node_has_no_module_left_to_import() -> None:
+    """Another version may have been installed since its start."""
+    program = "import sys, nacos_core.node; print(*sys.modules)"
+    loaded = set(subprocess.check_output([sys.executable, "-c", program], text=True).split())
+    paths = {".".join(parts_of(path)): path for path in SOURCE.rglob("*.py")}
+    present = {path for name, path in paths.items() if f"nacos_core.{name}" in loaded}
+    late = {".".join(parts_of(each)) for path in present for each in modules_of(path) - present if each.exists()}
+    assert {name for name in late if not name.startswith(IMPORTED_AT_THE_START)} == set()

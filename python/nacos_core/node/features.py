@@ -31,7 +31,7 @@ from nacos_core.features.webhooks import feature as webhooks
 from nacos_core.replication.fatal_entries import FatalEntries
 from nacos_core.replication.state_machine import StateMachine, make_decoder
 from nacos_core.server.feature import Feature
-from nacos_core.server.routes import Catalog, Routes
+from nacos_core.server.routes import Routes
 from nacos_core.settings import Settings
 from nacos_core.system.clock import WallClock
 
@@ -74,18 +74,11 @@ def make_state_machine(
 
 def make_routes(features: Sequence[Feature], settings: Settings) -> Routes:
     """Return the endpoints of a node."""
-    routes = _find_routes(tuple(each for each in features if each.is_served(settings)))
-    # With these settings the core must know all routes from the start: some need no login, or are retired.
-    answers_old = (
-        settings.api_compatibility_client,
-        settings.api_compatibility_admin,
-        settings.api_compatibility_console,
-    )
-    return routes.copy(is_loaded=settings.auth == "console" or not all(answers_old))
+    return _find_routes(tuple(each for each in features if each.is_served(settings)))
 
 
 _find_routes: Final = cache(Routes)
 
 
-ROUTES: Final = Catalog(_find_routes(FEATURES))
+ROUTES: Final = _find_routes(FEATURES)
 decode_command: Final = make_decoder(tuple(command for each in FEATURES for command in each.commands))

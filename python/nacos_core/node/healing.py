@@ -18,6 +18,7 @@ from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
 from nacos_core.errors import FolderDamaged, StartError
 from nacos_core.node.runtime import Runtime
+from nacos_core.node.salvage import keep_unmerged
 from nacos_core.replication.stream import Stream
 from nacos_core.system.damage import DAMAGED_FOLDER, note_damage, set_aside
 from nacos_core.system.identity import NODE_ID_BYTES, Identity, load_identity, read_identity, remember
@@ -139,8 +140,6 @@ def stand_in(runtime: Runtime, place: Path, damage: Damage) -> Runtime:
 
 def heal(storage: Storage, runtime: Runtime, damage: Damage, cluster: Configuration, peers: tuple[str, ...]) -> None:
     """Turn the folder into that of an empty node which joins this cluster. Raise StartError on failure."""
-    from nacos_core.node.salvage import keep_unmerged
-
     try:
         lasting = keep_unmerged(storage, runtime, damage.node_id, cluster)  # it locks the log itself
         with lock_log(storage.place):

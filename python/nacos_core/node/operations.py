@@ -3,6 +3,7 @@
 from typing import TYPE_CHECKING
 
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
+from nacos_core.features.encryption.api import find_status
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication.versions import VERSION
 
@@ -27,8 +28,6 @@ def find_dns_port(context: "Context") -> int | None:
 
 async def find_encryption_status(context: "Context") -> "EncryptionStatus":
     """See ``Node.encryption_status``."""
-    from nacos_core.features.encryption.api import find_status
-
     return await find_status(context)
 
 

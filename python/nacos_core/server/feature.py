@@ -41,11 +41,6 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     commands: Sequence[type["Command"]] = ()
     endpoints: Sequence["ModuleType"] = ()
     """Modules with HTTP and gRPC endpoints. The methods of a path are shown in this order."""
-    rare_endpoints: Sequence[str] = ()
-    """Full names of further modules, for people and tools. They share no path with those in ``endpoints``.
-
-    A node imports those of all features at the first request that no other endpoint matches.
-    """
     abilities: Mapping[str, bool] = {}
     """Additions to the table that clients get when they connect."""
     is_served: Callable[["Settings"], bool] = lambda settings: True

@@ -56,16 +56,7 @@ def handle(context: Context, routes: Routes, request: "GrpcRequest") -> None:
         fail(context, request, ERROR_RESPONSE, SERVER_ERROR, INTERNAL_ERROR)
 
 
-def _resume(context: Context, routes: Routes, request: "GrpcRequest") -> None:
-    if context.hub.naming.client_summary(request.connection_id) is not None:  # else nothing would end its instances
-        handle(context, routes, request)
-
-
 def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
-    if request.type not in routes.response_types:  # neither the core nor a loaded endpoint answers it
-        if routes.hold(context.background, partial(_resume, context, routes, request)):
-            return
-        routes.load(context.hub)
     endpoint = routes.grpc_endpoints.get(request.type)
     if not request.authorized:
         assert context.authenticator is not None, "without authentication the core authorizes everything"

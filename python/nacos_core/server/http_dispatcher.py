@@ -56,10 +56,6 @@ class HttpDispatcher:
     def _route(self, request: "HttpRequest") -> None:
         context, routes = self._context, self._routes
         path, operations = _find(routes, request)
-        if operations is None and routes.hold(context.background, partial(self.handle, request)):
-            return
-        if operations is None and routes.load(context.hub):
-            path, operations = _find(routes, request)
         operation = None if operations is None else operations.select(request.parameters)
         reason = None if operation is None else self._compatibility.retired_reason(operation.route)
         if reason is not None:

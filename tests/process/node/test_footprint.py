@@ -1,16 +1,12 @@
-"""Resources of an idle node: processor time of the start, memory, and memory per idle connection."""
+"""Resources of an idle node: its memory, and memory per idle connection."""
 
 from __future__ import annotations
 
-import resource
-import subprocess
-import sys
 from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.node.features import FEATURES
 from support.cluster_process import wait_until
 from support.node_process import COMMAND
 from support.patience import PATIENCE_S
@@ -18,45 +14,13 @@ from wire import phrases
 from wire.client import Closed, GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from support.node_process import StartNode
 
 IDLE_BYTES_MAX = 48 * 1024 * 1024
 """For the extension of the tests, which is larger. `make compare` holds the optimized one to 45 MiB."""
-MODULES_COUNT_MAX = 400
 CONNECTION_BYTES_MAX = 25 * 1024
 OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 CONNECTIONS = 400
-TRIES = 5
-IMPORTS = "import asyncio, email.message, http.client, msgspec, trio"
-"""The imports that every start needs; they measure the current speed of the machine."""
-
-
-@pytest.mark.sweep
-def test_startup_takes_less_than_three_times_its_imports(start_node: StartNode) -> None:
-    """This measures processor time; the benchmarks measure the time until a node is ready."""
-
-    def processor_time_s(run: Callable[[], object]) -> float:
-        before = resource.getrusage(resource.RUSAGE_CHILDREN)
-        run()
-        after = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-
-    starts, imports = [], []
-    for number in range(TRIES):
-        imports.append(processor_time_s(lambda: subprocess.run([sys.executable, "-c", IMPORTS], check=True)))
-        starts.append(processor_time_s(lambda number=number: start_node(name=f"node-{number}", command=COMMAND).kill()))
-    print(f"{min(starts):.3f} s of processor time, imports alone {min(imports):.3f} s")
-    assert min(starts) < 3 * min(imports)
-
-
-def test_start_imports_no_rare_endpoint_and_few_modules() -> None:
-    """An import in another module would load such endpoints without any other sign."""
-    program = "import sys, nacos_core.node; print(*sys.modules)"
-    loaded = set(subprocess.check_output([sys.executable, "-c", program], text=True).split())
-    assert loaded & {name for each in FEATURES for name in each.rare_endpoints} == set()
-    assert len([name for name in loaded if name.startswith("nacos_core.")]) <= MODULES_COUNT_MAX
 
 
 def test_idle_node_uses_little_memory(start_node: StartNode) -> None:

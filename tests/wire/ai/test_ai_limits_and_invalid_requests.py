@@ -4,10 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-import re
-import threading
 from concurrent.futures import ThreadPoolExecutor
-from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -15,15 +12,12 @@ import pytest
 from nacos_core.consensus.peers.frames import PEER_FRAME_BYTES_MAX
 from nacos_core.features.ai import archives
 from nacos_core.features.ai.api import access
-from nacos_core.server import routes
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
-from support.cluster_process import wait_until
 from support.node_thread import NodeThread
-from support.patience import PATIENCE_S
 from wire import phrases
 from wire.ai.test_ai_registry import CARD, Registry
 from wire.ai.test_skills import skill
-from wire.client import GrpcConnection, call_http
+from wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -167,35 +161,3 @@ def test_large_skill_is_packed_once_for_all_applications(embedded: Registry, mon
             (body,) = set(pool.map(lambda _: embedded.ask("GET", "/client/ai/skills", name="a").content, range(8)))
         assert archives.unpack(body)["a/large"] == files["large"].encode()
     assert len(packed) == 2
-
-
-def test_node_serves_while_it_loads_the_registry(embedded: Registry, monkeypatch: pytest.MonkeyPatch) -> None:
-    began, may_end = threading.Event(), threading.Event()
-
-    def load(name: str) -> object:
-        began.set()
-        may_end.wait(PATIENCE_S)
-        may_end.set()  # a test that has failed waits only once
-        return import_module(name)
-
-    def count_connections() -> int:
-        """The metrics need none of the modules that are loading."""
-        metrics = call_http(embedded.port, "GET", "/nacos/actuator/prometheus").text
-        return int(float(re.findall(r"^\w+_grpc_clients (\S+)$", metrics, re.MULTILINE)[0]))
-
-    monkeypatch.setattr(routes, "import_module", load)
-    endpoint = {"agentName": "a", "type": "registerEndpoint", "endpoint": {"address": "::1", "port": 1, "version": "1"}}
-    with ThreadPoolExecutor(1) as pool, GrpcConnection(embedded.port + 1000) as waiting:
-        listed = pool.submit(names, embedded)
-        assert began.wait(PATIENCE_S)
-        waiting.set_up()
-        query = waiting.start("QueryPromptRequest", {"promptKey": "a"})
-        with GrpcConnection(embedded.port + 1000) as leaving:
-            leaving.set_up()
-            leaving.start("AgentEndpointRequest", endpoint)
-            assert leaving.call("HealthCheckRequest", {}).body["success"]
-        wait_until(lambda: count_connections() == 1, PATIENCE_S, lambda: "a connection stays")
-        assert not listed.done()
-        may_end.set()
-        assert (listed.result(), waiting.finish(query).body["errorCode"]) == ([], 404)
-    assert embedded.do("GET", "/admin/ns/service/list", groupNameParam="agent-endpoints")["totalCount"] == 0

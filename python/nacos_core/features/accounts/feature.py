@@ -3,7 +3,7 @@
 from typing import Final
 
 from nacos_core.features.accounts import commands
-from nacos_core.features.accounts.api import login
+from nacos_core.features.accounts.api import access_tokens, console, login, oidc, roles, users
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
@@ -43,8 +43,7 @@ async def _start(host: Host) -> None:
 FEATURE: Final = Feature(
     state=[lambda state: Accounts(state.hub)],
     commands=commands.COMMANDS,
-    endpoints=[login],
-    rare_endpoints=[f"{__package__}.api.{each}" for each in ("console", "users", "roles", "access_tokens", "oidc")],
+    endpoints=[login, console, users, roles, access_tokens, oidc],
     authenticator=_make_authenticator,
     open=_open,
     start=_start,

@@ -2,13 +2,24 @@
 
 from typing import Final
 
+from nacos_core.features.ai.api import (
+    capabilities,
+    cards,
+    endpoints,
+    grpc,
+    packages,
+    prompts,
+    resources,
+    servers,
+    tools,
+    uploads,
+)
 from nacos_core.features.ai.commands import COMMANDS
 from nacos_core.features.ai.index import VERSIONS_GROUP, McpIndex
 from nacos_core.features.ai.state import Resources
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.feature import Feature
 
-_MODULES: Final = "capabilities cards endpoints grpc packages prompts resources servers tools uploads"
 _ABILITIES: Final = {
     "mcp": True,
     "mcpDraftRelease": True,
@@ -28,7 +39,7 @@ def _make_index(state: StateMachine) -> McpIndex:
 FEATURE: Final = Feature(
     state=[_make_index, lambda state: Resources()],
     commands=COMMANDS,
-    rare_endpoints=[f"{__package__}.api.{each}" for each in _MODULES.split()],
+    endpoints=[capabilities, cards, endpoints, grpc, packages, prompts, resources, servers, tools, uploads],
     abilities=_ABILITIES,
     is_served=lambda settings: settings.ai,
 )

@@ -15,6 +15,7 @@ import trio
 
 from nacos_core.features.ai import conversation
 from nacos_core.features.ai.conversation import ConversationFailed, Event, EventStream, RequestRefused
+from nacos_core.system.authorities import trusting
 from nacos_core.system.networks import Networks, NotAllowed
 
 if TYPE_CHECKING:
@@ -82,8 +83,6 @@ async def list_tools(
         await background.run_in_thread(import_module, "httpx")  # the import takes longer than heartbeats may be delayed
 
         import httpx
-
-        from nacos_core.system.authorities import trusting
 
         try:
             url = httpx.URL(server.url)

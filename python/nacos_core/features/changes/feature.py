@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from nacos_core.features.changes.api import applies, changes
 from nacos_core.server.feature import Feature
 
-FEATURE: Final = Feature(rare_endpoints=[f"{__package__}.api.changes", f"{__package__}.api.applies"])
+FEATURE: Final = Feature(endpoints=[changes, applies])

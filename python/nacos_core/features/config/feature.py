@@ -7,15 +7,28 @@ from typing import Final
 from nacos_core.common.content_types import ENV_VERSION
 from nacos_core.features.config import commands
 from nacos_core.features.config.api import (
+    applies,
     archives,
     changes,
     clones,
+    console_gray,
+    console_history,
+    console_quotas,
+    console_search,
+    contents,
+    delivery,
+    drift,
     gray,
     grpc,
+    history,
+    import_preview,
     listeners,
     queries,
+    quotas,
     reports,
+    schemas,
     search,
+    values,
 )
 from nacos_core.features.config.api.plain import take_plain_publications
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange
@@ -39,9 +52,6 @@ from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
 from nacos_core.server.writes import Step, passes_every_batch, passes_no_batch
-
-_RARE_MODULES: Final = "history quotas schemas applies drift values"
-_CONSOLE_MODULES: Final = "console_search console_quotas console_history delivery contents console_gray import_preview"
 
 
 def _open(host: Host) -> None:
@@ -121,8 +131,20 @@ FEATURE: Final = Feature(
         listeners,
         grpc,
         reports,
+        history,
+        quotas,
+        schemas,
+        applies,
+        drift,
+        values,
+        console_search,
+        console_quotas,
+        console_history,
+        delivery,
+        contents,
+        console_gray,
+        import_preview,
     ],
-    rare_endpoints=[f"{__package__}.api.{each}" for each in f"{_RARE_MODULES} {_CONSOLE_MODULES}".split()],
     abilities={ABILITY: True},
     open=_open,
     steps=_steps,

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable
 from itertools import repeat
 from typing import Final
 
+from nacos_core.features.config.difference import unified
 from nacos_core.features.config.secret_values import REFERENCE, Secret, read_secrets
 
 MASK: Final = "******"
@@ -73,8 +74,6 @@ def hidden_difference(
     known: Collection[str] = (),
 ) -> str:
     """Return the differences as ``diff -u`` prints them, without secrets; empty if the contents are equal."""
-    from nacos_core.features.config.difference import unified
-
     return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known), old_name, new_name)
 
 

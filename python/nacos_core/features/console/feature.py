@@ -2,7 +2,13 @@
 
 from typing import Final
 
-from nacos_core.features.console.api import front_page, pages
-from nacos_core.server.feature import Feature
+from nacos_core.features.console.api import front_page, pages, session
+from nacos_core.server.feature import Feature, Host
 
-FEATURE: Final = Feature(endpoints=[front_page, pages], rare_endpoints=[f"{__package__}.api.session"])
+
+def _open(host: Host) -> None:
+    if host.settings.console:
+        pages.load_files()
+
+
+FEATURE: Final = Feature(endpoints=[front_page, pages, session], open=_open)

@@ -4,6 +4,9 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from nacos_core.features.encryption import api
+from nacos_core.features.encryption.api import TOPIC, answer
+from nacos_core.features.encryption.tasks import Encryption
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, Sample, single
@@ -13,9 +16,6 @@ def _open(host: Host) -> None:
     """Start at once: the key file may change while a member is still catching up."""
     if host.storage.keyring is None:
         return
-    from nacos_core.features.encryption.api import TOPIC, answer
-    from nacos_core.features.encryption.tasks import Encryption
-
     encryption = host.keep(Encryption(host, host.storage.keyring))
     host.context.cluster_query.answer(TOPIC, partial(answer, host.context))
     host.context.standing.sources.append(encryption.troubles)
@@ -24,16 +24,12 @@ def _open(host: Host) -> None:
 
 async def _start(host: Host) -> None:
     if host.storage.keyring is not None:
-        from nacos_core.features.encryption.tasks import Encryption
-
         host.keep_running("encryption", host.context.own(Encryption).run)
 
 
 def _measure(context: Context) -> Iterator[Family]:
     if context.settings.data_key_file is None:
         return
-    from nacos_core.features.encryption.tasks import Encryption
-
     status = context.own(Encryption).status
     text = "1 if all stored data of this node has the current key."
     yield single("encryption_complete", "gauge", text, int(status.state == "encrypted"))
@@ -43,7 +39,7 @@ def _measure(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    rare_endpoints=[f"{__package__}.api"],
+    endpoints=[api],
     open=_open,
     start=_start,
     metrics=_measure,

@@ -6,7 +6,7 @@ from typing import Final
 from nacos_core import _core
 from nacos_core.features.locks import commands
 from nacos_core.features.locks.acquisitions import Acquisitions
-from nacos_core.features.locks.api import grpc
+from nacos_core.features.locks.api import console, grpc
 from nacos_core.features.locks.state import Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, run_lock_expiry
 from nacos_core.replication.proposals import Proposer
@@ -45,8 +45,7 @@ async def _start(host: Host) -> None:
 FEATURE: Final = Feature(
     state=[lambda state: Locks()],
     commands=commands.COMMANDS,
-    endpoints=[grpc],
-    rare_endpoints=[f"{__package__}.api.console"],
+    endpoints=[grpc, console],
     open=_open,
     start=_start,
     find_staying=lambda context: context.own(Outages).find_connections(),

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from nacos_core.features.members.api import health, members, state
+from nacos_core.features.members.api import console, distro, health, loader, members, operations, plugins, state
 from nacos_core.features.members.tasks.loads import Loads
 from nacos_core.server.feature import Feature, Host
 
@@ -22,8 +22,7 @@ def _open(host: Host) -> None:
 
 
 FEATURE: Final = Feature(
-    endpoints=[health, state, members],
-    rare_endpoints=[f"{__package__}.api.{each}" for each in ("console", "distro", "loader", "operations", "plugins")],
+    endpoints=[health, state, members, console, distro, loader, operations, plugins],
     open=_open,
     metrics=health.trouble_metrics,
 )

@@ -3,6 +3,7 @@
 from typing import Final
 
 from nacos_core.features.namespaces import commands
+from nacos_core.features.namespaces.api import console, namespaces
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.server.feature import Feature, Host
@@ -15,6 +16,6 @@ def _open(host: Host) -> None:
 FEATURE: Final = Feature(
     state=[lambda state: Namespaces()],
     commands=commands.COMMANDS,
-    rare_endpoints=[f"{__package__}.api.{each}" for each in ("console", "namespaces")],
+    endpoints=[console, namespaces],
     open=_open,
 )

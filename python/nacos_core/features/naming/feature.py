@@ -6,17 +6,30 @@ from functools import partial
 from typing import Final
 
 from nacos_core import _core
-from nacos_core.features.naming import commands, instance_log, nearest
+from nacos_core.features.naming import commands, instance_log
+from nacos_core.features.naming import nearest as nearest_rules
 from nacos_core.features.naming.api import (
+    batches,
+    callers,
+    catalog,
+    clients,
+    clusters,
+    connected,
+    console,
     drain,
+    explanations,
+    history,
     instances,
+    nearest,
     operations,
     persistent,
     registration,
     services,
+    subscribers,
     targets,
 )
 from nacos_core.features.naming.switches import ClusterSwitches
+from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
 from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.history import HistoryKeeper
 from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
@@ -40,8 +53,6 @@ def _open(host: Host) -> None:
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
     context.cluster_query.answer("drain", partial(drain.answer_member, context))
     if host.settings.health_check_networks:
-        from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
-
         checks = HealthChecks(
             hub=host.hub,
             networks=parse_networks(host.settings.health_check_networks),
@@ -79,29 +90,39 @@ async def _start(host: Host) -> None:
     )
     host.keep_running("metadata expiry", expiry)
     if host.settings.health_check_networks:
-        from nacos_core.features.naming.tasks.health import HealthChecks
-
         host.keep_running("health checks", context.own(HealthChecks).run)
 
 
 def _measure(context: Context) -> Iterator[Family]:
     if context.settings.health_check_networks:
-        from nacos_core.features.naming.tasks.health import HealthChecks
-
         health = context.own(HealthChecks)
         yield single("health_checked", "gauge", "Persistent instances that this node checks.", health.watched_count)
         yield single("health_checks_total", "counter", "Health checks since the start.", health.checks_count)
         yield single("health_failures_total", "counter", "Failed health checks since the start.", health.failures_count)
 
 
-_RARE_MODULES: Final = (
-    "console clusters batches catalog clients subscribers explanations connected history callers nearest"
-)
 FEATURE: Final = Feature(
-    state=[lambda state: ClusterSwitches(state.hub), lambda state: nearest.Minimums(state.hub)],
-    commands=(*commands.COMMANDS, *instance_log.COMMANDS, *nearest.COMMANDS),
-    endpoints=[registration, services, instances, operations, targets, drain],
-    rare_endpoints=[f"{__package__}.api.{each}" for each in _RARE_MODULES.split()],
+    state=[lambda state: ClusterSwitches(state.hub), lambda state: nearest_rules.Minimums(state.hub)],
+    commands=(*commands.COMMANDS, *instance_log.COMMANDS, *nearest_rules.COMMANDS),
+    endpoints=[
+        registration,
+        services,
+        instances,
+        operations,
+        targets,
+        drain,
+        console,
+        clusters,
+        batches,
+        catalog,
+        clients,
+        subscribers,
+        explanations,
+        connected,
+        history,
+        callers,
+        nearest,
+    ],
     open=_open,
     start=_start,
     abandon=lambda context: context.own(HistoryKeeper).abandon(),

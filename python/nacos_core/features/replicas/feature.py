@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
+from nacos_core.features.replicas import api
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.comparisons import Comparisons
 from nacos_core.features.replicas.tasks.versions import Versions
@@ -47,6 +48,4 @@ def _metrics(context: Context) -> Iterator[Family]:
         yield single("repairs_total", "counter", text, comparisons.repairs_count)
 
 
-FEATURE: Final = Feature(
-    commands=[FinishUpgrade], rare_endpoints=[f"{__package__}.api"], open=_open, steps=_steps, metrics=_metrics
-)
+FEATURE: Final = Feature(commands=[FinishUpgrade], endpoints=[api], open=_open, steps=_steps, metrics=_metrics)

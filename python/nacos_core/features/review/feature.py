@@ -5,6 +5,7 @@ from functools import partial
 from typing import Final
 
 from nacos_core.features.review import commands
+from nacos_core.features.review.api import protections, requests, resuming
 from nacos_core.features.review.api.gate import ReviewGate
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
@@ -47,7 +48,7 @@ def _free_surplus(context: Context, missing_bytes: int) -> Iterator[commands.For
 FEATURE: Final = Feature(
     state=[Reviews],
     commands=commands.COMMANDS,
-    rare_endpoints=[f"{__package__}.api.protections", f"{__package__}.api.requests", f"{__package__}.api.resuming"],
+    endpoints=[protections, requests, resuming],
     open=_open,
     steps=_steps,
     start=_start,

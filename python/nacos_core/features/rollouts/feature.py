@@ -6,9 +6,11 @@ from typing import Final
 
 import trio
 
-from nacos_core.features.rollouts import commands
+from nacos_core.features.rollouts import api, commands
 from nacos_core.features.rollouts.notes import Notes
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.rollouts.tasks.driver import RolloutDriver
+from nacos_core.features.rollouts.tasks.starting import start_planned
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.push.long_poll import WaitingRequest
@@ -22,8 +24,6 @@ def _open(host: Host) -> None:
 def _steps(host: Host) -> Iterator[Step]:
     async def start(request: object, writes: Sequence[Write]) -> None:
         if any(each.plan for each in writes[:1]):
-            from nacos_core.features.rollouts.tasks.starting import start_planned
-
             await start_planned(host.context, writes)
 
     yield Step("steps", None, start)
@@ -34,7 +34,7 @@ async def _start(host: Host) -> None:
 
 
 async def _run(host: Host) -> None:
-    """Drive the rollouts while there are any. The driver is loaded for the first one."""
+    """Drive the rollouts while there are any."""
     rollouts = host.state[Rollouts]
     while True:
         host.context.own(Notes).forget_ended()
@@ -42,8 +42,6 @@ async def _run(host: Host) -> None:
             changed = trio.Event()
             rollouts.on_change = changed.set
             await changed.wait()
-        from nacos_core.features.rollouts.tasks.driver import RolloutDriver
-
         await RolloutDriver(host).run()
 
 
@@ -59,7 +57,7 @@ def _note_redirect(context: Context, connection: int) -> None:
 FEATURE: Final = Feature(
     state=[lambda state: Rollouts()],
     commands=commands.COMMANDS,
-    rare_endpoints=[f"{__package__}.api"],
+    endpoints=[api],
     open=_open,
     steps=_steps,
     start=_start,

@@ -3,6 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
+from nacos_core.features.sites.api import promotions
+from nacos_core.features.sites.tasks.promotions import Promotions
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, Sample
@@ -10,8 +12,6 @@ from nacos_core.server.metrics import Family, Sample
 
 def _open(host: Host) -> None:
     if host.cluster is not None:
-        from nacos_core.features.sites.tasks.promotions import Promotions
-
         host.keep(Promotions(host.raft, host.cluster))
 
 
@@ -31,4 +31,4 @@ def _measure(context: Context) -> Iterator[Family]:
     yield Family("standby_lag_seconds", "gauge", text, seconds)
 
 
-FEATURE: Final = Feature(rare_endpoints=[f"{__package__}.api.promotions"], open=_open, metrics=_measure)
+FEATURE: Final = Feature(endpoints=[promotions], open=_open, metrics=_measure)

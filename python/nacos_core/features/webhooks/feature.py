@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 from functools import partial
-from importlib import import_module
 from typing import Final
 
 import trio
 
 from nacos_core.features.values.state import Values
-from nacos_core.features.webhooks import commands, rules
+from nacos_core.features.webhooks import api, commands, rules
 from nacos_core.features.webhooks.state import Webhooks
+from nacos_core.features.webhooks.tasks.service import run_webhooks
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
@@ -34,8 +34,7 @@ async def _run(host: Host) -> None:
             changed = trio.Event()
             webhooks.on_targets_changed = changed.set
             await changed.wait()
-        service = await host.run_in_thread(import_module, f"{__package__}.tasks.service")
-        await service.run_webhooks(host)
+        await run_webhooks(host)
 
 
 async def _start(host: Host) -> None:
@@ -55,7 +54,7 @@ def _measure(context: Context) -> Iterator[Family]:
 FEATURE: Final = Feature(
     state=[_create_state],
     commands=commands.COMMANDS,
-    rare_endpoints=[f"{__package__}.api"],
+    endpoints=[api],
     open=_open,
     start=_start,
     metrics=_measure,

@@ -21,7 +21,8 @@ async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, Valid
 
 async def _check(subjects: Sequence[Subject]) -> list[tuple[ValidationResult, str]]:
     """Return the results of one process, up to the subject at which it has ended."""
-    command, requests = protocol.build_command(), b"".join(map(protocol.write_request, subjects))
+    command = protocol.build_command()
+    requests = protocol.read_program() + b"".join(map(protocol.write_request, subjects))
     # Unlike ``anyio.run_process``, this keeps the output of a process that ends before it has read all requests.
     try:
         done = await anyio.to_thread.run_sync(lambda: subprocess.run(command, input=requests, capture_output=True))

@@ -18,9 +18,9 @@ from nacos_core import limits
 from nacos_core.errors import DECODING_ERRORS, SettingsError
 from nacos_core.features.accounts.attempts import CheckedPasswords
 from nacos_core.features.accounts.external import LDAP, roles_for, user_name
-from nacos_core.features.accounts.tasks import ldap_process
 from nacos_core.features.accounts.tasks.ldap_process import Answer, Question
 from nacos_core.settings import is_loopback
+from nacos_core.system import helper_programs
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
@@ -76,6 +76,7 @@ class Directory:
             except OSError as error:
                 raise SettingsError(f"--ldap-ca-file {settings.ldap_ca_file}: {error}") from None
         self._settings = settings
+        self._program = helper_programs.read_program("features/accounts/tasks/ldap_process.py")
         self._nursery = nursery
         self._process_events = process_events
         self._digests: Final = CheckedPasswords(random_bytes(limits.KEY_BYTES_MIN))
@@ -123,7 +124,7 @@ class Directory:
         answer = Answer(problem=f"it did not answer within {_LOGIN_SECONDS} s")
         with trio.move_on_after(_LOGIN_SECONDS):
             async with self._limiter:
-                answer = await _ask_process(_build_question(self._settings, login))
+                answer = await _ask_process(self._program, _build_question(self._settings, login))
         if answer.problem:
             raise Unavailable(answer.problem)
         if answer.name is None:
@@ -135,13 +136,12 @@ class Directory:
         return (user_name(LDAP, answer.name), roles) if roles else None
 
 
-async def _ask_process(question: Question) -> Answer:
+async def _ask_process(program: bytes, question: Question) -> Answer:
     """Check a login in a new process. Cancellation ends the process, and its connections with it."""
-    command = [sys.executable, "-P", ldap_process.__file__]
     try:
         ended = await trio.run_process(
-            command,
-            stdin=msgspec.json.encode(question),
+            helper_programs.build_command(),
+            stdin=program + msgspec.json.encode(question),
             capture_stdout=True,
             capture_stderr=True,
             check=False,

@@ -2,6 +2,8 @@
 
 import msgspec
 
+from nacos_core.features.ai.conversation import ConversationFailed
+from nacos_core.features.ai.tasks import TRANSPORTS, ServerNotAllowed, ToolServer, list_tools
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, converted, text
@@ -11,8 +13,6 @@ from nacos_core.system.networks import parse_networks
 
 
 def _read_transport(name: str, transport: str) -> str:
-    from nacos_core.features.ai.tasks import TRANSPORTS  # most nodes never need it
-
     if transport not in TRANSPORTS:
         message = f"Unsupported transport type: {transport}, {' and '.join(TRANSPORTS)} are supported"
         raise RequestError(400, VALIDATION, message)
@@ -38,9 +38,6 @@ class ImportedTools(Parameters):
 )
 async def import_tools(call: Call, asked: ImportedTools) -> list[msgspec.Raw]:
     """Return the tools of an MCP server. The option --health-check-networks must allow its network."""
-    from nacos_core.features.ai.conversation import ConversationFailed
-    from nacos_core.features.ai.tasks import ServerNotAllowed, ToolServer, list_tools
-
     context = call.context
     url = f"{asked.base.rstrip('/')}/{asked.path.lstrip('/')}"
     networks = parse_networks(context.settings.health_check_networks)

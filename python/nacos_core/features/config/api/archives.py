@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core import _core, limits
 from nacos_core.errors import ConfigRefused, InvalidParameter, ParameterRefused
-from nacos_core.features.config import copies
+from nacos_core.features.config import archive, copies
 from nacos_core.features.config.api.copies import CopyTarget, NotCopied, check_target, check_write, refuse, write_copies
 from nacos_core.features.config.api.hidden import note_reveal
 from nacos_core.features.config.api.parameters import (
@@ -20,7 +20,9 @@ from nacos_core.features.config.api.parameters import (
     read_scope,
 )
 from nacos_core.features.config.api.permitted import find_by_ids
+from nacos_core.features.config.archive import ArchiveRefused
 from nacos_core.features.config.copies import BulkResult, Name, Policy
+from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.places import TextUnfit
@@ -109,8 +111,6 @@ async def export_configs(call: Call, asked: Export) -> Deferred:
 
 
 async def _export(call: Call, asked: Export, *, with_v2: bool) -> Deferred:
-    from nacos_core.features.config import archive
-
     context, background = call.context, call.context.background
     namespace, ids, data_id, group, application = asked.selection
     if ids is None:
@@ -178,9 +178,6 @@ class Import(CopyTarget):
 )
 async def import_configs(call: Call, asked: Import) -> Reply | RestResult[BulkResult]:
     """Publish the configurations of an archive of either layout."""
-    from nacos_core.features.config.archive import ArchiveRefused
-    from nacos_core.features.config.metadata_yaml import MetadataIllegal
-
     try:
         return rest_result(await _import(call, asked), "Import Completed Successfully")
     except NotCopied as error:
@@ -208,8 +205,6 @@ def read_upload(call: Call, asked: Import) -> tuple[bytes, Policy]:
 
 async def unpack_upload(call: Call, packed: bytes) -> "Archive":
     """Read an archive in a worker thread. It may take an eighth of the memory, because its commands are copies."""
-    from nacos_core.features.config import archive
-
     bytes_max = min(limits.ARCHIVE_BYTES_MAX, memory_bytes_max() // 8)
     return await call.context.background.compute(bytes_max, archive.unpack, packed, bytes_max)
 

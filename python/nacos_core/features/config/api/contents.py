@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core import _core
 from nacos_core.common.names import namespace_of
+from nacos_core.features.config import hiding
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.console_search import containing
 from nacos_core.features.config.api.hidden import (
@@ -121,6 +122,4 @@ async def find_contents(call: Call, asked: FindContents) -> FoundContents:
 
 
 def _locate_secrets(config: ConfigContent, known: frozenset[str]) -> list[tuple[int, int]]:
-    from nacos_core.features.config import hiding
-
     return hiding.locate(config.version.content, config.version.type, config.data_id, known)

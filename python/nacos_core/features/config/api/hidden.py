@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, Literal, cast
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.features.config import hiding
 from nacos_core.features.config.api.parameters import DATA_ID_INPUT, GROUP_INPUT, NAMESPACE_INPUT, read_namespace
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import revision_of
@@ -132,8 +133,6 @@ async def show(
 def _hide(
     data_id: str, is_viewer: bool, known: frozenset[str], old: ConfigVersion | None, new: ConfigVersion | None
 ) -> tuple[ConfigVersion | None, ConfigVersion | None]:
-    from nacos_core.features.config import hiding
-
     def mask(version: ConfigVersion, content: str) -> ConfigVersion:
         if not is_viewer and content == version.content:
             return version

@@ -9,6 +9,8 @@ from nacos_core.features.config import gray
 from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.difference import content_name, unified
+from nacos_core.features.config.extractions import find_suspect
 from nacos_core.features.config.history import build_rollback
 from nacos_core.features.config.rules import check_key
 from nacos_core.server import responses
@@ -176,8 +178,6 @@ async def roll_back(call: Call, asked: RollBack) -> Deferred:
     if event.gray is not None:
         raise RequestError(400, responses.VALIDATION, _OF_GRAY)
     if asked.keeps_values is not False:
-        from nacos_core.features.config.extractions import find_suspect  # its patterns would delay the start
-
         may_read = may(call.context, call.request, "r", "config", asked.key)
         if suspect := find_suspect(call.context.state, event, may_read=may_read):
             await call.compute(len(event.config.content), suspect.check)
@@ -206,7 +206,6 @@ class Difference(Parameters):
 )
 async def compare_events(call: Call, asked: Difference) -> str:
     """Return the difference between the contents of two events as a unified diff."""
-    from nacos_core.features.config.difference import content_name, unified  # an idle node does without difflib
 
     def read(id: int) -> tuple[bytes, str]:
         event = require_event(call, asked.key, id)

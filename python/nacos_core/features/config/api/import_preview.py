@@ -7,11 +7,13 @@ import msgspec
 import trio
 
 from nacos_core.errors import CommandRefused, ConfigRefused, InvalidParameter
-from nacos_core.features.config import copies
+from nacos_core.features.config import archive, copies, hiding
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
 from nacos_core.features.config.api.hidden import find_known_secrets
+from nacos_core.features.config.archive import ArchiveRefused
 from nacos_core.features.config.commands import PublishConfig, check_fillings
+from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
 from nacos_core.server import responses
@@ -56,9 +58,6 @@ class ImportPreview(msgspec.Struct, rename="camel"):
 )
 async def preview_import(call: Call, asked: Import) -> ImportPreview:
     """Compare the configurations of an archive with the current ones. Nothing is written."""
-    from nacos_core.features.config.archive import ArchiveRefused
-    from nacos_core.features.config.metadata_yaml import MetadataIllegal
-
     try:
         packed, _ = read_upload(call, asked)
         async with call.context.background.archive:
@@ -73,8 +72,6 @@ async def preview_import(call: Call, asked: Import) -> ImportPreview:
 
 
 async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
-    from nacos_core.features.config import archive, hiding
-
     background, configs = call.context.background, call.context.hub.configs
     unpacked = await unpack_upload(call, packed)
     found = [ImportedConfig(each.group, each.data_id, "refused", each.why) for each in unpacked.refused]

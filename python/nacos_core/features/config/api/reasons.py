@@ -4,6 +4,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
+from nacos_core.features.config.reasons import ReasonMasks
 from nacos_core.features.config.receivers import find_served
 from nacos_core.features.config.reports import REASON_CHARACTERS_MAX
 from nacos_core.features.config.value_uses import list_stored_references
@@ -11,7 +12,6 @@ from nacos_core.features.values.state import Value, Values
 from nacos_core.server.authorization import ANY, may
 
 if TYPE_CHECKING:
-    from nacos_core.features.config.reasons import ReasonMasks
     from nacos_core.server.context import Context
     from nacos_core.server.writes import Request
 
@@ -39,8 +39,6 @@ class ReasonFilter:
 
     def _build_masks(self, own: set[str]) -> "ReasonMasks":
         """Return the masks for the obtainable secrets, and for those among the values of one configuration."""
-        from nacos_core.features.config.reasons import ReasonMasks  # the patterns of hiding would delay the start
-
         values = self._context.state[Values]
         secrets = [each for each in map(values.get, own) if each is not None and each.is_secret]
         tried = [each for each in values.list_tried() if each.reference in own or each.reference in self._obtainable]

@@ -4,6 +4,7 @@ import msgspec
 
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
+from nacos_core.features.config.hiding import MASK
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 from nacos_core.features.values.state import Values, reference_of
@@ -44,8 +45,6 @@ def build_change(call: Call, wanted: WantedValue) -> ValueChange:
     Raises:
         ConfigRefused, ParameterRefused: a name is invalid, the text is too long, or a mask would replace a secret.
     """
-    from nacos_core.features.config.hiding import MASK
-
     namespace = namespace_of(wanted.namespace_id)
     check_key(namespace, "", "")
     check_name(wanted.name)

@@ -5,6 +5,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
+from nacos_core.features.config import hiding
 from nacos_core.features.config.commands import ConfigEdit, PublishConfig, find_config_edits
 from nacos_core.features.values.state import Values
 from nacos_core.server.background import BUSY
@@ -93,7 +94,5 @@ def lacks_masks(batch: "PlainWrites") -> bool:
 
 
 def _loses_secret(suspect: _Suspect, known: Collection[str]) -> bool:
-    from nacos_core.features.config import hiding
-
     old, new = (each.decode(errors="replace") for each in (suspect.old.content, suspect.content))
     return hiding.writes_mask(old, new, suspect.type, suspect.edit.data_id, suspect.old.type, known)

@@ -16,6 +16,7 @@ from nacos_core.errors import Coded, CommandRefused, ConfigRefused, NacosCoreErr
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import ConfigEdit, PromoteGray, PublishConfig, find_config_edits
 from nacos_core.features.values.filling import Filler, parse
+from nacos_core.features.values.misfits import check_places
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.server.background import BUSY
 
@@ -143,8 +144,6 @@ def _needs_check(write: "Write") -> bool:
 
 
 def _check(key: Key, content: bytes, type: str, filler: Filler) -> "Iterator[Misfit | None]":
-    from nacos_core.features.values.misfits import check_places  # few nodes need its patterns
-
     with suppress(CommandRefused, ValueError):  # such a template is refused when it is applied
         texts = filler.find_texts(key, parse(key, content, type))
         yield from check_places(key[2], format_of(key[2], type), content, texts)

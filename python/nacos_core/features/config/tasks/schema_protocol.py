@@ -1,12 +1,11 @@
 """Starts and talks to the program ``schema_process.py``, for a node and for ``config plan``."""
 
-import sys
-from pathlib import Path
 from typing import Final
 
 import msgspec
 
 from nacos_core.features.config.schema import Subject, ValidationResult
+from nacos_core.system import helper_programs
 from nacos_core.system.platforms import PLATFORM
 
 SCHEMA_CPU_SECONDS: Final = 1.0
@@ -19,9 +18,19 @@ read_answer = msgspec.msgpack.Decoder(tuple[ValidationResult, str]).decode
 
 
 def build_command(memory_bytes: int = SCHEMA_MEMORY_BYTES) -> list[str]:
-    """Return the command line of the process."""
-    program = Path(__file__).with_name("schema_process.py")
-    return [sys.executable, "-P", str(program), f"{SCHEMA_CPU_SECONDS:g}", f"{memory_bytes}"]
+    """Return the command line of the process. Its input is the result of ``read_program``, and then the requests."""
+    return helper_programs.build_command(f"{SCHEMA_CPU_SECONDS:g}", f"{memory_bytes}")
+
+
+def read_program() -> bytes:
+    """Return the program, as it was installed at the first call."""
+    return helper_programs.read_program(
+        "features/config/tasks/schema_process.py",
+        "features/config/parse_errors.py",
+        "features/config/yaml_*.py",
+        "common/properties.py",
+        "system/platforms/*.py",
+    )
 
 
 def write_request(subject: Subject) -> bytes:

@@ -63,6 +63,7 @@ class SchemaProcess:
 
     def __init__(self, open_process: "OpenProcess") -> None:
         self._open_process = open_process
+        self._program = protocol.read_program()
         self._process: trio.Process | None = None
 
     async def check(self, subject: Subject) -> tuple[ValidationResult, str]:
@@ -88,6 +89,7 @@ class SchemaProcess:
     async def _ask(self, request: bytes) -> bytes:
         if self._process is None:
             self._process = await self._start()
+            request = self._program + request
         is_answered = False
         try:
             with trio.move_on_after(SCHEMA_ANSWER_SECONDS):

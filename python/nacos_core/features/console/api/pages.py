@@ -1,6 +1,6 @@
 """The files of the web console.
 
-The build (build_backend/) puts them into the folder ``site``, compressed. They are read when the first browser asks.
+The build (build_backend/) puts them into the folder ``site``, compressed. A node reads them at its start.
 Addresses of views, such as /nacos/ui/configs, return the page itself, which then shows the view. A proxy may mount
 the node anywhere, so the page names its files by relative addresses.
 """
@@ -54,7 +54,7 @@ class _File(NamedTuple):
 
 
 @cache
-def _files() -> dict[str, _File]:
+def load_files() -> dict[str, _File]:
     """Return all files by name. Their names change with their content, except the one of the page."""
     return {path.stem: _file(path.stem, path.read_bytes()) for path in sorted(_SITE.glob("*.gz"))}
 
@@ -62,7 +62,7 @@ def _files() -> dict[str, _File]:
 @cache
 def _page(folder: str) -> _File | None:
     """Return the page for an address from which ``folder`` leads to the files."""
-    built = _files().get(_PAGE)
+    built = load_files().get(_PAGE)
     if built is None:
         return None
     content = zlib.decompress(built.compressed, _GZIP).replace(b'="./', f'="{folder}'.encode())
@@ -84,7 +84,7 @@ def _file(name: str, compressed: bytes) -> _File:
 
 def is_built() -> bool:
     """Return whether this installation contains the console."""
-    return (_SITE / f"{_PAGE}.gz").exists()
+    return _PAGE in load_files()
 
 
 class OnePage(Parameters):
@@ -108,7 +108,7 @@ def get_console(call: Call, asked: OnePage) -> Reply:
 def get_console_file(call: Call, asked: OneFile) -> Reply:
     """Return a file of the web console, or its page for the address of a view."""
     if "." in asked.name:
-        return _reply(call, _files().get(asked.name), asked)
+        return _reply(call, load_files().get(asked.name), asked)
     return _reply(call, _page("../" if call.request.has_trailing_slash else "./"), asked)
 
 

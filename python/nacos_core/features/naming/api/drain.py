@@ -8,6 +8,8 @@ from nacos_core.common.names import Key
 from nacos_core.errors import Denied
 from nacos_core.features.naming.api.parameters import IP, PORT, SERVICE, may_read_services, number
 from nacos_core.features.naming.drain_report import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX, DrainReport
+from nacos_core.features.naming.tasks.drain_coordinator import Drain
+from nacos_core.features.naming.tasks.drain_member import drains_of
 from nacos_core.server.authorization import REFUSED
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context
@@ -18,7 +20,6 @@ from nacos_core.server.responses import CONFLICT, JSON, VALIDATION, Reply, failu
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.observations import Row
-    from nacos_core.features.naming.tasks.drain_coordinator import Drain
 
 _PATHS: Final = ("/nacos/v3/admin/ns/instance/drain", "/nacos/v3/client/ns/instance/drain")
 
@@ -78,14 +79,10 @@ async def end_drain(call: Call, service: Key, ip: str, port: int) -> None:
 
 async def answer_member(context: Context, question: str) -> "list[Row]":
     """Answer the member that coordinates a drain."""
-    from nacos_core.features.naming.tasks.drain_member import drains_of
-
     return drains_of(context).answer(question)
 
 
 def _prepare(call: Call, service: Key, ip: str, port: int) -> "Drain":
-    from nacos_core.features.naming.tasks.drain_coordinator import Drain
-
     if _lacks_login(call) and call.request.remote_ip != ip:
         text = f"On this path, {call.request.remote_ip} may drain only its own address, not {ip}"
         raise Denied(f"{REFUSED} {text}: use {_PATHS[0]} with a login.")
