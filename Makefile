@@ -347,7 +347,7 @@ wheel-%: sdist
 	@command -v $(or $(COMPILER),cc) >/dev/null \
 		|| { echo "make: $@ needs $(or $(COMPILER),cc) on PATH: install it (docs/development/releasing.md)" >&2; exit 1; }
 	cd $(STAGE)/source && env -u VIRTUAL_ENV -u PYO3_PYTHON PATH="$(RELEASE_TOOLS):$$PATH" CARGO_TARGET_DIR=$(STAGE)/cargo \
-		maturin build --release --locked --target $* $(LINKING) --out $(CURDIR)/dist
+		maturin build --profile published --locked --target $* $(LINKING) --out $(CURDIR)/dist
 
 wheel: sdist
 	@$(OTHER_MAKE) --assume-old=sdist wheel-$$(rustc --print host-tuple)
