@@ -77,4 +77,7 @@ def test_oldest_dependencies_pass(tmp_path: Path) -> None:
     python.with_name("nacos-core").chmod(0o700)
     files = [file for some in find_tests().values() for file in some]
     options = ("-q", "-m", "not (slow or external)", "-W", "ignore::DeprecationWarning")
+    # Before 4.16, anyio leaves a socket to the garbage collector if its task is cancelled while it connects. The same
+    # tests fail for a leak of this package in their usual run, with the newest anyio.
+    options += ("-W", "ignore::ResourceWarning")
     subprocess.run([python, "-m", "pytest", *options, *files], cwd=ROOT, check=True)
