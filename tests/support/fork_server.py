@@ -103,8 +103,9 @@ def _run(command: dict[str, Any], streams: list[int]) -> NoReturn:
         code = end.code or 0
     except BaseException:
         traceback.print_exc()
-    sys.stdout.flush()
-    sys.stderr.flush()
+    for output in (sys.stdout, sys.stderr):
+        output.flush()
+        output_of(output).flush()
     os._exit(code)
 
 
@@ -115,6 +116,7 @@ if __name__ == "__main__":
 
     import nacos_core
     from nacos_core.cli import main
+    from nacos_core.system.output import output_of
 
     for module in LIBRARIES:
         import_module(module)

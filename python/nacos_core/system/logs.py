@@ -4,6 +4,7 @@ import logging
 import sys
 
 from nacos_core.common.printable import to_line, to_lines
+from nacos_core.system.output import output_of
 
 
 class OneLine(logging.Formatter):
@@ -46,9 +47,28 @@ class JsonLine(logging.Formatter):
         return msgspec.json.encode({**shown, **getattr(record, "fields", {})}).decode()
 
 
+class _ToStderr(logging.Handler):
+    """Handler that never waits for the reader of stderr."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._output = output_of(sys.stderr)
+        self._output.describe_loss = self._describe_loss
+
+    def emit(self, record: logging.LogRecord) -> None:
+        try:
+            self._output.write_line(self.format(record))
+        except Exception:
+            self.handleError(record)
+
+    def _describe_loss(self, count: int) -> str:
+        text = f"dropped {count} log records, because the terminal or the reader of stderr did not take them"
+        return self.format(logging.LogRecord("nacos_core", logging.WARNING, "", 0, text, (), None))
+
+
 def log_to_stderr(level: str, log_format: str = "text") -> None:
     """Write log records of this level and above to stderr, one line each."""
-    log = logging.StreamHandler(sys.stderr)
+    log = _ToStderr()
     text = OneLine("%(asctime)s %(levelname)s %(name)s: %(message)s")
     log.setFormatter(JsonLine() if log_format == "json" else text)
     logging.basicConfig(level=level.upper(), handlers=[log])

@@ -14,6 +14,7 @@ from nacos_core.common.optional_core import HAS_CORE, require_core
 from nacos_core.errors import CoreMissing, NacosCoreError, SettingsError
 from nacos_core.system.logs import OneLine as OneLine
 from nacos_core.system.logs import log_to_stderr as log_to_stderr
+from nacos_core.system.output import output_of
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools import SUMMARIES, TOOLS
 from nacos_core.tools.shared.exit_codes import INTERRUPTED
@@ -151,7 +152,7 @@ def _report_failure(reason: str, log_format: str) -> None:
     if log_format == "json":
         _logger.critical(reason)
     else:
-        print(f"nacos-core: {reason}", file=sys.stderr)
+        output_of(sys.stderr).write_line(f"nacos-core: {reason}")
 
 
 def _check_command(parser: "argparse.ArgumentParser", arguments: list[str]) -> None:
@@ -315,11 +316,8 @@ def _announce_ready(log_format: str) -> None:
 
 
 def say(line: str) -> None:
-    """Print a line. Continue if the reader of the pipe has closed it."""
-    try:
-        print(line, flush=True)
-    except BrokenPipeError:
-        _drop_output()
+    """Print a line, without waiting for its reader."""
+    output_of(sys.stdout).write_line(line)
 
 
 def _drop_output() -> None:

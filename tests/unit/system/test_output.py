@@ -1,0 +1,47 @@
+"""The log of a program whose reader does not read."""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import sys
+
+from support.patience import PATIENCE_S
+
+LINES_COUNT = 5000
+PROGRAM = f"""
+import logging, sys
+from nacos_core.system import logs, output
+output.EXIT_SECONDS = float(sys.argv[1])
+logs.log_to_stderr("info", "json")
+for number in range({LINES_COUNT}):
+    logging.info("x" * 1000)
+logging.error("last words")
+print("went on", flush=True)
+"""
+
+
+def start(exit_seconds: float) -> subprocess.Popen[str]:
+    command = [sys.executable, "-c", PROGRAM, str(exit_seconds)]
+    return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+
+def test_full_pipe_drops_counted_lines_and_keeps_the_last() -> None:
+    with start(PATIENCE_S) as process:
+        assert process.stdout.readline() == "went on\n"
+        *messages, last = [json.loads(line)["message"] for line in process.stderr]
+    dropped = [int(found[1]) for each in messages if (found := re.match(r"dropped (\d+) log records", each))]
+    assert dropped
+    assert (sum(dropped) + len(messages) - len(dropped), last) == (LINES_COUNT, "last words")
+
+
+def test_program_ends_although_nobody_reads() -> None:
+    with start(0.1) as process:
+        assert process.wait(PATIENCE_S) == 0
+
+
+def test_program_goes_on_after_its_reader_has_gone() -> None:
+    with start(PATIENCE_S) as process:
+        process.stderr.close()
+        assert (process.stdout.read(), process.wait(PATIENCE_S)) == ("went on\n", 0)
