@@ -219,7 +219,7 @@ def test_files_of_the_registry_do_not_import_each_other_in_cycles() -> None:
 IMPORTED_AT_THE_START = (
     "consensus.distro.forwarding_driver",
     "consensus.membership.driver",
-    "consensus.peers.encryption",
+    "consensus.peers",
     "features.accounts.tasks",
     "features.dns",
     "features.telemetry.tasks.traces",

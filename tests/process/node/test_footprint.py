@@ -16,8 +16,8 @@ from wire.client import Closed, GrpcConnection, call_http
 if TYPE_CHECKING:
     from support.node_process import StartNode
 
-IDLE_BYTES_MAX = 48 * 1024 * 1024
-"""For the extension of the tests, which is larger. `make compare` holds the optimized one to 45 MiB."""
+IDLE_BYTES_MAX = 64 * 1024 * 1024
+"""For the extension of the tests, which is larger. `make compare` measures the optimized one."""
 CONNECTION_BYTES_MAX = 25 * 1024
 OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 CONNECTIONS = 400

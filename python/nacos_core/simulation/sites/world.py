@@ -235,7 +235,8 @@ class SitesSimulation(Runner):
             voters = {host.node_id for host in self._hosts[configuration.primary_site]}
             return is_ready and {*configuration.node_ids} == {*cluster.hosts} and {*configuration.voters} == voters
 
-        for site in self._rng.sample(SITES, 2) * 2 if may_need_person else ():
+        helped_sites = self._rng.sample(SITES, 2) * 2 if may_need_person else []
+        for site in helped_sites:
             with trio.move_on_after(PERSON_SECONDS):
                 await self._expect("Heals", "", RECOVERY_SECONDS, is_settled)
                 break
