@@ -27,8 +27,8 @@ Send = Callable[[Message], Awaitable[None]]
 _POLL_SECONDS: Final = 0.05
 _SEARCH_SECONDS: Final = _POLL_SECONDS if PLATFORM.lists_sockets else 1.0
 """Pause between two searches for the sockets of an unknown server. On Windows, a search reads all objects."""
-_SEARCHES_COUNT_MAX: Final = 30
-"""On Windows, where the sockets of a server that is not written in Python are never found."""
+_SEARCHES_COUNT_MAX: Final = round(30 / _SEARCH_SECONDS)
+"""Then an empty search is logged. On Windows it also ends: only the sockets of Python can be found there."""
 
 _STOP_SIGNAL: Final = PLATFORM.termination_signal
 
@@ -162,6 +162,8 @@ async def _join(presence: Presence, uvicorn: Any) -> None:
             if not PLATFORM.lists_sockets and not names and attempt >= _SEARCHES_COUNT_MAX:
                 _logger.error("not registering with service %s: found no socket, so use uvicorn", presence.service)
                 return
+            if not names and attempt == _SEARCHES_COUNT_MAX:
+                _logger.warning("not registered with service %s yet: found no listening socket", presence.service)
         else:
             servers = uvicorn.servers if uvicorn.started else ()
             names = [each.getsockname() for server in servers for each in server.sockets or ()]
@@ -177,6 +179,17 @@ def _list_listeners() -> list[Any]:
     names = []
     for found in PLATFORM.find_sockets():
         with suppress(OSError):
-            if found.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN):
+            if _is_listening(found):
                 names.append(found.getsockname())
     return names
+
+
+def _is_listening(found: socket.socket) -> bool:
+    with suppress(OSError):
+        return bool(found.getsockopt(socket.SOL_SOCKET, socket.SO_ACCEPTCONN))
+    # macOS does not answer that option. A bound stream socket without a peer comes closest.
+    with suppress(OSError):
+        found.getpeername()
+        return False
+    name = found.getsockname()
+    return found.type == socket.SOCK_STREAM and bool(name[1] if isinstance(name, tuple) else name)

@@ -1,11 +1,13 @@
 """The instance of a web application: its address, its registration, and its departure before it stops."""
 
+import errno
 import ipaddress
 import logging
 import socket
 import threading
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 from nacos_core.client import ClientError, Instance, environment
@@ -62,6 +64,8 @@ class Presence:
         self._registered: Address | None = None
         self._has_left = False
         self._lock = threading.Lock()
+        self._address_ended = threading.Event()
+        """Set when the registered address is removed or replaced."""
 
     def open(self) -> None:
         """Prepare for ``join``. Invalid settings of the client raise an error here, which stops the application."""
@@ -85,6 +89,9 @@ class Presence:
                 address = (self._ip or _find_ip(hosts, self._client), port)
                 if address != self._registered:
                     self._register(self._client, address)
+                    if not self._ip and address[0] not in hosts:
+                        follow = partial(self._follow_network, address[0], listeners, self._address_ended)
+                        threading.Thread(target=follow, name="nacos-core address", daemon=True).start()
             except (ClientError, SettingsError) as error:
                 _logger.error("cannot register with service %s, will retry: %s", self.service, error)
                 return False
@@ -102,6 +109,12 @@ class Presence:
         if drain and was_registered:
             threading.Event().wait(self._drain_seconds)
 
+    def _follow_network(self, ip: str, listeners: Sequence[Address], ended: threading.Event) -> None:
+        """Choose the address again if this machine loses it."""
+        while not ended.wait(RETRY_SECONDS):
+            if _is_gone(ip):
+                self.join(listeners)
+
     def _register(self, client: BlockingClient, address: Address) -> None:
         client.naming.register(
             self.service,
@@ -113,11 +126,12 @@ class Presence:
             or_later=True,
         )
         self._deregister()  # of an earlier address
-        self._registered = address
+        self._registered, self._address_ended = address, threading.Event()
         _logger.info("%s port %d is an instance of service %s", *address, self.service)
 
     def _deregister(self) -> None:
         address, self._registered = self._registered, None
+        self._address_ended.set()
         if address is not None and self._client is not None:
             try:
                 self._client.naming.deregister(self.service, *address, group=self._group, cluster=self._cluster)
@@ -161,6 +175,15 @@ def _find_routes(host: str, family: socket.AddressFamily) -> Iterator[str]:
                 probe.connect(address)
                 if not ipaddress.ip_address(ip := probe.getsockname()[0]).is_link_local:
                     yield ip
+
+
+def _is_gone(ip: str) -> bool:
+    try:
+        with socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET, socket.SOCK_DGRAM) as probe:
+            probe.bind((ip, 0))
+    except OSError as error:
+        return error.errno == errno.EADDRNOTAVAIL
+    return False
 
 
 def _is_loopback(ip: str) -> bool:

@@ -87,7 +87,10 @@ def test_instance_exists_only_while_the_server_listens(backend: str, nacos_clien
     ]
 
 
-def test_listening_sockets_are_found() -> None:
+@pytest.mark.parametrize("is_answered", [True, False], ids=["linux", "macos"])
+def test_listening_sockets_are_found(monkeypatch: Any, is_answered: bool) -> None:
+    if not is_answered:
+        monkeypatch.setattr(socket, "SO_ACCEPTCONN", 9999)  # the kernel refuses it, as that of macOS does
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()) as other:
         found = asgi._list_listeners()
         assert (server.getsockname() in found, other.getsockname() in found) == (True, False)
@@ -147,7 +150,21 @@ def test_invalid_argument_stops_the_start(bad: Any) -> None:
 
 def join(client: Any, listeners: Any) -> tuple[bool, list[str]]:
     found = presence.Presence("orders", client, None, None, "DEFAULT_GROUP", "DEFAULT", 1.0, None, 0)
-    return found.join(listeners), addresses(client.naming.list("orders"))
+    try:
+        return found.join(listeners), addresses(client.naming.list("orders"))
+    finally:
+        found.leave(drain=False)
+
+
+def test_address_that_the_machine_has_lost_is_replaced(nacos_client: Any, monkeypatch: Any) -> None:
+    routes = ["192.0.2.1"]  # reserved for examples, so this machine does not have it
+    monkeypatch.setattr(presence, "_find_routes", lambda host, family: iter(routes))
+    monkeypatch.setattr(presence, "RETRY_SECONDS", 0.01)
+    found = presence.Presence("orders", nacos_client, None, None, "DEFAULT_GROUP", "DEFAULT", 1.0, None, 0)
+    assert found.join([("0.0.0.0", 80)])
+    routes[0] = "192.0.2.2"
+    wait_until(lambda: addresses(nacos_client.naming.list("orders")) == ["192.0.2.2:80"])
+    found.leave(drain=False)
 
 
 @pytest.mark.parametrize(
