@@ -58,6 +58,12 @@ def test_first_commands_of_readme_work(tmp_path: Path) -> None:
     assert outputs[-1] == "hello"
 
 
+def test_program_of_readme_works(tmp_path: Path) -> None:
+    program = dict(BLOCK.findall((ROOT / "README.md").read_text()))["python"]
+    output = subprocess.check_output([sys.executable, "-c", program], cwd=tmp_path, text=True, timeout=PATIENCE_S)
+    assert output == "hello\n"
+
+
 @pytest.mark.parametrize("line", COMMANDS)
 def test_documented_command_is_valid(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Only parse the arguments. tests/process runs the commands."""
