@@ -132,7 +132,6 @@ class RaftDriver:
             replica=replica,
             log=log,
             run_in_thread=run_in_thread,
-            on_disk_full=self._report_disk,
             on_installed=self._note_installed,
         )
         self._nursery: trio.Nursery | None = None
@@ -502,7 +501,7 @@ class RaftDriver:
         was_full = self.replica.disk_full
         self.replica.poll_log(now)
         if bool(was_full) != bool(self.replica.disk_full):
-            self._report_disk()
+            self._jobs.report_disk()
         self._synced()
         if self._stalls is not None:
             self._stalls.record_sync(self.replica.synced_ticket, self._log.ticket, now)
@@ -612,16 +611,6 @@ class RaftDriver:
             )
         else:
             _logger.info("this member has the entries again that its data folder had lost")
-
-    def _report_disk(self) -> None:
-        if self.replica.disk_full:
-            _logger.error(
-                "the disk is full, so this server refuses to change configurations and all other stored data; "
-                "ephemeral instances are not affected. Free some space: %s",
-                self.replica.disk_full,
-            )
-        else:
-            _logger.warning("the disk has free space again: this server accepts changes again")
 
     def _after_step(self) -> None:
         """Send queued messages, update the timer, and apply committed entries.

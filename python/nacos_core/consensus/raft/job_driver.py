@@ -29,7 +29,6 @@ class JobDriver:
     """Runs jobs, and reports their ends to the replica.
 
     Args:
-        on_disk_full: called when a snapshot of the leader begins to wait for disk space.
         on_installed: called when a snapshot of the leader has replaced the state.
     """
 
@@ -39,7 +38,6 @@ class JobDriver:
         replica: "Replica",
         log: "Log",
         run_in_thread: "ThreadRunner",
-        on_disk_full: Callable[[], None],
         on_installed: Callable[[], None],
     ) -> None:
         self.keepers: list[KeepChanges] = []
@@ -47,7 +45,6 @@ class JobDriver:
         self._replica = replica
         self._log = log
         self._run_in_thread = run_in_thread
-        self._on_disk_full = on_disk_full
         self._on_installed = on_installed
         self._save_ended = trio.Event()
         self._save_failure: NotReady | None = None
@@ -69,6 +66,17 @@ class JobDriver:
         await self._save_ended.wait()
         if self._save_failure is not None:
             raise self._save_failure
+
+    def report_disk(self) -> None:
+        """Log that the disk has become full, or has room again."""
+        if self._replica.disk_full:
+            _logger.error(
+                "the disk is full, so this server refuses to change configurations and all other stored data; "
+                "ephemeral instances are not affected. Free some space: %s",
+                self._replica.disk_full,
+            )
+        else:
+            _logger.warning("the disk has free space again: this server accepts changes again")
 
     async def _load(self) -> None:
         try:
@@ -141,7 +149,7 @@ class JobDriver:
                 was_full = self._replica.disk_full
                 self._replica.snapshot_delayed(str(error))
                 if not was_full:
-                    self._on_disk_full()
+                    self.report_disk()
                 await trio.sleep(limits.DISK_FULL_RETRY_SECONDS)
             else:
                 return len(data)
