@@ -202,10 +202,15 @@ class SitesSimulation(Runner):
             raise Violation("The Old Primary Yields", f"it has acknowledged {', '.join(late)} after the contact")
 
     async def _revive(self) -> None:
-        """Start the retired machines. In half of the seeds, a person promotes them before they reach the others."""
+        """Start the retired machines. In half of the seeds, a person promotes them while they reach no member."""
         retired, began_at = self._machines.retired, trio.current_time()
         self._machines.start_retired()
         if self._rng.random() < 0.5:
+            if self._rng.random() < 0.7:
+                await trio.sleep(2)  # they hear of the present era, so theirs will be a later one
+                self._machines.stop_retired()
+                await trio.sleep(0.1)
+                self._machines.start_retired()
             present_ids = [host.node_id for host in self._machines.present]
             self._day.cut([link for host in retired for link in both_ways(host.node_id, present_ids)])
             await trio.sleep(1)
