@@ -52,7 +52,7 @@ def count_words(page: Path) -> int:
 @cache
 def list_named_pages() -> list[tuple[Path, int, str, str]]:
     """Return the file, the line, the name and the anchor of each page that the product names."""
-    folders = ["python", "rust", "console/src", "deploy", "Makefile", ".ci", ":!*.md"]
+    folders = ["python", "rust", "console/src", "deploy", "Makefile", "make", ".ci", ":!*.md"]
     found = subprocess.check_output(["git", "grep", "-InE", r"\.md([^[:alnum:]_]|$)", *folders], cwd=ROOT, text=True)
     return [
         (ROOT / path, int(line), name, anchor)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 ROOT = Path(__file__).parents[2]
 CORE = ROOT / "rust" / "core" / "src"
-SOURCE_FOLDERS = ("rust", "python", "tests", "benches", "docs")
+SOURCE_FOLDERS = ("make", "rust", "python", "tests", "benches", "docs")
 BUILT = {"target", "node_modules", "__pycache__", "build"}
 """Build output. Hidden folders are skipped, too: tests keep environments of client libraries there."""
 LINES_MAX = 700
@@ -129,7 +129,7 @@ def test_no_loop_iterates_over_a_conditional_expression() -> None:
 
 
 def test_documented_make_targets_exist() -> None:
-    makefile = (ROOT / "Makefile").read_text()
+    makefile = "".join(path.read_text() for path in (ROOT / "Makefile", *ROOT.glob("make/*.mk")))
     systems = re.search(r"^TARGETS \?= ((?:.*\\\n)*.*)", makefile, re.MULTILINE)
     assert systems is not None
     targets = {*re.findall(r"^([\w-]+):", makefile, re.MULTILINE), *(f"wheel-{each}" for each in systems[1].split())}

@@ -24,6 +24,7 @@ OLD, NEW, MISSING = "echo tool 1.63.0", "echo tool 99.0.0", "exit 127"
 def test_missing_prerequisite_is_named_before_installation(tmp_path: Path, cargo: str, cc: str, message: str) -> None:
     for name in ("Makefile", "Cargo.toml"):
         shutil.copy(ROOT / name, tmp_path)
+    shutil.copytree(ROOT / "make", tmp_path / "make")
     for folder in ("bin", "rust/core", "rust/python"):
         (tmp_path / folder).mkdir(parents=True)
     for name, command in {"cargo": cargo, "rustc": NEW, "cc": cc}.items():
@@ -38,9 +39,15 @@ def test_missing_prerequisite_is_named_before_installation(tmp_path: Path, cargo
 
 def test_missing_wine_is_named_before_installation(tmp_path: Path) -> None:
     shutil.copy(ROOT / "Makefile", tmp_path)
+    shutil.copytree(ROOT / "make", tmp_path / "make")
     command = [str(shutil.which("make")), "test-windows"]
     done = subprocess.run(
         command, cwd=tmp_path, env={"PATH": str(tmp_path)}, capture_output=True, text=True, timeout=60
     )
     assert (done.returncode, "make: test-windows needs wine on PATH" in done.stderr) == (2, True)
     assert not (tmp_path / ".venv").exists()
+
+
+def test_help_begins_with_the_targets_of_a_newcomer() -> None:
+    lines = subprocess.check_output(["make", "--no-print-directory", "help"], cwd=ROOT, text=True).splitlines()
+    assert [line.partition(":")[0] for line in lines[:2]] == ["make serve", "make test"]

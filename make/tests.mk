@@ -1,0 +1,118 @@
+# Further tests and checks
+
+.PHONY: test-ci test-external test-nacos test-kubernetes test-durability previous-version test-upgrade test-all chaos
+.PHONY: model verify rust-tests races fuzz python-tests
+
+# Some tests wait for other processes, so there are more workers than processors. One worker runs all tests of a file,
+# because they share servers. Folders with slow files come first.
+PYTEST := $(BIN)/python -m pytest --numprocesses=4 --dist=loadfile --no-loadscope-reorder --durations=15
+PLAIN := -m "not (slow or external or upgrade)" --ignore=tests/sdk --ignore=tests/console
+# How much of each sweep over routes, seeds, platforms or repetitions runs: `part` or `whole`.
+SWEEPS ?= part
+check test: export NACOS_TEST_SWEEPS = $(SWEEPS)
+FAST := tests/unit tests/property tests/raft
+OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
+
+# Runs the Rust tests with the options $(1), and beside them the Python tests with the options $(2).
+test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & rust=$$!; \
+	$(OTHER_MAKE) .venv/.tests && $(PYTEST) $(2); status=$$?; \
+	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
+	exit $$status
+
+## test-ci: `test` with whole sweeps, `test-external` and `test-upgrade` in one run, which keeps all workers busy
+test-ci: previous-version
+	$(OTHER_MAKE) test SWEEPS=whole TESTS='-m "not slow"'
+
+## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run` installs them
+test-external: test-build .venv/.tests
+	$(PYTEST) -m "external and not slow"
+
+## test-nacos: the client, the commands and `migrate` against a throw-away Nacos, as in NACOS=127.0.0.1:8848
+test-nacos: test-build .venv/.test-tools
+	@test -n "$(NACOS)" || { echo "make: name a Nacos whose data may be lost, as in NACOS=127.0.0.1:8848" >&2; exit 1; }
+	NACOS_TEST_SERVER=$(NACOS) $(BIN)/python -m pytest tests/nacos $(ARGS)
+
+## test-kubernetes: the image and the chart on a real Kubernetes and Docker, which it starts in namespaces; needs root
+test-kubernetes: test-build .venv/.test-tools
+	$(BIN)/python -m pytest tests/kubernetes --verbose -raP $(ARGS)
+
+## test-durability: power losses, damaged folders and a history for Porcupine, with real processes; needs root and Go
+test-durability: test-build .venv/.test-tools
+	NACOS_TEST_DURABILITY=long $(BIN)/python -m pytest tests/durability --numprocesses=2 --verbose -raP $(ARGS)
+
+# The releases 0.1.0 to 0.4.0. Without optimization each compiles in two minutes.
+RELEASE_0_1 := $(TARGET)/release-ec5e1eb
+RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
+RELEASE_0_3 := $(TARGET)/release-48fd8a68
+RELEASE_0_4 := $(TARGET)/release-52a97678
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_3 ?= $(RELEASE_0_3)/bin/python
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_4 ?= $(RELEASE_0_4)/bin/python
+
+previous-version: $(RELEASE_0_4)/installed $(RELEASE_0_3)/installed $(RELEASE_0_2)/installed $(RELEASE_0_1)/installed
+
+$(RELEASE_0_1)/installed: BUILD_OPTIONS := --config-settings build-args='--features tls'
+$(TARGET)/release-%/installed:
+	$(PYTHON) -m venv --clear $(@D)
+	git archive --prefix=source/ --output $(@D)/source.tar $*
+	env -u CARGO_TARGET_DIR -u PYO3_PYTHON -u VIRTUAL_ENV \
+		CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off \
+		nice $(@D)/bin/python -m pip install --quiet $(BUILD_OPTIONS) "nacos-core[schema] @ file://$(@D)/source.tar"
+	@touch $@
+
+## test-upgrade: upgrade clusters of the releases member by member, and go back; needs the git history
+test-upgrade: test-build .venv/.tests previous-version
+	$(PYTEST) -m "upgrade and not slow"
+
+## test-all: linters and all tests; the slow ones cover old SDKs and releases, frameworks, packages, mutants, the whole API
+test-all: verify test-ci
+	@$(call test_both,--ignored mutants,-m slow)
+	$(OTHER_MAKE) test-windows-reactor
+
+## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
+chaos: test-build .venv/.test-tools
+	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos $(ARGS)
+
+## model: check the model of eras with Spin; needs spin
+model: test-build .venv/.test-tools
+	$(BIN)/python -m pytest tests/raft/test_era_model.py --verbose -raP
+
+## verify: linters, type checks and the rules for sources and pages; changes nothing
+verify: test-build .venv/.test-tools
+	cargo fmt --all --check
+	$(BIN)/ruff check --no-cache
+	$(BIN)/ruff format --check
+	$(BIN)/mypy
+	for system in win32 darwin; do $(BIN)/mypy --platform $$system --cache-dir .mypy_cache/$$system --exclude /container/ || exit; done
+	MYPYPATH=python $(BIN)/python -m mypy.stubtest nacos_core._core --allowlist tests/stubtest-allowlist.txt
+	$(BIN)/python -m pytest --quiet tests/style
+	cargo clippy --profile quick --locked --workspace --all-features --all-targets -- -D warnings
+	$(BIN)/python build_backend/console.py --check
+
+# Optimizing these tests takes longer than running them. The binding has no Rust tests, and `verify` checks the examples.
+rust-tests: export PROPTEST_RNG_ALGORITHM := xs# the default generator is slow without optimization
+rust-tests:
+	$(RUST_TESTS_$(or $(NACOS_TEST_SWEEPS),whole)) $(ARGS)
+
+CARGO_TEST := cargo test --profile quick --config profile.quick.package.nacos-core.opt-level=0 --locked --quiet
+RUST_TESTS_whole := $(CARGO_TEST) --package nacos-core --package nacos-load --tests --
+# Fewer random cases and crashes. The tests of memory use and of the load generator would need further builds.
+RUST_TESTS_part := PROPTEST_CASES=24 $(CARGO_TEST) --package nacos-core --lib -- --skip log_crash_at_any_operation
+
+## races: run the Rust tests with real threads under ThreadSanitizer; needs `rustup component add rust-src`
+races:
+	RUSTC_BOOTSTRAP=1 RUSTFLAGS=-Zsanitizer=thread cargo test -Zbuild-std --target $$(rustc --print host-tuple) \
+		--target-dir target/races --locked --package nacos-core --lib -- threads_tests lock_waits log::tests::threads parallel snapshot_reader
+
+FUZZ_TARGETS ?= http1 http2 hpack log snapshot
+FUZZ_SECONDS ?= 600
+
+## fuzz: fuzz the parsers, ten minutes each; needs `cargo install cargo-fuzz` and a C++ compiler
+fuzz:
+	for name in $(FUZZ_TARGETS); do mkdir -p target/fuzz/corpus/$$name \
+		&& RUSTC_BOOTSTRAP=1 cargo fuzz run --fuzz-dir rust/fuzz --target-dir target/fuzz --sanitizer none $$name \
+		target/fuzz/corpus/$$name rust/fuzz/seeds/$$name -- -max_total_time=$(FUZZ_SECONDS) || exit; done
+
+python-tests: test-build .venv/.test-tools
+	$(PYTEST)
