@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 import shutil
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from nacos_core.features.backup.unmerged_list import COMPACTED
 from nacos_core.system.damage import drop_copy
 from nacos_core.tools.cluster import command as cluster_tool
-from process.consensus.test_two_sites import at, two_sites, wait_trouble
+from process.consensus.test_two_sites import add, at, two_sites, wait_trouble
 from support import node_process
 from support.cluster_process import ask, read, wait_published, wait_until
 from support.commands import Commands
@@ -43,14 +46,14 @@ def force(old: NodeProcess, new: NodeProcess) -> None:
     at(new).ok("cluster", "promote", "b", "--force")
 
 
+def fetch(node: NodeProcess) -> Any:
+    return json.loads(at(node).run("cluster", "unmerged", "--json").out)
+
+
 def wait_list(node: NodeProcess) -> Any:
     """Return the list once all members answer."""
-
-    def fetch() -> Any:
-        return at(node).run("cluster", "unmerged", "--json").json()
-
-    wait_until(lambda: not fetch()["silent"], PATIENCE_S, lambda: "a member is silent")
-    return fetch()
+    wait_until(lambda: not fetch(node)["silent"], PATIENCE_S, lambda: "a member is silent")
+    return fetch(node)
 
 
 def summarize(found: Any) -> list[tuple[str, str]]:
@@ -160,7 +163,7 @@ def test_removed_member_names_its_changes_and_brings_them_back(cluster_of: MakeC
     old.launch()
     wait_trouble(old, "this removed member has kept them")
     wait_until(lambda: "config/lost" in at(old).run("cluster", "unmerged").out, PATIENCE_S, lambda: old.errors)
-    assert summarize(at(old).run("cluster", "unmerged", "--json").json()) == [("lost", "")]
+    assert summarize(fetch(old)) == [("lost", "")]
     assert "unmerged change: config.publish 'public:DEFAULT_GROUP:config/lost'" in old.errors
     old.end()
     assert cluster_tool.main(["set-aside", str(old.data)]) == 0
@@ -207,3 +210,37 @@ def test_only_voter_with_a_standby_starts_without_its_identity(cluster_of: MakeC
     primary.start()
     wait_published(standby, "after", "2")
     assert read(primary, "before") == "1"
+
+
+@pytest.mark.slow
+def test_member_that_healed_during_the_cut_keeps_its_changes(cluster_of: MakeCluster) -> None:
+    """It has got them in a snapshot, under an id that the promoted site has never known."""
+    cluster = cluster_of()
+    healed, second, third = cluster.nodes
+    for node in cluster.nodes:
+        node.arguments += ["--site", "a"]
+        node.use(sys.executable, node_process.WITHOUT_TRAILING_ENTRIES)
+    cluster.start()
+    new = add(cluster, "--site", "b", "--standby")
+    wait_published(new, "common", "1")
+    new.end()
+    at(second).ok("value", "set", "host", "db2")
+    wait_published(second, "lost", "1")
+    for node in (second, third):
+        assert ask(node, "POST", "/nacos/v3/admin/core/ops/raft", command="doSnapshot").status == 200
+    healed.end()
+    shutil.rmtree(healed.data / "log")
+    healed.start()
+    healed.kill()
+    second.kill()
+    force(third, new)
+    second.start()
+    healed.launch()
+    wait_trouble(healed, "this removed member has kept them")
+    healed.end()
+    assert cluster_tool.main(["set-aside", str(healed.data)]) == 0
+    healed.arguments += ["--standby", "--join", new.address]
+    healed.start()
+    found = fetch(healed)
+    assert summarize(found) == [("host", "differs"), ("lost", "differs")]
+    assert f"{healed.address} {COMPACTED}" in found["gaps"]

@@ -17,7 +17,8 @@ from nacos_core.features.backup.unmerged_list import (
     keep_latest,
 )
 from nacos_core.server import responses
-from nacos_core.server.authorization import is_administrator, needs_no_login
+from nacos_core.server.applications import needs_no_login
+from nacos_core.server.authorization import is_administrator
 from nacos_core.server.call import Call
 from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
@@ -120,7 +121,7 @@ async def _collect(call: Call, *, dismisses: bool) -> UnmergedChanges:
     addresses = {each.node_id: each.address for each in call.context.cluster.members()}
     gaps = _find_gaps(parts, due, addresses)
     if own.is_removed:
-        gaps.append("this member was removed, so it can neither ask the cluster nor compare with its data")
+        gaps.append("this member was removed, so it knows neither the present members nor their data")
     if dismisses:
         settled |= {each for each in due if addresses.get(each.node_id) not in silent}
     if any(part.gaps is not None and set(part.settled) != settled for part in parts.values()):
