@@ -234,9 +234,9 @@ def test_member_that_healed_during_the_cut_keeps_its_changes(cluster_of: MakeClu
     healed.kill()
     second.kill()
     force(third, new)
-    second.start()
     healed.launch()
     wait_trouble(healed, "this removed member has kept them")
+    second.launch()
     healed.end()
     assert cluster_tool.main(["set-aside", str(healed.data)]) == 0
     healed.arguments += ["--standby", "--join", new.address]

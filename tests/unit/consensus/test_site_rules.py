@@ -126,6 +126,16 @@ def test_old_copy_of_the_only_voter_follows_the_promoted_site() -> None:
     assert (server.state.role, server.machine.has_lost_entries) == (Role.FOLLOWER, True)
 
 
+def test_lone_voter_asks_the_other_site_but_cannot_win_with_it() -> None:
+    server = member("a1")
+    assert {*asked(server.times_out())} == {"a2", "a3", *B}
+    for node_id in B:
+        server.receives(node_id, VoteResponse(2, True, True))
+    assert server.state.role is Role.PRE_CANDIDATE
+    server.receives("b1", VoteResponse(ERA_TERMS, False, True))
+    assert server.machine.is_outdated
+
+
 def test_order_for_a_past_era_does_nothing() -> None:
     assert member("b1", term=2 * ERA_TERMS).step(TakeoverRequested(ERA_TERMS, B)) == []
 

@@ -35,7 +35,7 @@ class Elections:
         server.reset_election_timer(now)
         if server.is_learner or server.is_outdated:
             # It may have been removed while it was away. This pre-vote cannot win, but is answered by ``NotMember``.
-            asked = server.peers if server.is_outdated else server.voters
+            asked = server.peers if server.is_outdated or server.far else server.voters
             for voter in asked:
                 server.send(voter, RequestVote(server.current_term, server.log.last_index, server.log.last_term, True))
         return False
@@ -130,7 +130,10 @@ class Elections:
             state.deadline += TAKEOVER_SECONDS
         server.effects.append(RoleChanged(state.role, server.current_term, ""))
         request = RequestVote(self._term, server.log.last_index, server.log.last_term, is_pre_vote, is_transfer)
-        for voter in self._electorate or server.voters:
+        asked = self._electorate or server.voters
+        if is_pre_vote and server.far and not self._electorate:
+            asked = server.peers  # the answers of learners do not count, but may show that they have the votes now
+        for voter in asked:
             if voter != state.node_id:
                 server.send(voter, request)
         return self._count(now)
