@@ -1,4 +1,4 @@
-"""The methods of ``Node`` that a feature implements. Optional features are loaded only when they are asked."""
+"""The methods of ``Node`` that a feature implements."""
 
 from typing import TYPE_CHECKING
 

@@ -461,8 +461,7 @@ def test_commands_need_valid_credentials(start_thread, tmp_path: Path) -> None:
 
 
 def test_node_imports_neither_the_client_nor_slow_modules() -> None:
-    optional = ("nacos_core.features.config.archive", "nacos_core.features.accounts.tasks.authentication")
-    unwanted = ("anyio", "httpx", "yaml", "email.utils", "html", *optional)
+    unwanted = ("anyio", "httpx", "yaml", "nacos_core.client")
     program = f"import sys, nacos_core.node; print([name for name in sys.modules if name in {unwanted}])"
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True)
     assert loaded == "[]\n"

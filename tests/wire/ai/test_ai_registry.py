@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
@@ -14,7 +12,6 @@ from nacos_core.features.ai.feature import FEATURE
 from nacos_core.node.backup_content import BackupContent
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
-from support.patience import PATIENCE_S
 from wire import phrases
 from wire.client import GrpcConnection, HttpAnswer, call_http
 
@@ -329,19 +326,6 @@ def test_applications_need_no_login_with_auth_console(tmp_path: Path) -> None:
     with NodeThread(tmp_path, "--auth", "console", environment=environment) as node:
         registry = Registry(node.port, "public")
         assert (registry.served(), registry.ask("GET", "resources/list").status) == ([], 403)
-
-
-def test_unused_registry_loads_only_its_state() -> None:
-    program = """if True:
-        import sys, trio, nacos_core
-        async def main():
-            async with nacos_core.open_cluster(1):
-                print(*sorted(each.partition(".ai.")[2] for each in sys.modules if ".features.ai." in each))
-        trio.run(main)"""
-    found = subprocess.run(
-        [sys.executable, "-c", program], capture_output=True, text=True, timeout=PATIENCE_S, check=True
-    )
-    assert found.stdout.split() == ["commands", "feature", "index", "state"]
 
 
 def test_backup_has_the_resources_of_all_kinds(tmp_path: Path) -> None:

@@ -1,7 +1,4 @@
-"""Endpoints that export and import configurations as archives (protocol/semantics.md section 4.4).
-
-Handlers import the formats of archives when they run, because most nodes never need them and they delay the start.
-"""
+"""Endpoints that export and import configurations as archives (protocol/semantics.md section 4.4)."""
 
 import re
 from typing import TYPE_CHECKING, Final, NamedTuple
