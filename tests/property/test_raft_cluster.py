@@ -36,13 +36,13 @@ class WatchedCluster(Cluster):
         if "refuses that" in line:
             self.refusals.append(line)
 
-    def send(self, sender: str, to: str, message: object) -> None:
+    def send(self, sender: str, to: str, message: object, lineage: object = None) -> None:
         match message:
             case RequestVote(is_pre_vote=False):
                 self._record_vote(sender, message.term, sender)
             case VoteResponse(is_granted=True, is_pre_vote=False):
                 self._record_vote(sender, message.term, to)
-        super().send(sender, to, message)  # type: ignore[arg-type]
+        super().send(sender, to, message, lineage)  # type: ignore[arg-type]
 
     def _record_vote(self, node_id: str, term: int, candidate_id: str) -> None:
         assert self.votes.setdefault((node_id, term), candidate_id) == candidate_id, "one vote per term"
