@@ -60,7 +60,7 @@ def test_damaged_entries_are_replaced_by_a_snapshot(tmp_path: Path) -> None:
         file.seek(1000)
         file.write(b"damage")
     cluster.cut_off.clear()
-    run(120)
+    run(520)  # large entries count as lost only after 1 s for each MiB
     assert (cluster.nodes["c"].words.words == words, cluster.leaders) == (True, ["a"])
     assert a.log.first_index > a.log.last_index
     a.log.close()
