@@ -10,7 +10,7 @@ import pytest
 
 from process.consensus.test_two_sites import add, at, two_sites
 from process.upgrades.test_finish_upgrade import finish
-from process.upgrades.test_rolling_upgrade import RELEASED_0_4, WITHIN_S, restart, wait_for_version
+from process.upgrades.test_rolling_upgrade import RELEASED_0_4, WITHIN_S, wait_for_version
 from process.upgrades.test_rolling_upgrade import pytestmark as pytestmark
 from process.upgrades.test_sites_upgrade import add_released_standby, promote, start_released_primary
 from support.cluster_process import read, wait_for_log, wait_published, wait_ready, wait_until
@@ -65,9 +65,11 @@ def test_machine_that_has_promoted_itself_replaces_no_data(cluster_of: Callable[
     a.start()
     write_everywhere("after the promotion", b, a)
     a.end()
+    b.end()  # it still has 0.4.0, and would take the term of the retired machine from the other member
     let_promote_itself(retired, a)
 
-    restart(b, sys.executable)
+    b.use(sys.executable)
+    b.start()
     a.use(sys.executable)
     a.start()
     wait_for_version([a, b], 5)
