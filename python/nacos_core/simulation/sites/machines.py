@@ -26,6 +26,8 @@ class Machines:
         self._rng = cluster.timeline.rng("machines")
         self._numbers = count(1)
         self._copies: dict[Machine, Callable[[], None]] = {}
+        self._lost_indexes: dict[Machine, int] = {}
+        """Where the logs ended that old folders have replaced."""
         cluster.on_disk_lost = self.wipe
 
     @property
@@ -81,13 +83,17 @@ class Machines:
         host.crash(is_power_cut=False)
         is_harmless = self._cluster.may_roll_back(host.node_id, last_index, term)
         if is_harmless:
+            self._lost_indexes[host] = last_index
             self.forgetful.add(host)
             self._cluster.roll_back(host.node_id, self._copies.pop(host))
         self._cluster.restart_later(host, self._rng.uniform(0.1, 3))
         return is_harmless
 
     def may_lose_one(self) -> bool:
-        """Return whether all members know that the last lost disk has been replaced."""
+        """Return whether all members know that the last lost disk has been replaced, and old folders have caught up."""
+        for host in filter(self._lost_indexes.__contains__, self.present):
+            if host.process is None or host.process.log.synced_index < self._lost_indexes[host]:
+                return False
         node_ids = {host.node_id for host in self.present}
         known = [self._cluster.invariants.configurations_in_force([each]) for each in node_ids]
         is_known = all(each and {*each[0].node_ids} == node_ids for each in known)
