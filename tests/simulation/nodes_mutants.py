@@ -226,7 +226,7 @@ def acknowledge_locks_before_they_are_committed(patch: pytest.MonkeyPatch) -> No
                 command = None if write is None else decode_command(write.command)
             except msgspec.ValidationError:
                 continue  # a record of versions
-            if isinstance(command, AcquireLock) and locks.holder(command.key, self._wall_clock()) is None:
+            if isinstance(command, AcquireLock) and locks.holder(command.key, self.wall_clock()) is None:
                 self._writes.applied(sequence, index + position)
 
     patch.setattr(Replica, "_append", hasty)

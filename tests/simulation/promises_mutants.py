@@ -248,7 +248,7 @@ MUTANTS = [
     Mutant(heal_without_majority, "damaged-folder", ("Heals Itself",)),
     Mutant(never_heal, "damaged-folder", ("Heals Itself", CURRENT)),
     Mutant(trim_log_by_count_only, "many-writes", ("Disk Follows Data",)),
-    Mutant(count_only_whole_messages, "large-write", ("No Election While Bytes Flow",)),
+    Mutant(count_only_whole_messages, "slow-write", ("No Election While Bytes Flow",)),
     Mutant(give_long_writes_no_time, "slow-write", ("Writes Go On",)),
     # Replicas and locks
     Mutant(never_repair, "failed-command", ("Replicas Agree",)),

@@ -343,6 +343,7 @@ async def fill_disk(day: Day) -> None:
     host.disk.fill()
     for number in range(3):
         await day.expect_published(f"missed{number}", MIB)
+    await trio.sleep(4)  # the leader then takes these entries for lost, and sends no further ones
     fields = {"dataId": "refused", "group": GROUP, "content": "1"}
     response = await send_request(day.process_of(host), "POST", CONFIG_PATH, fields)
     if await day.status_of(day.leader(), "refused") == OK and (response is None or response.status != OK):
