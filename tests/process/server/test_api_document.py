@@ -82,10 +82,6 @@ def test_documented_requests_never_break_a_node(fuzzed: NodeProcess, part: int) 
     document = httpx.get(f"{url}/api-docs", timeout=PATIENCE_S).json()
     listen = document["paths"]["/nacos/v1/cs/configs/listener"]["post"]
     listen["parameters"] = [each for each in listen["parameters"] if each["name"].lower() != LONG_POLL]
-    # With `show=all`, a missing configuration has the status 200 and no content type, which OpenAPI cannot describe.
-    # The same handler is fuzzed at its path of version 3.
-    query = document["paths"]["/nacos/v1/cs/configs"]["get"]
-    query["parameters"] = [each for each in query["parameters"] if each["name"] != "show"]
     for api_name in ("admin", "client"):  # a drain may wait for longer than the fuzzer
         drain = document["paths"][f"/nacos/v3/{api_name}/ns/instance/drain"]["post"]
         drain["parameters"] = [each for each in drain["parameters"] if not each["name"].endswith("Seconds")]
