@@ -110,7 +110,7 @@ def test_new_cluster_with_sites_refuses_0_4_0(cluster_of: Callable[..., ClusterP
 
 
 def test_member_that_boots_an_old_disk_replaces_no_data(cluster_of: Callable[..., ClusterProcess]) -> None:
-    """Nobody was removed, so the other members connect to it by themselves."""
+    """The stale machine is still a member, so the others connect to it by themselves."""
     cluster = cluster_of(count=1)
     (a,) = start_released_primary(cluster)
     stale = add_released_standby(cluster)

@@ -36,7 +36,7 @@ def test_full_pipe_drops_counted_lines_and_keeps_the_last() -> None:
     assert (sum(dropped) + len(messages) - len(dropped), last) == (LINES_COUNT, "last words")
 
 
-def test_program_ends_although_nobody_reads() -> None:
+def test_program_ends_although_its_pipe_is_full() -> None:
     with start(0.1) as process:
         assert process.wait(PATIENCE_S) == 0
 

@@ -33,7 +33,7 @@ _logger = logging.getLogger(__name__)
 
 TOPIC: Final = "unmerged"
 _LOGGED_COUNT: Final = 100
-"""Changes that a removed member names in its log, because nobody can log in there."""
+"""Changes that a removed member names in its log, because it refuses logins."""
 _TROUBLE: Final = Trouble(
     "unmerged_changes",
     "changes from before a forced promotion are missing in the cluster, and this member has kept them: list them with "

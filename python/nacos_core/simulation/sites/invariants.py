@@ -1,4 +1,4 @@
-"""Who may begin an era, and who may follow it. ``simulation/invariants.py`` checks Raft within each era."""
+"""The rules for beginning and following an era. ``simulation/invariants.py`` checks Raft within each era."""
 
 from typing import Final
 

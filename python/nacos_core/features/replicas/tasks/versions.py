@@ -125,7 +125,7 @@ class Versions:
     def _find_version_for_sites(self) -> int:
         """Return the version that the sites need; 0 without sites.
 
-        Nobody finishes an upgrade in a new cluster. Its sites must refuse older nodes all the same.
+        A new cluster has no upgrade to finish. Its sites must refuse older nodes all the same.
         """
         if not any(member.site for member in self._members()):
             return 0
