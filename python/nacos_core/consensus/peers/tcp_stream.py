@@ -70,37 +70,32 @@ class TcpStream(trio.abc.Stream):
 
     async def receive_some(self, max_bytes: int | None = None) -> bytes:
         """See ``trio.abc.ReceiveStream``."""
-        while True:
-            self._check_open()
-            await trio.lowlevel.wait_readable(self._descriptor)
-            self._check_open()
-            try:
-                return PLATFORM.receive(self._descriptor, max_bytes or PEER_RECEIVE_BYTES)
-            except BlockingIOError:
-                continue
-            except OSError as error:
-                raise _broken(error) from error
+        return await self._receive(memoryview(bytearray(max_bytes or PEER_RECEIVE_BYTES)))
 
     async def receive_all(self, take: Callable[[bytes], None]) -> None:
         """See the function ``receive_all``."""
-        while True:
-            self._check_open()
-            await trio.lowlevel.wait_readable(self._descriptor)
-            self._check_open()
-            try:
-                data = PLATFORM.receive(self._descriptor, PEER_RECEIVE_BYTES)
-            except BlockingIOError:
-                continue
-            except OSError as error:
-                raise _broken(error) from error
-            if not data:
-                return
+        # One buffer serves all reads. `os.read` would allocate one for each heartbeat and then shrink it, which
+        # fragments the heap.
+        buffer = memoryview(bytearray(PEER_RECEIVE_BYTES))
+        while data := await self._receive(buffer):
             take(data)
 
     async def aclose(self) -> None:
         """See ``trio.abc.AsyncResource``."""
         self._is_closed = True
         await self._stream.aclose()
+
+    async def _receive(self, buffer: memoryview) -> bytes:
+        while True:
+            self._check_open()
+            await trio.lowlevel.wait_readable(self._descriptor)
+            self._check_open()
+            try:
+                return bytes(buffer[: PLATFORM.receive_into(self._descriptor, buffer)])
+            except BlockingIOError:
+                continue
+            except OSError as error:
+                raise _broken(error) from error
 
     def _write_some(self) -> None:
         self._check_open()

@@ -105,14 +105,15 @@ class DnsPort:
             await trio.serve_listeners(serve, [listener], handler_nursery=nursery)
 
     async def _run_datagrams(self) -> None:
+        buffer = memoryview(bytearray(DNS_TCP_BYTES_MAX))
         while True:
             await trio.lowlevel.wait_readable(self._datagrams)
             until = self._now() + DNS_TURN_SECONDS
             is_over = False
             while not is_over:
                 try:
-                    query, client = self._datagrams.recvfrom(DNS_TCP_BYTES_MAX)
-                    if (answer := self._answer(query, over_udp=True)) is not None:
+                    count, client = self._datagrams.recvfrom_into(buffer)
+                    if (answer := self._answer(bytes(buffer[:count]), over_udp=True)) is not None:
                         self._datagrams.sendto(answer, client)
                 except OSError:
                     break  # no more datagrams, or an ICMP error about an earlier one

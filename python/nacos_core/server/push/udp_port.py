@@ -98,13 +98,14 @@ class UdpPort:
         try:
             await self._opened.wait()
             port = self._open()
+            buffer = memoryview(bytearray(UDP_DATAGRAM_BYTES_MAX))
             while True:
                 await trio.lowlevel.wait_readable(port)
                 try:
-                    data, address = port.recvfrom(UDP_DATAGRAM_BYTES_MAX)
+                    count, address = port.recvfrom_into(buffer)
                 except OSError:
                     continue  # no datagram, or an ICMP error about an earlier one
-                self._supervisor.attempt("datagrams", self._receive, data, address)
+                self._supervisor.attempt("datagrams", self._receive, bytes(buffer[:count]), address)
         finally:
             if self._socket is not None:
                 self._socket.close()

@@ -157,8 +157,8 @@ class Platform(ABC):
         """Write to a socket that does not block, like ``os.write``."""
 
     @abstractmethod
-    def receive(self, descriptor: int, bytes_count: int, /) -> bytes:
-        """Read from a socket that does not block, like ``os.read``."""
+    def receive_into(self, descriptor: int, buffer: memoryview, /) -> int:
+        """Read from a socket that does not block. Return the number of bytes, which is 0 at its end."""
 
     @abstractmethod
     def send_local_datagram(self, address: str, data: bytes, timeout_seconds: float) -> None:

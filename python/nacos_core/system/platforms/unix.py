@@ -105,7 +105,9 @@ class Unix(Platform):
         return {getattr(socket, name): value for name, value in options.items() if hasattr(socket, name)}
 
     send = staticmethod(os.write)
-    receive = staticmethod(os.read)
+
+    def receive_into(self, descriptor: int, buffer: memoryview, /) -> int:
+        return os.readv(descriptor, [buffer])
 
     def send_local_datagram(self, address: str, data: bytes, timeout_seconds: float) -> None:
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sender:

@@ -118,9 +118,9 @@ class Windows(Platform):
         with _borrow(descriptor) as borrowed:
             return borrowed.send(data)
 
-    def receive(self, descriptor: int, bytes_count: int, /) -> bytes:
+    def receive_into(self, descriptor: int, buffer: memoryview, /) -> int:
         with _borrow(descriptor) as borrowed:
-            return borrowed.recv(bytes_count)
+            return borrowed.recv_into(buffer)
 
     def send_local_datagram(self, address: str, data: bytes, timeout_seconds: float) -> None:
         raise OSError(errno.EAFNOSUPPORT, "Windows has no such sockets")
