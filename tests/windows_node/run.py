@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -43,10 +44,15 @@ def start_wine(folder: Path) -> Iterator[Wine]:
     loader, server = find_wine(folder / "debian")
     wine = Wine(folder, loader)
     Path(wine.environment["WINEPREFIX"]).mkdir(exist_ok=True)
-    quietly = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-    subprocess.run([server, "--persistent"], env=wine.environment, check=False, **quietly)  # it may be running
+    log = folder / "wine.log"
     try:
-        subprocess.run([loader, "wineboot"], env=wine.environment, check=True, **quietly)
+        with log.open("w") as output:
+            start = partial(
+                subprocess.call, env=wine.environment, stdin=subprocess.DEVNULL, stdout=output, stderr=output
+            )
+            start([server, "--persistent"])  # it may be running
+            if start([loader, "wineboot"]):
+                raise SystemExit(f"make: {loader} does not start:\n{log.read_text(errors='replace')}")
         yield wine
     finally:
         subprocess.run([server, "--kill"], env=wine.environment, check=False)

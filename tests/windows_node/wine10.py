@@ -28,6 +28,9 @@ def find_wine(folder: Path) -> tuple[Path, Path]:
             subprocess.run(["dpkg-deb", "--extract", package, folder], check=True)
         shutil.rmtree(folder / "apt")
         _relocate(folder / "usr")
+    tables = folder / "usr" / "share" / "wine" / "wine"
+    if not tables.exists():
+        tables.symlink_to(".")  # the server seeks nls/l_intl.nls there, and then only in the folders of the system
     return programs / "wine64", programs / "wineserver"
 
 
