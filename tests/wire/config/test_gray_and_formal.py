@@ -244,3 +244,4 @@ def test_previous_version_is_never_a_gray_release(config: Config, path: str) -> 
 def test_missing_configuration_has_an_empty_detail_in_v1(server: Server) -> None:
     answer = Config(server).ask("GET", V1, show="all")
     assert (answer.status, answer.text) == (200, "")
+    assert answer.headers["content-type"].startswith("text/plain"), "the API document promises a type"

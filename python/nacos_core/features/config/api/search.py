@@ -16,7 +16,7 @@ from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint
 from nacos_core.server.numbers import PAGE_SIZE_DEFAULT, positive
 from nacos_core.server.parameters import Input, Parameters, composed
 from nacos_core.server.response_styles import MissingParameter, RequestError
-from nacos_core.server.responses import NOT_FOUND, VALIDATION, Page, Reply, RestResult, page, rest_result
+from nacos_core.server.responses import NOT_FOUND, TEXT, VALIDATION, Page, Reply, RestResult, page, rest_result
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
@@ -164,7 +164,7 @@ async def _write(call: Call, found: _core.ConfigSearch) -> bytes:
 def get_config(call: Call, asked: OneConfig) -> dict[str, object] | Reply:
     """Return a configuration with all its attributes. For a missing one, version 1 has an empty body."""
     if call.version == 1 and not call.context.hub.configs.md5(*asked.key):
-        return Reply(200, (), b"")
+        return Reply(200, TEXT, b"")
     return describe(call.version, asked.key, _require(call, asked.key))
 
 
