@@ -63,7 +63,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
         if item.path.parent in _EXTERNAL_FOLDERS:
             item.add_marker(pytest.mark.external)
         elif item.path.parent == _WINDOWS and item.path.name != "test_client.py":
-            item.add_marker(pytest.mark.sweep)  # they repeat the tests of the commands with the habits of Windows
+            item.add_marker(pytest.mark.thorough)  # they repeat the tests of the commands with the habits of Windows
 
 
 @pytest.hookimpl(tryfirst=True)  # before fixtures

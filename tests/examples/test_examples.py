@@ -43,7 +43,7 @@ def test_manual_shows_the_files_of_the_examples() -> None:
         assert text == (EXAMPLES / name).read_text(), name
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", ["flask", "fastapi", "django"])
 def test_python_example(name: str, tmp_path: Path) -> None:
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"]

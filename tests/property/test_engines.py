@@ -31,7 +31,7 @@ def grpc_bytes(sent: list[tuple[str, bytes]]) -> tuple[GrpcClient, bytes]:
     return client, client.sent()
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @given(requests, cuts)
 def test_http_responses_do_not_depend_on_splitting(sent: list[bytes], positions: list[int]) -> None:
     data = b"".join(sent)

@@ -43,7 +43,7 @@ def read(parts: list[bytes], bytes_max: int = 10_000) -> tuple[list[Any], str]:
     return found, ""
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @given(st.lists(frames, max_size=20), cuts)
 def test_frames_do_not_depend_on_splitting(sent: list[Any], positions: list[int]) -> None:
     data = b"".join(map(encode, sent))

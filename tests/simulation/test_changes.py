@@ -24,7 +24,7 @@ def test_seed_has_no_violation(seed: int) -> None:
     assert not report.failure, f"{replay}\n{report.details}"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_users_reach_every_outcome() -> None:
     """The checks would also pass if all requests were refused."""
     simulation = races(1)

@@ -56,7 +56,7 @@ def test_restart_of_all_members_keeps_the_newest_lists_for_the_grace_period() ->
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_survivor_does_not_wait_for_members_that_have_returned_empty() -> None:
     async def story(nodes: Nodes) -> None:
         await register(nodes, "n3", "10.0.0.3")

@@ -37,7 +37,7 @@ def test_five_nodes_have_no_violation() -> None:
         assert not report.failure, report.details
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     outputs = set()
     for hash_seed in ("0", "1", "424242"):
@@ -52,7 +52,7 @@ def test_same_seed_gives_same_trace_in_any_process() -> None:
     assert b"equal again after" in output
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_tracing_does_not_change_run() -> None:
     traced, untraced = DistroSimulation(5, trace=Trace()).run(), DistroSimulation(5).run()
     assert traced.events_count == untraced.events_count

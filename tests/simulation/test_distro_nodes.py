@@ -103,7 +103,7 @@ def test_instances_of_killed_node_expire_after_grace_period() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_node_without_majority_keeps_all_instances() -> None:
     async def story(nodes: Nodes) -> None:
         await nodes["n1"].naming.register("orders", "10.0.0.1", 80)
@@ -118,7 +118,7 @@ def test_node_without_majority_keeps_all_instances() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_minority_keeps_all_instances_during_partition() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -167,7 +167,7 @@ def test_broken_link_removes_nothing_and_passes_changes() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_minority_keeps_addresses_whose_heartbeats_go_to_the_majority() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -186,7 +186,7 @@ def test_minority_keeps_addresses_whose_heartbeats_go_to_the_majority() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_resumed_member_keeps_the_instance_of_a_client_that_has_moved() -> None:
     async def story(nodes: Nodes) -> None:
         async with open_application(nodes.wiring, "app", NAMES) as client, trio.open_nursery() as nursery:
@@ -209,7 +209,7 @@ def test_resumed_member_keeps_the_instance_of_a_client_that_has_moved() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_short_partition_causes_no_push() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -227,7 +227,7 @@ def test_short_partition_causes_no_push() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_rolling_restart_keeps_instances_listed() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -288,7 +288,7 @@ def test_stopping_node_refuses_registrations_and_pushes_nothing(monkeypatch: pyt
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_isolated_member_sends_every_second_heartbeat_to_the_majority() -> None:
     async def story(nodes: Nodes) -> None:
         query = "serviceName=orders&ip=10.0.1.1&port=80"
@@ -311,7 +311,7 @@ def test_isolated_member_sends_every_second_heartbeat_to_the_majority() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_returning_member_waits_for_the_next_heartbeat_of_an_address_that_it_took_over() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:

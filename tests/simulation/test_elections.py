@@ -36,7 +36,7 @@ async def check_unchanged(nodes: Nodes, before: tuple[str | None, int]) -> None:
     assert [nodes[name].config.get("count").text for name in NAMES] == [str(FAULT_SECONDS - 1)] * 3
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_isolated_follower_does_not_depose_the_leader() -> None:
     async def story(nodes: Nodes) -> None:
         leader, alone, other = await find_roles(nodes)
@@ -50,7 +50,7 @@ def test_isolated_follower_does_not_depose_the_leader() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_partial_partition_does_not_change_the_leader() -> None:
     """Leader and one follower cannot connect, but the other follower reaches both and stays with the leader."""
 
@@ -66,7 +66,7 @@ def test_partial_partition_does_not_change_the_leader() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_follower_crashes_cause_no_election() -> None:
     async def story(nodes: Nodes) -> None:
         leader, *followers = await find_roles(nodes)

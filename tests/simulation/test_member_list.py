@@ -225,7 +225,7 @@ async def test_learner_asks_for_its_vote(site: Site) -> None:
 # --- empty folders ---------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("listed", ["abc", slow("abcde")])
 @simulated
 async def test_members_return_empty_one_after_another(site: Site, listed: str) -> None:
@@ -240,7 +240,7 @@ async def test_members_return_empty_one_after_another(site: Site, listed: str) -
     await site.write("a", "second")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @simulated
 async def test_new_address_in_the_list_replaces_a_dead_member(site: Site) -> None:
     await site.form("abc")
@@ -552,7 +552,7 @@ async def test_removal_that_ends_the_majority_is_refused(site: Site, asked: str)
     await site.write(live, "second")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @simulated
 async def test_newcomer_keeps_an_unlisted_member_that_others_reach(site: Site) -> None:
     await site.form("abc")
@@ -586,7 +586,7 @@ async def test_recovered_node_goes_on_when_one_old_member_returns(site: Site) ->
     await site.write("a", "after the recovery")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @simulated
 async def test_distant_newcomer_gets_its_vote_under_steady_writes(site: Site) -> None:
     await site.form("abc")

@@ -46,7 +46,7 @@ LEADER_FAULTS = (
 MEMBER_FAULTS = ("new node", "removed node", "returned node", "lost disk", "failed sync", "slow disk")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", slow_after(1, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = NodesSimulation(seed).run()
@@ -57,7 +57,7 @@ def test_seed_has_no_violation(seed: int) -> None:
     assert report.elections_count >= 1
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     """Use different hash seeds, which change the order of sets. The trace has a checksum of all sent bytes."""
     outputs = set()
@@ -107,7 +107,7 @@ def test_judge_detects_wrong_locks(mutant: str, judge: Judge, monkeypatch: pytes
     assert any(verdict.startswith("not linearizable: ") for verdict in verdicts)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_tracing_does_not_change_run() -> None:
     traced = {seed: NodesSimulation(seed, seconds=2.0, trace=Trace()).run() for seed in (1, 2)}
     assert traced[1].digest != traced[2].digest
@@ -188,7 +188,7 @@ class IsolatedLeader:
         return 0.0
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_node_added_by_isolated_leader_becomes_member(monkeypatch: pytest.MonkeyPatch) -> None:
     """The node has a part of the log and waits for the leader, but no later leader knows it (found by seed 276)."""
     monkeypatch.setattr(world, "NodesFaults", IsolatedLeader)

@@ -46,7 +46,7 @@ def test_episode_with_other_details_keeps_promises(episode: str, seed: int, node
     assert_promises_hold(episode, seed, nodes_count)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_same_seed_gives_same_trace() -> None:
     digests = {PromisesSimulation(1, episode="poison-command", trace=Trace()).run().digest for _ in range(2)}
     assert len(digests) == 1

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from simulation.promises_mutants import Mutant
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("episode", ["cached-names", "moved-together"])
 def test_restart_with_cached_names_goes_unnoticed(episode: str) -> None:
     assert_promises_hold(episode, 1, 3)

@@ -46,7 +46,7 @@ def test_histories_are_linearizable(judge: Judge) -> None:
     assert sum(call.returned_at is None and not call.is_refused for history in histories for call in history.calls) > 5
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     """Use different hash seeds, which change the order of sets."""
     outputs = set()
@@ -79,7 +79,7 @@ def test_random_streams_are_independent() -> None:
     assert one.rng("faults").random() != one.rng("links").random()
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_many_seeds_print_summary() -> None:
     command = [sys.executable, "-m", "nacos_core", "simulate", "--seed", "3", "--seeds", "2", "--minutes", "0.05"]
     played = subprocess.run(command, capture_output=True, text=True, timeout=5 * PATIENCE_S, check=True)

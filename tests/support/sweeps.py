@@ -1,7 +1,7 @@
 """Sweeps over routes, seeds, platforms or repetitions. `make test` runs a part; `.ci/run` and pytest alone run all.
 
-A sweep inside a test uses `part` or `extent`. The marker `sweep(count)` keeps `count` cases of a test in the part, and
-none without a number. This module is also the plugin for that marker.
+A sweep inside a test uses `part` or `extent`. The marker `sweep(count)` keeps `count` cases of a test in the part.
+The part leaves out the tests with the marker `thorough`. This module is also the plugin for both markers.
 """
 
 from __future__ import annotations
@@ -38,7 +38,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     sweeps: defaultdict[tuple[str, int], list[pytest.Item]] = defaultdict(list)
     for item in items:
         if marker := item.get_closest_marker("sweep"):
-            sweeps[item.nodeid.partition("[")[0], marker.args[0] if marker.args else 0].append(item)
+            sweeps[item.nodeid.partition("[")[0], marker.args[0]].append(item)
     left_out = {item for (_, count), cases in sweeps.items() for item in set(cases) - set(part(count, cases))}
+    left_out |= {item for item in items if not IS_WHOLE and item.get_closest_marker("thorough")}
     config.hook.pytest_deselected(items=list(left_out))
     items[:] = [item for item in items if item not in left_out]

@@ -47,7 +47,7 @@ def connect_to(address: str, **options: Any) -> nacos_core.BlockingClient:
     return nacos_core.connect(address, grpc_port_offset=0, **options)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_blocking_client_reads_watches_and_locks(client: nacos_core.BlockingClient) -> None:
     with client.config.watch("a.yaml") as changes:
         assert changes.next(PATIENCE_S) is None

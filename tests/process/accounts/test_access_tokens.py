@@ -153,7 +153,7 @@ def test_token_commands_create_list_and_remove(node: NodeThread, tmp_path: Path)
     assert (missing.returncode, "there is no token pipeline" in missing.stderr) == (1, True)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_removed_token_is_refused_by_all_members_at_once(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of("--auth", "on")
     for node in cluster.nodes:

@@ -406,7 +406,7 @@ def token_key(node: NodeProcess) -> bytes:
     return key
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_expired_and_unusual_tokens_are_refused(start_node: StartNode) -> None:
     """The tokens are signed with the key from the data folder, so only their claims and algorithms are wrong."""
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD})
@@ -527,7 +527,7 @@ def test_wrong_passwords_do_not_block_valid_logins(new_node: NodeThread) -> None
     assert log_in_as("ann", "old password").status == 403
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_flood_of_logins_does_not_slow_registrations(start_node: StartNode) -> None:
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": PASSWORD} | FULL_COST)
     token = log_in(node)

@@ -405,7 +405,7 @@ def test_password_change_needs_the_user_or_the_administrator(node: NodeThread, a
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_unknown_user_and_wrong_password_look_the_same(start_node: StartNode) -> None:
     node = start_node("--auth", "on", environment=ENVIRONMENT | FULL_COST)
     accounts = Accounts(node.port)
@@ -422,7 +422,7 @@ def test_unknown_user_and_wrong_password_look_the_same(start_node: StartNode) ->
     assert max(worked_s.values()) < 5 * min(worked_s.values()), worked_s
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_simultaneous_logins_share_one_password_hash(start_node: StartNode) -> None:
     """The Node.js SDK sends the password with the requests for all its services at once."""
     node = start_node("--auth", "on", environment=ENVIRONMENT | FULL_COST)
@@ -557,7 +557,7 @@ def test_permissions_apply_to_all_members_of_a_cluster(cluster_of: Callable[...,
     wait_for_status(403)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_configured_administrator_cannot_be_preempted(
     cluster_of: Callable[..., ClusterProcess],
 ) -> None:

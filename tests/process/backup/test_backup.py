@@ -164,7 +164,7 @@ def test_only_the_administrator_gets_a_backup(start_node: StartNode) -> None:
     assert server.ask("GET", PATH).status == 200
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_cluster_is_restored_as_another_cluster(tmp_path: Path, cluster_of: Callable[..., ClusterProcess]) -> None:
     """A restored member replaces one whose old cluster still runs. Neither joins the other."""
     old = cluster_of()
@@ -203,7 +203,7 @@ def test_cluster_is_restored_as_another_cluster(tmp_path: Path, cluster_of: Call
     assert raft_state(first)["lastApplied"] > raft_state(old.nodes[1])["lastApplied"], "tokens of locks increase"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_backup_works_after_the_majority_is_lost(tmp_path: Path, cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -227,7 +227,7 @@ def test_backup_works_after_the_majority_is_lost(tmp_path: Path, cluster_of: Cal
     assert [read(node, "app.yaml") for node in (first, second)] == ["last"] * 2
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_survivor_begins_new_cluster_with_its_whole_log(
     tmp_path: Path, cluster_of: Callable[..., ClusterProcess]
 ) -> None:
@@ -273,7 +273,7 @@ def metric(node: NodeProcess, name: str) -> float | None:
     return float(values[0]) if values else None
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_scheduled_backups_replace_the_oldest(tmp_path: Path, start_node: StartNode) -> None:
     folder = tmp_path / "backups"
     folder.mkdir()
@@ -297,7 +297,7 @@ def test_scheduled_backups_replace_the_oldest(tmp_path: Path, start_node: StartN
     assert scheduled(folder) == kept
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_failed_scheduled_backup_does_not_affect_the_node(tmp_path: Path, start_node: StartNode) -> None:
     folder = tmp_path / "backups"
     folder.write_text("a file")
@@ -316,7 +316,7 @@ def test_backup_folder_without_interval_is_refused(tmp_path: Path) -> None:
     assert "need both --backup-every and --backup-folder" in refused.stderr
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_only_the_leader_saves_scheduled_backups(tmp_path: Path, cluster_of: Callable[..., ClusterProcess]) -> None:
     """The folder is relative, so each member has its own."""
     cluster = cluster_of("--backup-every", "1s", "--backup-folder", "backups")

@@ -47,7 +47,7 @@ def node(start_node: StartNode) -> NodeProcess:
     return started
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_restore_in_place_keeps_every_old_file(node: NodeProcess) -> None:
     saved = back_up(node)
     assert f"backup: {len(saved.stdout)} bytes".encode() in saved.stderr
@@ -91,7 +91,7 @@ def test_set_aside_leaves_no_file_of_the_node(node: NodeProcess) -> None:
     assert run("cluster", "set-aside", node.data / "absent").returncode == 1
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_refused_replacement_changes_nothing(node: NodeProcess) -> None:
     backup = back_up(node).stdout
     restore = ("restore", "-", "--data", node.data, "--replace")
@@ -120,7 +120,7 @@ def test_interrupted_replacement_loses_no_file(node: NodeProcess, monkeypatch: p
     assert (node.data / "node.json").exists(), "a node refuses this folder instead of starting empty"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_backup_that_reaches_no_file_fails(node: NodeProcess) -> None:
     reader, closed_pipe = os.pipe()
     os.close(reader)

@@ -80,7 +80,7 @@ def allow_all_steps(commands, server, id):
     assert state == "done"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_wrong_secret_reaches_one_application_and_apply_all(tmp_path):
     def wait_for(content):
         def read():

@@ -123,7 +123,7 @@ def test_unknown_is_not_shown_as_fine(
     assert (folder.run("apply", *STOP), folder.errors) == (0, "")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_approved_apply_is_no_drift_but_those_of_people_are(start_node: StartNode, folder: Folder) -> None:
     node = start_node("--auth", "on", environment={"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD})
     team, folder.url = Team(node.port), f"http://{node.address}"

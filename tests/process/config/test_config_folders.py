@@ -360,7 +360,7 @@ def test_apply_that_could_not_be_taken_back_is_refused(
     assert (folder.run("apply", "--prune", "--yes"), "bytes of old versions" in folder.errors) == (1, True)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_export_has_no_differences_and_copies_everything(server: nacos_core.testing.Server, folder: Folder) -> None:
     names = [
         ".gitignore",
@@ -435,7 +435,7 @@ def test_invalid_set_is_refused(server: nacos_core.testing.Server, body: dict[st
     assert (send(server.url, "POST", APPLY, {}, body).status, read_all(server.url)) == (status, before)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_pipeline_plans_and_applies_with_its_rights(
     start_thread, tmp_path: Path, folder: Folder, capsys: pytest.CaptureFixture[str]
 ) -> None:

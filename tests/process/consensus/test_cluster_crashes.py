@@ -57,7 +57,7 @@ def test_leader_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluster, cou
     check_consistency(cluster, writers)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_follower_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -89,7 +89,7 @@ def test_simultaneous_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluste
     check_consistency(cluster, writers)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_halted_leader_acknowledges_no_lost_write(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -116,7 +116,7 @@ def test_halted_leader_acknowledges_no_lost_write(cluster_of: MakeCluster) -> No
     check_consistency(cluster, writers)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_rolling_restart_hands_over_leadership(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -136,7 +136,7 @@ def test_rolling_restart_hands_over_leadership(cluster_of: MakeCluster) -> None:
     assert any(handed_over), "no leader had a successor when it ended"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_cluster_without_majority_is_read_only(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()

@@ -72,7 +72,7 @@ def wait_role(node: NodeProcess, address: str, role: str) -> None:
     )
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_cluster_forms_with_member_lists_in_any_order(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     choice = random.Random(4)
@@ -92,7 +92,7 @@ def test_cluster_forms_with_member_lists_in_any_order(cluster_of: MakeCluster) -
     assert len({node_id(node) for node in cluster.nodes}) == 3
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_different_member_lists_are_reported(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     first, second, third = (node.address for node in cluster.nodes)
@@ -150,7 +150,7 @@ def test_removed_member_leaves_the_member_lists(cluster_of: MakeCluster) -> None
     wait_published(other, "after", "x")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_node_with_a_lost_data_folder_rejoins_under_a_new_id(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -171,7 +171,7 @@ def test_node_with_a_lost_data_folder_rejoins_under_a_new_id(cluster_of: MakeClu
     assert answer.status == 200, answer
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_member_without_cluster_settings_does_not_start(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -205,7 +205,7 @@ def test_member_keeps_its_identity_on_other_ports(cluster_of: MakeCluster) -> No
     wait_published(moved, "its-vote-counts", "x")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_clusters_do_not_merge(cluster_of: MakeCluster) -> None:
     ours, theirs = cluster_of(), cluster_of()
     ours.start()

@@ -70,7 +70,7 @@ def test_damaged_member_elects_nobody_and_heals_when_the_holder_returns(tmp_path
         wait_published(damaged, "voted", "x")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("kind", ["log, deleted", "node.json, zeroed"])
 def test_founder_without_a_list_rejoins_instead_of_founding_again(tmp_path: Path, kind: str) -> None:
     ports = free_ports(3)
@@ -92,7 +92,7 @@ def test_founder_without_a_list_rejoins_instead_of_founding_again(tmp_path: Path
         assert len(identities[0]["peers"]) == 2
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_identity_from_before_a_healing_is_damage_too(tmp_path: Path) -> None:
     with ClusterProcess(tmp_path) as cluster:
         cluster.start()
@@ -106,7 +106,7 @@ def test_identity_from_before_a_healing_is_damage_too(tmp_path: Path) -> None:
         wait_for_trouble(member, "replace the disk")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_member_exits_with_the_remedy_if_healing_is_off(tmp_path: Path) -> None:
     with ClusterProcess(tmp_path, "--self-heal", "off") as cluster:
         cluster.start()

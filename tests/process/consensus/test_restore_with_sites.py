@@ -73,7 +73,7 @@ def test_second_site_begins_alone_and_the_first_becomes_its_standby(cluster_of: 
     assert parts(second[0]) == [("a", "learner")] * 2 + [("b", "voter")] * 2
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_waiting_standby_joins_a_restored_primary(cluster_of: MakeCluster) -> None:
     cluster, primary, standby = one_in_each_site(cluster_of)
     keep_only(cluster, primary)
@@ -85,7 +85,7 @@ def test_waiting_standby_joins_a_restored_primary(cluster_of: MakeCluster) -> No
     wait_without_troubles(primary, standby)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_first_site_waits_for_a_restored_member_that_does_not_lead_yet(cluster_of: MakeCluster) -> None:
     cluster, first, second = one_in_each_site(cluster_of)
     wait_ready(third := add(cluster, "--site", "b", "--standby"))
@@ -101,7 +101,7 @@ def test_first_site_waits_for_a_restored_member_that_does_not_lead_yet(cluster_o
     assert read(first, "key") == "kept"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_site_that_starts_before_the_restored_one_reports_it_and_then_joins(cluster_of: MakeCluster) -> None:
     cluster, first, second = one_in_each_site(cluster_of)
     keep_only(cluster, second)
@@ -131,7 +131,7 @@ def test_option_that_names_another_cluster_is_a_trouble_on_both_sides(cluster_of
     wait_trouble(named, f"{naming.address} belongs to another cluster")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_all_messages_of_a_lost_majority_name_the_promotion(
     cluster_of: MakeCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -149,7 +149,7 @@ def test_all_messages_of_a_lost_majority_name_the_promotion(
     assert PROMOTION in at(intact).run("doctor").out
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_primary_without_its_identity_is_recovered(cluster_of: MakeCluster) -> None:
     _, primary, standby = one_in_each_site(cluster_of)
     wait_published(standby, "key", "kept")

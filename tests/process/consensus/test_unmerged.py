@@ -175,7 +175,7 @@ def test_removed_member_names_its_changes_and_brings_them_back(cluster_of: MakeC
     assert read(new, "lost") == "<lost>"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.usefixtures("password")
 def test_removed_member_shows_its_list_only_with_a_token(cluster_of: MakeCluster) -> None:
     _, (old,), (new,) = two_sites(cluster_of, 1, "--auth", "on")
@@ -190,7 +190,7 @@ def test_removed_member_shows_its_list_only_with_a_token(cluster_of: MakeCluster
     assert "config/lost" in ask(old, "GET", PATH, accessToken=token).text
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_member_that_reported_nothing_leaves_no_doubt(cluster_of: MakeCluster) -> None:
     old, new = lose_writes(cluster_of)
     old.start()
@@ -201,7 +201,7 @@ def test_member_that_reported_nothing_leaves_no_doubt(cluster_of: MakeCluster) -
     assert at(new).ok("cluster", "unmerged") == "there are no unmerged changes\n"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_only_voter_with_a_standby_starts_without_its_identity(cluster_of: MakeCluster) -> None:
     _, (primary,), (standby,) = two_sites(cluster_of, 1)
     wait_published(standby, "before", "1")

@@ -37,7 +37,7 @@ def test_default_server_follows_the_variables(variables: dict[str, str], url: st
     assert find_own_node({f"NACOS_CORE_{name}": value for name, value in variables.items()}).url == url
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_commands_follow_port_and_tls_of_the_arguments(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from nacos_core.container import health
 

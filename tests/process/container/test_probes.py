@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_waiting_member_is_alive_and_names_the_reason(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     ports = free_ports(2)
     members = ",".join(f"127.0.0.1:{port}" for port in ports)

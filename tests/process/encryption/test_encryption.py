@@ -109,7 +109,7 @@ def test_existing_node_turns_it_on_and_rotates(start_node: StartNode, key_file: 
     assert "Traceback" not in node.errors
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_wrong_or_missing_key_changes_nothing(start_node: StartNode, key_file: Path, tmp_path: Path) -> None:
     node = start_node("--data-key-file", str(key_file))
     wait_published(node, "db", SECRET)
@@ -154,7 +154,7 @@ def test_restore_and_recover_encrypt_or_decrypt(start_node: StartNode, key_file:
     assert read_config(start_node(name="c"), "db") == SECRET
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_cluster_turns_it_on_member_by_member(cluster_of: Callable[..., ClusterProcess], key_file: Path) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -207,7 +207,7 @@ def test_released_version_refuses_an_encrypted_folder_unharmed(key_file: Path, t
     assert files(node.data) | {lock: b""} == before | {lock: b""}
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_rotation_is_incomplete_until_every_member_has_the_file(
     cluster_of: Callable[..., ClusterProcess], key_file: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

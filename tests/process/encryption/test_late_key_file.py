@@ -22,7 +22,7 @@ def key(*arguments: object, stdin: str = "") -> subprocess.CompletedProcess[str]
     return run_command(["key", *map(str, arguments)], Path.cwd(), clean_environment(), stdin)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_status_waits_for_the_expected_key(start_node: StartNode, tmp_path: Path) -> None:
     mounted, copy = tmp_path / "mounted.key", tmp_path / "copy.key"
     first = key("new", "-").stdout

@@ -93,7 +93,7 @@ def client(node: NodeThread) -> Iterator[nacos_core.BlockingClient]:
         yield connected
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("command", "first_lines"),
     [
@@ -139,7 +139,7 @@ def test_workers_share_one_instance_and_reload(
     assert instance.ip == "127.0.0.1"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", [GUNICORN, f"{UVICORN} payments:asgi"], ids=["gunicorn", "uvicorn"])
 def test_application_serves_after_it_has_left(
     command: str, node: NodeThread, client: nacos_core.BlockingClient, tmp_path: Path
@@ -163,7 +163,7 @@ def test_application_serves_after_it_has_left(
             assert all(http.get(f"http://{address}/").json()["held"] for _ in range(20))
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_no_call_fails_through_restarts_bad_settings_and_an_outage(
     node: NodeThread, client: nacos_core.BlockingClient, tmp_path: Path
 ) -> None:
@@ -242,7 +242,7 @@ def run_program(program: str, node: NodeThread, **variables: str) -> str:
     return done.stdout
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_patched_first", [True, False])
 def test_greenlets_wait_without_blocking_each_other(is_patched_first: bool, tmp_path: Path) -> None:
     connect = f"import nacos_core\nclient = nacos_core.connect(cache={str(tmp_path)!r})\nclient.naming.services()\n"
@@ -319,7 +319,7 @@ def test_reloading_server_does_not_wait_for_callers(
         server.wait(PATIENCE_S)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_fork_finds_no_half_done_import_or_step(node: NodeThread) -> None:
     """The master of gunicorn forks right after it has connected."""
     program = f"""

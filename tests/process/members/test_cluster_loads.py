@@ -86,7 +86,7 @@ def rebalance(node: NodeProcess, **named: str) -> str:
     return str(answer.json["data"])
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_clients_of_all_members_are_counted_and_rebalanced(cluster_of: MakeCluster, clients: Clients) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -119,7 +119,7 @@ def test_clients_of_all_members_are_counted_and_rebalanced(cluster_of: MakeClust
     assert clients.redirects() == Counter()
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_rebalance_ignores_unreachable_members(cluster_of: MakeCluster, clients: Clients) -> None:
     cluster = cluster_of()
     cluster.start()

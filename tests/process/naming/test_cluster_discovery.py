@@ -76,7 +76,7 @@ def redirect_clients(server: str | None) -> None:
     assert answer.status == 200, answer
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_graceful_shutdown_keeps_all_instances_listed(cluster: ClusterProcess) -> None:
     """The node closes its connections one by one, but neither its subscribers nor the other nodes may see that."""
     stopping, *others = cluster.nodes

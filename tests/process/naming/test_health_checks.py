@@ -65,7 +65,7 @@ def checked_counts(nodes: list[NodeProcess]) -> list[int]:
     return [int(count) for text in texts for count in re.findall(r"^nacos_core_health_checked (\d+)$", text, re.M)]
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_each_instance_is_checked_by_one_node(cluster: ClusterProcess) -> None:
     listeners = [socket.create_server(("127.0.0.1", 0)) for _ in range(9)]
     ports = [listener.getsockname()[1] for listener in listeners]
@@ -99,7 +99,7 @@ class StatusHandler(http.server.BaseHTTPRequestHandler):
         """Suppress the request log."""
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_http_check_follows_the_response_status(start_node: StartNode) -> None:
     node = start_node(*LOOPBACK)
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), StatusHandler) as server:
@@ -121,7 +121,7 @@ def test_http_check_follows_the_response_status(start_node: StartNode) -> None:
         server.shutdown()
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_health_checks_are_off_by_default(start_node: StartNode) -> None:
     node = start_node()
     with socket.create_server(("127.0.0.1", 0)) as listener:

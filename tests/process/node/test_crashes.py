@@ -140,7 +140,7 @@ def _short(content: str | None) -> str:
     return "absent" if content is None else f"write {content.split('.')[0]}"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("rounds_count", slow_after(1, [extent(3, 15), 50]))
 def test_crashes_lose_no_writes_and_restore_no_removed_data(start_node: StartNode, rounds_count: int) -> None:
     seed = int(os.environ.get("NACOS_TEST_SEED") or random.SystemRandom().randrange(2**32))

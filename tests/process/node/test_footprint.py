@@ -35,7 +35,7 @@ def test_idle_node_uses_little_memory(start_node: StartNode) -> None:
     assert used < IDLE_BYTES_MAX
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_idle_connection_uses_little_memory(start_node: StartNode) -> None:
     """Each connection is set up like that of an SDK, with one subscription and one listener."""
     node = start_node(command=COMMAND)
@@ -61,7 +61,7 @@ def test_idle_connection_uses_little_memory(start_node: StartNode) -> None:
     assert each < CONNECTION_BYTES_MAX
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_client_that_never_reads_is_disconnected(start_node: StartNode) -> None:
     """Its pending output is limited and then freed, and other clients are not affected."""
     node = start_node(command=COMMAND)

@@ -96,7 +96,7 @@ def test_check_outside_the_networks_is_refused(run: Callable) -> None:
     assert run("status", "refused")[0] == 1
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_redirect_is_not_followed(node: NodeProcess, run: Callable) -> None:
     paths = set()
     with serve(lambda request: (paths.add(request.path) or 302, "")) as host, listen(node, "moved.yaml"):
@@ -105,7 +105,7 @@ def test_redirect_is_not_followed(node: NodeProcess, run: Callable) -> None:
     assert (code, paths) == (6, {"/a"}), text
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_checks_survive_review_and_restart_and_webhooks_hear(tmp_path: Path) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     logins = []

@@ -31,7 +31,7 @@ KEY = {"dataId": "app.properties", "groupName": "DEFAULT_GROUP"}
 ADMIN = "/nacos/v3/admin"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_fatal_value_reaches_one_of_20_applications(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """They are processes with our client. The one that exits starts again, with the old value in the end."""
     printed = tmp_path / "printed"
@@ -105,7 +105,7 @@ def server() -> Iterator[nacos_core.testing.Server]:
         yield running
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_person_continues_pauses_and_aborts(server: nacos_core.testing.Server, capsys: pytest.CaptureFixture) -> None:
     def run(*arguments: str) -> tuple[int, str]:
         return rollout.main([*arguments, "--server", server.url, "--timeout", "60"]), "".join(capsys.readouterr())
@@ -168,7 +168,7 @@ def test_start_is_checked_like_a_publication(
     assert send(accounts, "GET", "cs/rollout/list", dataId=name).json["data"] == []
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_rights_audit_and_encrypted_content(accounts: Accounts) -> None:
     writer, reader = accounts.add("writer", public="rw"), accounts.add("reader", public="r")
     stranger = accounts.add("stranger", other="rw")
@@ -196,7 +196,7 @@ def audit(accounts: Accounts) -> str:
     return call_http(accounts.port, "GET", "/nacos/v3/auth/audit/list", headers={"accessToken": accounts.token}).text
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_only_the_start_needs_an_approval(accounts: Accounts) -> None:
     author = accounts.add("author", guarded="rw")
     key = {"namespaceId": "guarded", "dataId": "a"}

@@ -17,7 +17,7 @@ WITH_400_MIB = ("sh", "-c", 'ulimit -d 409600; exec "$0" -m nacos_core "$@"', sy
 METRICS = "/nacos/actuator/prometheus"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_node_with_400_mib_survives_unread_answers_and_endless_listeners(start_node) -> None:
     node = start_node("--threads", "2", command=WITH_400_MIB)
     named = {"dataId": "large", "group": phrases.GROUP}

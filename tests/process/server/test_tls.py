@@ -84,7 +84,7 @@ def serial(node: NodeProcess) -> str:
     return ssl.get_server_certificate(("127.0.0.1", node.port))
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_changed_certificate_is_loaded_while_the_node_runs(open_node: NodeProcess, folder: Path) -> None:
     first = serial(open_node)
     shutil.copy(folder / "other.pem", folder / "used.pem")

@@ -326,7 +326,7 @@ def test_registration_lasts_until_ctrl_c(tool: Tool) -> None:
     assert interrupt(watch) == (0, "")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_naming_watch_prints_added_and_removed_services(tool: Tool) -> None:
     watch = tool.start("naming", "watch", "order*", "--json")
     everything = tool.start("naming", "watch")
@@ -427,7 +427,7 @@ def test_simulate_accepts_a_closed_output_pipe(tmp_path: Path) -> None:
     assert process.returncode == 0
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_ctrl_c_ends_reading_stdin_and_a_simulation(tool: Tool) -> None:
     reading = subprocess.Popen(
         [*COMMAND, "config", "set", "a"], env=tool.environment, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True

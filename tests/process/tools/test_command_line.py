@@ -181,7 +181,7 @@ sys.exit(cli.main(sys.argv[1:]))
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("by", [signal.SIGTERM, signal.SIGINT], ids=lambda by: by.name)
 def test_signal_interrupts_the_replay_of_a_long_log(tmp_path: Path, by: signal.Signals) -> None:
     node = NodeProcess(tmp_path / "node", command=[sys.executable, "-c", SLOW_REPLAY])

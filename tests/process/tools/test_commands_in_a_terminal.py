@@ -45,7 +45,7 @@ def run_in_terminal(tool: Tool, *arguments: str, typed: bytes = b"", prompt: byt
     return shown.decode().replace("\r\n", "\n")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_terminals_get_sentences_and_scripts_get_values(start_thread, tmp_path: Path) -> None:
     tool = Tool(start_thread(), tmp_path)
     md5 = hashlib.md5(b"hello").hexdigest()

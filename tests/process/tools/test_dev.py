@@ -219,7 +219,7 @@ def test_dev_follows_its_seed_folder(dev: Callable[..., Dev], tmp_path: Path) ->
     assert node.lines[1:] == [*("published app.yaml", "removed app.yaml", "deregistered 10.0.0.7:8080 from orders")]
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_dev_continues_when_its_output_is_not_read(dev: Callable[..., Dev], tmp_path: Path) -> None:
     folder = tmp_path / "seed" / "configs"
     folder.mkdir(parents=True)
@@ -360,7 +360,7 @@ def test_control_lists_its_operations(controlled: Dev) -> None:
     assert control(controlled, "GET", "", headers={"Host": "[::1]:8848"})
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_dev_that_follows_a_folder_uses_little_processor_time(dev: Callable[..., Dev], tmp_path: Path) -> None:
     folder = tmp_path / "seed" / "configs"
     folder.mkdir(parents=True)

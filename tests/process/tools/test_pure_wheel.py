@@ -108,7 +108,7 @@ def test_wheel_needs_no_package_of_nodes(wheel: Path) -> None:
     assert needed == {"anyio", "h2", "httpx", "msgspec", "pyyaml"}
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_wheel_is_reproducible(wheel: Path, tmp_path: Path) -> None:
     assert build(tmp_path).read_bytes() == wheel.read_bytes()
 
@@ -148,7 +148,7 @@ for folder in ("client", "integrations", "migration", "seeds", "tools"):
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_only_known_modules_need_the_core(pure: Pure) -> None:
     """This includes the imports in their functions. The help and the manual list the commands behind these modules."""
     of_nodes = {"cli", "dev.command", "dev.options", "dev.server", "cluster.recover"}
@@ -185,7 +185,7 @@ def test_client_works(pure: Pure) -> None:
     assert pure.python("-c", APPLICATION) == (0, "3\n10.0.0.7\nTrue\n", "")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_folder_is_planned_applied_and_exported(pure: Pure, node: NodeProcess) -> None:
     item = "metadata:\n- {dataId: app.yaml, group: DEFAULT_GROUP, type: yaml, values: yes}\n"
     pure.write("in/namespaces/dev/configs/.metadata.yml", item)
@@ -199,7 +199,7 @@ def test_folder_is_planned_applied_and_exported(pure: Pure, node: NodeProcess) -
     assert "No differences, 1 unchanged" in pure.ok("config plan out")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("name", "content", "reason"),
     [
@@ -217,7 +217,7 @@ def test_mistake_stops_an_apply_before_its_first_write(pure: Pure, name: str, co
     assert "0-first.txt" not in pure.ok("config list")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("namespace", ["..", "../outside"])
 def test_namespace_cannot_lead_an_export_out_of_its_folder(pure: Pure, namespace: str) -> None:
     """The server would refuse these ids, so the test calls the writer itself."""
@@ -229,7 +229,7 @@ _write_namespace(SeedFolder("out"), {namespace!r}, {{}}, prunes=False)
     assert list(pure.folder.iterdir()) == []
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_data_is_migrated_and_saved(pure: Pure, tmp_path: Path) -> None:
     with NodeProcess(tmp_path / "source") as source:
         Commands(source.address).ok("config", "set", "moved.txt", "moved")
@@ -247,7 +247,7 @@ def test_data_is_migrated_and_saved(pure: Pure, tmp_path: Path) -> None:
     assert subprocess.check_output(command, cwd=pure.folder, timeout=PATIENCE_S) == b"moved"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_server_checks_the_rule_of_a_gray_release(pure: Pure) -> None:
     pure.ok("config set gray.txt old")
     code, _, err = pure.run("config gray start gray.txt new --labels =")
@@ -256,7 +256,7 @@ def test_server_checks_the_rule_of_a_gray_release(pure: Pure) -> None:
     assert "zone=a" in pure.ok("config gray list gray.txt")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_skill_is_published(pure: Pure) -> None:
     pure.write("greet/SKILL.md", "---\nname: greet\ndescription: Greets.\n---\nSay hello.\n")
     pure.ok("ai publish skill greet")

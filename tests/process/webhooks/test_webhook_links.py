@@ -12,7 +12,7 @@ from support.webhook_receiver import Receiver
 SITE = "https://a.example"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_rejected_value_links_to_the_change_of_the_value(tmp_path: Path) -> None:
     options = ("--webhook-networks", "127.0.0.1/32", "--console-url", f"{SITE}/", "--context-path", "/registry")
     with NodeProcess(tmp_path, *options) as node, Receiver() as receiver:

@@ -293,7 +293,7 @@ def test_response_byte_by_byte_gives_the_same_events() -> None:
     assert events == [*answered(1), answered(3)[0], *answered(3)]
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_damaged_response_raises_nothing() -> None:
     chance, closed_count = random.Random(48), 0
     others = [frames.WindowUpdateFrame(3, 9), frames.SettingsFrame(settings={3: 2, 4: 9}), frames.RstStreamFrame(5)]

@@ -259,7 +259,7 @@ def test_forked_process_knows_whether_its_settings_reload(server, log: Log, unti
         assert holds_in_fork(lambda: wait_until(lambda: not settings.is_stale) and settings.value == {"fee": 3})
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_busy_configuration_does_not_delay_the_renewal_of_others(server, log: Log, until) -> None:
     with connect(server.address) as client, server.faults.drop_pushes(name="a.yaml"):
         quiet, _ = client.config.live("a.yaml", dict), client.config.live("b.yaml", dict)

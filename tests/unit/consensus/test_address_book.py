@@ -74,7 +74,7 @@ async def test_member_is_found_whatever_its_name_leads_to(stale: str | None) -> 
         assert len(b.of("accepted")) == 2, "a single request also reaches the node with this name"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("holder", ["a", "c", "stranger"])
 async def test_former_address_of_another_node_is_not_used(holder: str) -> None:
     network = Routed({"b": "nobody", IP: holder})
@@ -130,7 +130,7 @@ async def test_new_node_ignores_a_stranger_at_a_listed_name(address: str, listed
     assert ("b:8848" in await lookout.ask_all()) == is_found
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_pod_without_links_gets_addresses_from_the_api_server(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

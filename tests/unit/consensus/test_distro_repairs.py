@@ -56,7 +56,7 @@ def repairs(cluster: Cluster, node: str, owner: str) -> tuple[int, int]:
     return view.repairs, view.repaired_records
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_equal_nodes_exchange_only_summaries() -> None:
     cluster = full_cluster()
     before = len(cluster.sent)
@@ -202,7 +202,7 @@ def test_many_differences_are_compared_in_parts(monkeypatch: pytest.MonkeyPatch)
     assert repairs(cluster, "b", "a") == (1, 50)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_large_records_are_compared_in_smaller_parts() -> None:
     cluster = Cluster(3)
     cluster.run(4.3)

@@ -173,7 +173,7 @@ def test_damaged_file_is_reported_and_ignored(tmp_path: Path, caplog: pytest.Log
     run_in_virtual_time(main)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.system.journal.JOURNAL_BYTES_MIN", 4_000)
     monkeypatch.setattr("nacos_core.consensus.distro.saved_instances.SAVED_INSTANCES_PAGE_BYTES", 500)

@@ -73,7 +73,7 @@ def state_file(tmp_path: Path) -> Path:
 with_copies = pytest.mark.usefixtures("copied")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @with_copies
 @pytest.mark.parametrize("version", [1, 3])
 @pytest.mark.parametrize("direction", ["in", "back"])
@@ -96,7 +96,7 @@ def test_text_report_names_removals(old: Side, new: Side, capsys: pytest.Capture
     assert "removed: ann (users)" in capsys.readouterr().out
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @with_copies
 def test_removed_namespace_goes_with_all_its_copies(old: Side, new: Side) -> None:
     old.remove("kept", "gone")
@@ -136,7 +136,7 @@ def test_changes_on_the_target_are_never_removed(old: Side, new: Side, more: lis
     assert outline(new) == ("own", "own", [1, 2], {"user", "role"}, False)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @with_copies
 def test_own_objects_of_the_target_stay(old: Side, new: Side) -> None:
     for side in (old, new):
@@ -162,7 +162,7 @@ def test_narrowed_run_removes_nothing_outside(old: Side, new: Side) -> None:
     assert named(run(old, new, "--no-gray"), "removed") == {"configurations": ["dev/G/gone"]}
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @with_copies
 def test_emptied_source_removes_nothing(old: Side, new: Side, other_server: nacos_core.testing.Server) -> None:
     other_server.reset()
@@ -211,7 +211,7 @@ def test_source_that_hides_a_part_removes_nothing(
     assert outline(new) == WHOLE
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @with_copies
 def test_lost_state_names_what_only_the_target_has(old: Side, new: Side, tmp_path: Path) -> None:
     state_file(tmp_path).unlink()

@@ -76,7 +76,7 @@ def source(capsys: pytest.CaptureFixture[str]) -> Iterator[Node]:
         yield Node(f"http://{running.address}", capsys)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_all_kinds_arrive_and_later_runs_copy_the_differences(node: Node, source: Node) -> None:
     server = {
         "server.json": '{"protocol": "mcp-sse"}',
@@ -128,7 +128,7 @@ def test_resources_are_refused_by_a_target_without_the_registry(
     assert "public/agent/trip 1" in refused(node.migrate(node.url, server=source.url, code=1), AI)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_removed_resources_and_versions_are_removed(node: Node, source: Node) -> None:
     for version in ("1.0.0", "2.0.0"):
         for name in ("kept", "gone", "edited", "extended"):

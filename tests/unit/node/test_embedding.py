@@ -370,7 +370,7 @@ async def test_long_poll_is_answered_after_a_change() -> None:
             await serving(node, use)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_long_poll_ends_after_its_timeout(autojump_clock: trio.testing.MockClock) -> None:
     async def use(stream: trio.abc.Stream) -> None:
         listening = post(

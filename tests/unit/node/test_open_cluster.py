@@ -77,7 +77,7 @@ async def test_change_is_at_all_members_when_a_client_learns_of_it(event: str) -
     assert series_count == 30
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_leader_announces_a_change_at_once_only_to_members_with_listeners(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -161,7 +161,7 @@ async def test_cluster_survives_the_loss_of_its_leader() -> None:
                 await content_at(other, "after", b"3")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_minority_refuses_writes_and_still_serves_reads() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
@@ -178,7 +178,7 @@ async def test_minority_refuses_writes_and_still_serves_reads() -> None:
             assert left.is_ready, "readiness never waits for a leader"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_data_survives_a_restart_of_all_nodes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
@@ -312,7 +312,7 @@ async def test_new_cluster_with_authentication_requires_a_password() -> None:
             pass
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_new_cluster_is_ready_before_it_has_a_leader(tmp_path: Path) -> None:
     ports = free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)

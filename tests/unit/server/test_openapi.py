@@ -27,7 +27,7 @@ ITEMS = [(path, method, each) for path, item in DOCUMENT["paths"].items() for me
 RESULT = {"$ref": "#/components/schemas/Result"}
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_document_is_valid() -> None:
     OpenAPIV31SpecValidator(DOCUMENT).validate()
 

@@ -76,7 +76,7 @@ trio.run(main)
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.skipif(not hasattr(signal, "SIGSTOP"), reason="there is no such signal on this system")
 def test_paused_process_logs_a_warning() -> None:
     command = [sys.executable, "-c", HALTED]

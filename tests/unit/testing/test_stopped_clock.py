@@ -70,7 +70,7 @@ def test_cluster_takes_writes_after_the_loss_of_each_member(nacos_cluster) -> No
         assert nacos_cluster[number].config.get("a").text == str(number)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_long_response_waits_for_a_slow_client(nacos_server, monkeypatch: pytest.MonkeyPatch) -> None:
     count, pauses = 12, []
     for number in range(count):

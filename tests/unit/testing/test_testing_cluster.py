@@ -69,7 +69,7 @@ def test_cluster_without_a_majority_has_no_leader_and_keeps_its_data(cluster) ->
     assert texts(cluster, "a") == ["4", "4", "4"]
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_partition_separates_members_until_it_is_healed(cluster) -> None:
     old = cluster.leader()
     others = {0, 1, 2} - {old}

@@ -134,7 +134,7 @@ def test_own(nacos_server):
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_fixtures_work_in_plain_unittest_and_asynchronous_tests(tmp_path: Path) -> None:
     """Run all kinds in one project, because each start of pytest takes long."""
     output = run_pytest(tmp_path, test_plain=PLAIN, test_cases=UNITTEST, test_anyio=ASYNCHRONOUS, test_own=REPLACED)
@@ -149,7 +149,7 @@ def test_unittest_runs_without_pytest(tmp_path: Path) -> None:
     assert done.stderr.endswith("OK\n"), done.stderr
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_each_worker_has_a_server_and_each_test_a_namespace(tmp_path: Path) -> None:
     assert "200 passed" in run_pytest(tmp_path, "-n", "4", test_many=MANY)
     used = [line.split() for line in (tmp_path / "servers").read_text().splitlines()]
@@ -167,7 +167,7 @@ def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
     assert done.stdout.split() == ["nacos_core", "nacos_core.pytest_plugin"]
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_documented_examples_pass(tmp_path: Path) -> None:
     text = (Path(__file__).parents[3] / "docs" / "reference" / "testing.md").read_text()
     examples = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
@@ -208,7 +208,7 @@ def test_without_the_fixture():
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("workers", ["0", "2"])
 def test_client_of_an_import_uses_the_server_of_the_fixtures(tmp_path: Path, monkeypatch, workers: str) -> None:
     monkeypatch.setenv("NACOS_CORE_SERVER", closed_address())
@@ -222,7 +222,7 @@ def test_client_of_an_import_uses_the_server_of_the_fixtures(tmp_path: Path, mon
     assert "cannot keep" not in output
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_import_without_server_or_seeds_names_the_option(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setenv("NACOS_CORE_SERVER", closed_address())
     assert "set nacos_environment = true" in run_pytest(tmp_path, code=2, shop=SHOP, test_shop=AT_IMPORT)
@@ -244,7 +244,7 @@ def test_namespace(nacos_server):
 """
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_server_starts_early_only_with_the_option(tmp_path: Path) -> None:
     assert "1 passed" in run_pytest(tmp_path, "-k", "no_server", test_options=OPTIONS)
     assert "1 passed" in run_pytest(tmp_path, "-k", "namespace", "-onacos_environment=true", "-onacos_namespace=dev")

@@ -101,7 +101,7 @@ def test_wait_fails_without_a_client_of_the_server(wait) -> None:
         wait()
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_timeout_names_the_configuration_and_the_cause(nacos_server, nacos_client, wait) -> None:
     settings = nacos_client.config.live("a.yaml", dict, optional=True)
     with nacos_server.faults.refuse("config.get"):

@@ -182,7 +182,7 @@ def test_prompts_with_one_file_name_do_not_merge_unnoticed(run: Run, tmp_path: P
     assert "existing prompt review" in run("publish prompt b/review.md --json")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_names_and_texts_are_utf_8_in_an_ascii_locale(server: nacos_core.testing.Server, tmp_path: Path) -> None:
     def run(line: str) -> str:
         command = [sys.executable, "-X", "utf8=0", "-m", "nacos_core", "ai", *line.split(), "--server", server.url]

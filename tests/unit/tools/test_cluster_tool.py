@@ -115,7 +115,7 @@ async def test_transfer_makes_named_member_leader(cluster: EmbeddedCluster) -> N
     await eventually(lambda: cluster[target].raft.is_leader)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_joining_node_becomes_voter_and_can_be_removed(
     cluster: EmbeddedCluster, tmp_path: Any, capsys: pytest.CaptureFixture[str]
 ) -> None:

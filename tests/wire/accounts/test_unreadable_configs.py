@@ -195,7 +195,7 @@ def stack() -> Iterator[ExitStack]:
         yield opened
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_answers_are_equal_with_and_without_unreadable_configs(stack: ExitStack, tmp_path: Path) -> None:
     without, with_hidden = World(stack, tmp_path / "a"), World(stack, tmp_path / "b")
     with_hidden.hide(GUESS)

@@ -86,7 +86,7 @@ def ask_everything(node: NodeThread, token: str) -> dict[Any, str]:
     return {request: VOLATILE.sub("", text) for request, text in answers.items()}
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_answers_are_the_same_with_unreadable_data(node: NodeThread, accounts: Accounts) -> None:
     tokens = {"weak": accounts.add("weak"), "anonymous": "", "nacos": accounts.token}
     for resource in PERMISSIONS:

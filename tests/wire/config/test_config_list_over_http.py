@@ -202,7 +202,7 @@ def test_search_error_names_the_invalid_parameter(shop: Shop, path: str) -> None
         assert word in answer.text
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_too_large_page_of_contents_is_refused(node: NodeThread) -> None:
     shop = Shop(node)
     content = "x" * 9_000_000

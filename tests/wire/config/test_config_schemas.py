@@ -258,7 +258,7 @@ def test_import_with_one_invalid_config_publishes_nothing(node: NodeThread, path
     assert target.listed() == []
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
 def test_endless_schema_check_does_not_block_others(tmp_path: Path) -> None:
     """The validation process is paused until the others have their answers."""
@@ -283,7 +283,7 @@ def test_endless_schema_check_does_not_block_others(tmp_path: Path) -> None:
         assert config.publish(RIGHT).json["data"] is True
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="looks for processes in /proc")
 def test_validation_process_ends_with_the_node(tmp_path: Path) -> None:
     for end in (NodeProcess.end, NodeProcess.kill):

@@ -84,7 +84,7 @@ def test_grpc_request_with_too_many_reports_is_refused(node: NodeThread) -> None
         assert "the limit is 100" in client.call("ConfigReportRequest", {"reports": reports}).body["message"]
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_rejections_at_several_members_are_one_event(tmp_path: Path) -> None:
     with ClusterProcess(tmp_path, "--webhook-networks", "127.0.0.1/32") as cluster, Receiver() as receiver:
         cluster.start()

@@ -91,7 +91,7 @@ def test_instances_of_a_crashed_node_stay_for_the_grace_period(site: Site) -> No
     assert site.lists() == [everything[1:]] * 2
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_client_that_changes_nodes_stays_listed(site: Site) -> None:
     connection = site.provide(0, "10.0.0.1")
     site.wait_listed(["10.0.0.1"])
@@ -111,7 +111,7 @@ def test_client_that_changes_nodes_stays_listed(site: Site) -> None:
     assert {told for each in consumers for told in each.told} == {both[:1], both}, "no subscriber got an empty list"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_redirected_nacos_client_stays_listed(site: Site) -> None:
     """Official clients close the old connection first, and some register again only 3 s later."""
     connection = site.provide(0, "10.0.0.1")
@@ -132,7 +132,7 @@ def test_redirected_nacos_client_stays_listed(site: Site) -> None:
     site.wait_listed([])
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_clients_with_several_servers_survive_a_node_failure(site: Site) -> None:
     """The node stays down for longer than the grace period, and its clients move to another one."""
     beating = {f"10.0.1.{number}": number for number in range(3)}

@@ -176,7 +176,7 @@ async def test_instance_overrides_reach_all_nodes_and_persist(
     await until(lambda: shows(restarted, "3"))
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_restarted_node_is_complete_when_ready(cluster: nacos_core.EmbeddedCluster) -> None:
     for number in range(500):
         await cluster[number % 2].naming.register(f"service-{number % 50}", f"10.0.{number // 250}.{number % 250}", 80)
@@ -202,7 +202,7 @@ async def test_restarted_node_is_complete_when_ready(cluster: nacos_core.Embedde
     assert set(seen) <= {10, 11}
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_loading_node_is_not_ready_and_does_not_push(
     cluster: nacos_core.EmbeddedCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:

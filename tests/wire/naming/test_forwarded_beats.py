@@ -134,7 +134,7 @@ async def test_request_is_handled_locally_if_the_owner_is_down(cluster: nacos_co
     assert here == there
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_unresponsive_owner_delays_a_request_by_one_second(cluster: nacos_core.EmbeddedCluster) -> None:
     left, silent = cluster.nodes
     port = next(ports_of(left, silent))

@@ -355,7 +355,7 @@ def test_server_without_authentication_keeps_the_protection(server: Server, team
         assert anyone.publish(NEW).status == 200
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_scheduled_request_is_applied_once_across_leaders_and_restarts() -> None:
     with stopped.cluster(auth=True, password=ADMINISTRATOR_PASSWORD) as cluster:
         follower = (cluster.leader() + 1) % 3

@@ -101,7 +101,7 @@ def test_fuzzy_watch_is_among_the_abilities(node: NodeThread) -> None:
         assert connection.wait_push("SetupAckRequest").body["abilityTable"]["fuzzyWatch"] is True
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_fuzzy_watch_of_a_few_among_many_names_is_complete(services: Watcher, provider: GrpcConnection) -> None:
     stem = phrases.unique("crowd")
     for first in range(0, 5000, 100):  # more than the server scans in one slice

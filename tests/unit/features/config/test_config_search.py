@@ -55,7 +55,7 @@ def pieces(hub: _core.Hub, search: _core.ConfigSearch) -> int:
     return count
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_search_without_filter_scans_only_one_page(hub: _core.Hub) -> None:
     search = _core.ConfigSearch("ns", skip_count=COUNT - 3, count=100)
     assert pieces(hub, search) < 10

@@ -114,7 +114,7 @@ def list_values(text, prefix):
     return sorted(re.findall(rf"{prefix}-\w", text))
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("type", ["yaml", "json", "toml", "properties", "xml"])
 def test_layout_changes_neither_hidden_values_nor_masks(type):
     first = Layout(0).write(type)

@@ -225,7 +225,7 @@ def test_node_that_is_not_ready_returns_servfail() -> None:
     assert world.code("orders.DEFAULT_GROUP.public.nacos") == "SERVFAIL"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_first_address_follows_the_weights() -> None:
     import random
 

@@ -71,7 +71,7 @@ async def test_node_without_a_key_reports_off() -> None:
         assert (await node.encryption_status()).state == "off"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_cluster_encrypts_on_all_members(tmp_path: Path) -> None:
     file = tmp_path / "key"
     file.write_bytes(format_secrets([b"k" * 32]))

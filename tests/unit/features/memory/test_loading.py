@@ -48,7 +48,7 @@ def test_saved_stream_is_read_from_any_offset(tmp_path: Path, keys: DataKeys | N
     log.close()
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 async def test_snapshot_backup_and_start_hold_no_copy_of_the_data(tmp_path: Path) -> None:
     """Python sees every piece, so its allocations show a copy. After a start it holds the files of the skills."""
     async with open_node(port=None, data=tmp_path) as node:

@@ -230,7 +230,7 @@ def test_concurrent_writes_at_all_members_do_not_overshoot() -> None:
     play(story)
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 def test_smallest_member_decides_also_while_it_is_down(monkeypatch: pytest.MonkeyPatch) -> None:
     set_memory(monkeypatch, 1024 * MIB)
 

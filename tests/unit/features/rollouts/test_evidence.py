@@ -62,7 +62,7 @@ async def test_rejection_takes_it_back_whatever_the_tolerance(fleet: Fleet) -> N
     assert events[-1].summary.startswith("The rollout of DEFAULT_GROUP/app.txt in public was taken back")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @story
 async def test_result_says_what_it_rests_on(fleet: Fleet) -> None:
     events = collect_events(fleet)
@@ -98,7 +98,7 @@ async def test_steps_with_one_address_need_a_person(fleet: Fleet) -> None:
     assert summary.endswith("a person allowed 1 step without evidence")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @story
 async def test_reader_that_never_listens_needs_a_person(fleet: Fleet) -> None:
     """A new leader knows it too, although the member that served it has restarted."""
@@ -209,7 +209,7 @@ async def test_good_check_without_clients_is_no_pass(fleet: Fleet, answer: Calla
     assert (evidence["summary"], evidence["checks"][0]["state"]) == ("watched no client; the URL: no result", "unknown")
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @with_networks
 async def test_check_that_cannot_be_read_is_no_pass(fleet: Fleet, answer: Callable) -> None:
     await fleet.add(2)

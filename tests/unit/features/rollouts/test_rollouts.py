@@ -12,7 +12,7 @@ from support.rollout_fleet import OLD, Fleet, story
 from support.slow import slow_after
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("offset_ms", slow_after(1, [7_200_000, -7_200_000]))
 @story
 async def test_pause_counts_elapsed_time_while_all_clocks_jump(fleet: Fleet, offset_ms: int) -> None:
@@ -151,7 +151,7 @@ async def test_delivery_reminds_a_client_that_reports_only_when_notified(fleet: 
         assert behind == [True, False]
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize("has_new_addresses", slow_after(1, [False, True]))
 @story
 async def test_deployment_of_both_groups_repeats_the_step(fleet: Fleet, has_new_addresses: bool) -> None:
@@ -167,7 +167,7 @@ async def test_deployment_of_both_groups_repeats_the_step(fleet: Fleet, has_new_
     assert (await fleet.until())["state"] == "finished"
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize(("steps", "state"), [("25,100", "finished"), ("100", "taken-back")])
 @story
 async def test_replaced_client_in_the_last_step_needs_an_earlier_step(fleet: Fleet, steps: str, state: str) -> None:
@@ -191,7 +191,7 @@ async def test_failure_during_a_deployment_is_still_found(fleet: Fleet) -> None:
     assert len(fleet.having_seen("exit")) == 1
 
 
-@pytest.mark.sweep
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("content", "step", "state"), [("new", 3, "finished"), ("exit", 1, "taken-back"), ("late", 1, "taken-back")]
 )
