@@ -6,8 +6,6 @@ use std::io::{self, IoSlice};
 use mio::net::TcpStream;
 use rustix::io::Errno;
 
-pub(crate) use super::scheduling::Scheduling;
-
 /// Send the TCP acknowledgement now. Linux resets the option by itself (tcp(7), TCP_QUICKACK).
 pub(crate) fn acknowledge(stream: &TcpStream) {
     let _ = rustix::net::sockopt::set_tcp_quickack(stream, true);

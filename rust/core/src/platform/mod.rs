@@ -11,8 +11,6 @@ mod linux_tests;
 mod loopback;
 #[cfg(not(target_os = "linux"))]
 mod plain;
-#[cfg(target_os = "linux")]
-mod scheduling;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]

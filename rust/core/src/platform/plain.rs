@@ -5,13 +5,6 @@ use std::io;
 
 use mio::net::TcpStream;
 
-#[derive(Debug, Default)]
-pub(crate) struct Scheduling {}
-
-impl Scheduling {
-    pub fn record_round(&mut self, _events_count: usize, _elapsed_ms: i64) {}
-}
-
 pub(crate) fn acknowledge(_stream: &TcpStream) {}
 
 pub(crate) fn write_parts_at(file: &File, parts: &[&[u8]], mut offset: u64) -> io::Result<()> {

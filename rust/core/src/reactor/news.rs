@@ -39,7 +39,8 @@ impl News {
         self.count.load(Ordering::Acquire) > 0
     }
 
-    /// Return whether the main thread can leave work to the next wake-up: one is certain, and it has used the last one.
+    /// Return whether the main thread may put off work, because waiting news will wake it soon.
+    /// The first call after a wake-up returns false, so that steady news cannot put the work off for ever.
     pub fn can_wait(&self) -> bool {
         !self.is_announced.swap(false, Ordering::AcqRel) && self.is_waiting()
     }

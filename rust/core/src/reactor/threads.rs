@@ -20,7 +20,6 @@ use parking_lot::{Mutex, MutexGuard};
 use super::news::News;
 use super::{Accepted, LockWaits, PUSHES_PER_ROUND, Poller, Reactor};
 use crate::configs::KeyParts;
-use crate::platform::Scheduling;
 use crate::registry::ResourceKey;
 use crate::serve::{ConnectionId, Event, Hub, HubSettings, Messages, Offered, Receiver, describe_panic, hub_number};
 
@@ -412,7 +411,6 @@ impl Hubs {
 
     /// Serve the connections of one thread until `stop`, or until the stores are damaged.
     fn serve(&self, number: usize, reactor: &Mutex<Reactor>) {
-        let mut scheduling = Scheduling::default();
         let poller = Arc::clone(&reactor.lock().poller);
         let mut is_unfinished = false;
         while !self.is_stopping.load(Ordering::Acquire) {
@@ -426,7 +424,6 @@ impl Hubs {
                 Ok(Err(error)) => self.fail(format!("a thread that serves clients failed: {error}")),
                 Err(panic) => self.fail(thread_panic(describe_panic(&panic))),
             };
-            scheduling.record_round(poller.lock().events.iter().count(), self.elapsed_ms());
         }
         reactor.lock().close(&mut self.lock_slot(&self.slots[number]), self.now_ms());
     }
