@@ -240,7 +240,11 @@ func serverConfigs(addresses, scheme string) ([]constant.ServerConfig, error) {
 		if err != nil {
 			return nil, err
 		}
-		servers = append(servers, *constant.NewServerConfig(host, port, constant.WithScheme(scheme)))
+		server := constant.NewServerConfig(host, port, constant.WithScheme(scheme))
+		if os.Getenv("CLIENT_USES_ONE_PORT") != "" {
+			server.GrpcPort = port
+		}
+		servers = append(servers, *server)
 	}
 	return servers, nil
 }

@@ -170,6 +170,8 @@ async def main(server: str, folder: str) -> None:
     settings = ClientConfigBuilder().server_address(server).log_dir(f"{folder}/logs").log_level(logging.INFO).build()
     settings.username = os.environ.get("CLIENT_USERNAME", settings.username)
     settings.password = os.environ.get("CLIENT_PASSWORD", settings.password)
+    if os.environ.get("CLIENT_USES_ONE_PORT"):
+        settings.grpc_config.port_offset = 0
     if certificates := os.environ.get("CLIENT_TLS"):
         from v2.nacos.common.client_config import TLSConfig
 

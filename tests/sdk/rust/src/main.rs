@@ -51,11 +51,15 @@ struct Client {
 
 impl Client {
     async fn connect(address: &str, folder: &str) -> Result<Self, SdkError> {
-        let props = ClientProps::new()
+        let mut props = ClientProps::new()
             .server_addr(address)
             .app_name("sdk-client")
             .cache_dir(folder)
             .naming_push_empty_protection(false);
+        if std::env::var_os("CLIENT_USES_ONE_PORT").is_some() {
+            let address: std::net::SocketAddr = address.parse().expect("an address with a port");
+            props = props.remote_grpc_port(address.port());
+        }
         let naming = NamingServiceBuilder::new(props.clone()).build().await?;
         let config = ConfigServiceBuilder::new(props).build().await?;
         Ok(Self { naming, config, subscription: Arc::new(Subscription) })
