@@ -50,9 +50,7 @@ def main() -> int:
     if arguments.sdk:
         clients[f"nacos-sdk-python {find_sdk_version(arguments.sdk)}"] = (arguments.sdk, "sdk")
     facts = machine_facts(compare.CHECKOUT)
-    runs = measure_all(clients, arguments.rounds)
-    rows = [[title, *(cell([run[key] for run in runs[name]]) for name in clients)] for key, title in ROWS.items()]
-    table = report.table([f"Median of {arguments.rounds} processes (range)", *clients], rows)
+    table = measure_table(clients, arguments.rounds)
     note = (
         "The clients alternate, on asyncio. Every read reaches the node. The start includes the interpreter and the"
         f" imports. Each process reads {READS_COUNT} times in a row and gets {PUSHES_COUNT} pushes."
@@ -66,6 +64,12 @@ def main() -> int:
 def find_sdk_version(python: str) -> str:
     program = "from importlib.metadata import version; print(version('nacos-sdk-python'))"
     return subprocess.check_output([python, "-c", program], text=True).strip()
+
+
+def measure_table(clients: dict[str, tuple[str, str]], rounds_count: int) -> str:
+    runs = measure_all(clients, rounds_count)
+    rows = [[title, *(cell([run[key] for run in runs[name]]) for name in clients)] for key, title in ROWS.items()]
+    return report.table([f"Median of {rounds_count} processes (range)", *clients], rows)
 
 
 def measure_all(clients: dict[str, tuple[str, str]], rounds_count: int) -> dict[str, list[Figures]]:

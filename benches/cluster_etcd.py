@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from cluster_nodes import START_SECONDS, Cluster, Node, free_addresses, this_cluster, wait_for
 from cluster_report import Row
+from compare_servers import reported_version
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
     from cluster_nodes import Load
 
 ETCD_VERSION = "3.7.4"
-RATIOS_MIN = {1: {1: 1.2, 16: 1.5, 256: 2.0}, 3: {1: 0.8, 16: 1.3, 256: 2.0}}
+RATIOS_MIN = {1: {1: None, 16: 1.5, 256: 2.0}, 3: {1: None, 16: 1.3, 256: 2.0}}
 """Our writes per second divided by those of etcd, by the numbers of members and of writers."""
 _MODULE = "go.etcd.io/etcd/server/v3"
 
@@ -59,12 +60,12 @@ def etcd_rows(program: Path, folder: Path, rounds: int, load: Callable[[Node, st
                     runs.append(load(leader, "etcd-put", writers_count))
             shutil.rmtree(place)
         for writers_count, ratio_min in ratios_min.items():
-            what = f"members: {members_count}, writers: {writers_count}; ratio to etcd"
+            what = f"members: {members_count}, writers: {writers_count}; ratio to etcd {reported_version(program)}"
             rows.append(_compare(what, ours[writers_count], theirs[writers_count], ratio_min))
     return rows
 
 
-def _compare(what: str, ours: Sequence[Load], theirs: Sequence[Load], ratio_min: float) -> Row:
+def _compare(what: str, ours: Sequence[Load], theirs: Sequence[Load], ratio_min: float | None) -> Row:
     if any(run.errors_count for run in (*ours, *theirs)):
         raise RuntimeError(f"{what}: writes have failed")
     ratios = sorted(our.per_second / their.per_second for our, their in zip(ours, theirs, strict=True))

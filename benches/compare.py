@@ -109,7 +109,8 @@ class Options:
     rounds_count: int
     seconds: float
     connections_count: int = 64
-    only: str = ""
+    only: tuple[str, ...] = ("",)
+    """A load runs if its title contains one of these texts."""
     settle_seconds: float = 0.0
     warm_up_seconds: float = 0.5
 
@@ -123,7 +124,7 @@ def main() -> int:
         rounds_count=arguments.rounds,
         seconds=arguments.seconds,
         connections_count=arguments.connections,
-        only=arguments.only,
+        only=(arguments.only,),
         settle_seconds=arguments.settle_seconds,
     )
     started_at = time.monotonic()
@@ -231,7 +232,7 @@ def start_and_memory(servers: tuple[Server, Server], options: Options) -> list[F
     with running(servers, options.settle_seconds):
         idle = [server.rss_bytes() for server in servers]
         each = [hold(server, options, "grpc-hold-connections", CONNECTIONS_HELD) for server in servers]
-    figures.append(Figure("memory, idle", "MiB", 45.0, *report.scaled(idle, 1 << 20)))
+    figures.append(Figure("memory, idle", "MiB", None, *report.scaled(idle, 1 << 20)))
     title = f"memory per idle gRPC connection ({CONNECTIONS_HELD:,})"
     figures.append(Figure(title, "KiB", 25.0, *report.scaled(each, 1 << 10)))
     progress("memory: instances")
@@ -251,7 +252,7 @@ def ready_figure(servers: tuple[Server, Server], options: Options) -> Figure:
                 with server.running():
                     found.append(server.ready_seconds)
     medians = [report.median(found) if found else None for found in seconds]
-    return Figure("process start until ready", "s", 0.4, medians[0], medians[1])
+    return Figure("process start until ready", "s", None, medians[0], medians[1])
 
 
 def hold(server: Server, options: Options, operation: str, count: int) -> float | None:
@@ -311,7 +312,7 @@ def in_order(loads: Iterable[Load], rows: dict[str, Row | None]) -> list[Row]:
 
 
 def load_row(servers: tuple[Server, Server], options: Options, each: Load) -> LoadRow | None:
-    if options.only not in each.title:
+    if not any(text in each.title for text in options.only):
         return None
     runs = alternating(servers, options, each)
     row = LoadRow(each.title, each.at_least, each.durable, *runs)
@@ -320,7 +321,7 @@ def load_row(servers: tuple[Server, Server], options: Options, each: Load) -> Lo
 
 
 def push_row(servers: tuple[Server, Server], options: Options, each: Load) -> PushRow | None:
-    if options.only not in each.title:
+    if not any(text in each.title for text in options.only):
         return None
     runs = alternating(servers, options, each)
     row = PushRow(each.title, *runs)

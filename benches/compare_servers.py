@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 Facts = dict[str, str]
 
-RNACOS_VERSION = "0.8.5"
+RNACOS_VERSION = "0.8.8"
 READY_PATH = "/nacos/v1/console/health/readiness"
 READY_TIMEOUT_SECONDS = 60.0
 READY_POLL_SECONDS = 0.002
@@ -172,7 +172,7 @@ def rnacos(program: Path, folder: Path) -> Server:
             "RNACOS_CONFIG_DB_DIR": str(data),
         }
 
-    return Server(f"r-nacos {RNACOS_VERSION}", lambda _address, _data: [str(program)], environment, folder)
+    return Server(f"r-nacos {reported_version(program)}", lambda _address, _data: [str(program)], environment, folder)
 
 
 def wait_ready(address: Address, process: subprocess.Popen[bytes], log: Path) -> None:
@@ -264,7 +264,7 @@ def find_rnacos(given: str | None, checkout: Path) -> Path:
         if not Path(named).exists():
             raise SystemExit(f"r-nacos not found at {named}")
         return Path(named).resolve()
-    root = checkout / "target" / "rnacos"
+    root = checkout / "target" / f"rnacos-{RNACOS_VERSION}"
     program = root / "bin" / "rnacos"
     if not program.exists():
         print(
@@ -309,6 +309,11 @@ def version() -> str:
         return importlib.metadata.version("nacos-core")
     except importlib.metadata.PackageNotFoundError:
         return "(not installed)"
+
+
+def reported_version(program: Path) -> str:
+    """Return the version that another server reports, which may differ from the one that would be installed."""
+    return first_line([str(program), "--version"]).rpartition(" ")[2]
 
 
 def commit(checkout: Path) -> str:

@@ -1,7 +1,7 @@
 """`make site-bench`: play a whole site against this server and r-nacos, and measure how many clients a node carries.
 
-Without options: 4,000 clients on both servers, then 10,000 and 18,000 clients on one node and on three. This also draws
-docs/site.svg. With --clients or --largest, there is a single run. Together they play that load at another size.
+Without options: 4,000 clients on both servers, then 10,000 and 18,000 clients on one node and on three.
+With --clients or --largest, there is a single run. Together they play that load at another size.
 With --beside PYTHON, another version plays each run too, and a table shows the ratios of both.
 With --standby, half of the clients use a standby site 40 ms away, and a table shows the traffic on the link (as root).
 Other options are passed to `nacos-load site`, for example `--gzip off` or `--slow-every 20`.
@@ -10,63 +10,29 @@ Other options are passed to `nacos-load site`, for example `--gzip off` or `--sl
 from __future__ import annotations
 
 import argparse
-import contextlib
-import json
 import math
 import os
 import resource
 import shutil
 import signal
-import subprocess
 import sys
-import tempfile
 import time
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import compare
 import site_report
-from cluster_nodes import this_cluster
-from compare_servers import find_load, find_rnacos, machine_facts, raise_open_files_limit, rnacos, this_server
-from site_report import Result
+from compare_servers import (
+    RNACOS_VERSION,
+    find_load,
+    find_rnacos,
+    machine_facts,
+    raise_open_files_limit,
+)
+from site_runs import CAPACITY_CLIENTS, COMPARED_CLIENTS, LARGEST_CLIENTS, LARGEST_OPTIONS, Run, measure
 
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
-CHART = compare.CHECKOUT / "docs" / "site.svg"
-COMPARED_CLIENTS = 4_000
-CAPACITY_CLIENTS = (10_000, 18_000)
-LARGEST_CLIENTS = 50_000
-LARGEST_OPTIONS = ("--instances", "10", "--large-instances", "0", "--storm-seconds", "30", "--churn-seconds", "30")
 SPARE_FILES_COUNT = 1_000
 """Open files of a node that are not left for clients. Clients also do not spread quite evenly."""
-
-
-@dataclass(frozen=True)
-class Run:
-    """The servers and the load of one run. Each run starts new servers."""
-
-    clients_count: int
-    nodes_count: int = 1
-    options: tuple[str, ...] = ()
-    kills_leader: bool = False
-    rnacos: Path | None = None
-    """The r-nacos program, if it runs instead of this server."""
-    python: str = sys.executable
-    """The interpreter whose version of nacos_core runs."""
-    name: str = "nacos-core"
-    has_standby: bool = False
-    """There is a second site with as many nodes."""
-
-
-@dataclass(frozen=True)
-class Servers:
-    name: str
-    members: list[tuple[str, int | None]]
-    """The HTTP address and the process id of each member, with the leader first."""
-    link_bytes: Callable[[], tuple[int, int]] = lambda: (0, 0)
-    """Returns the traffic so far, to the standby and from it."""
 
 
 def main() -> int:
@@ -83,7 +49,7 @@ def main() -> int:
     if isinstance(arguments.beside, str):
         tables += [site_report.ratios(ours, other) for ours, other in zip(results[::2], results[1::2], strict=True)]
     if arguments.standby:
-        tables += map(site_report.link_traffic, results)
+        tables += ["### Traffic on the link\n", *map(site_report.link_traffic, results)]
     if arguments.clients or options:
         print(*tables, sep="\n")
     elif arguments.largest:
@@ -92,7 +58,6 @@ def main() -> int:
     else:
         title = "A whole site (`make site-bench`)"
         compare.print_section(title, facts, site_report.METHOD, *tables)
-        save_chart([result for result in results if result.clients_count == COMPARED_CLIENTS])
     own = [result for run, result in zip(runs, results, strict=True) if not run.rnacos and run.python == sys.executable]
     return 0 if all(result.is_clean for result in own) else 1
 
@@ -164,7 +129,7 @@ def chosen_runs(arguments: argparse.Namespace) -> list[Run]:
 
 def default_runs(arguments: argparse.Namespace) -> list[Run]:
     runs = [Run(COMPARED_CLIENTS)]
-    is_installed = (compare.CHECKOUT / "target" / "rnacos" / "bin" / "rnacos").exists()
+    is_installed = (compare.CHECKOUT / "target" / f"rnacos-{RNACOS_VERSION}" / "bin" / "rnacos").exists()
     if arguments.rnacos or os.environ.get("RNACOS") or shutil.which("rnacos") or is_installed:
         runs.append(Run(COMPARED_CLIENTS, rnacos=find_rnacos(arguments.rnacos, compare.CHECKOUT)))
     else:
@@ -193,64 +158,6 @@ def largest_method(runs: list[Run]) -> str:
         f"{method} The limit of open files on this machine is too low for {LARGEST_CLIENTS:,} clients on two nodes, so"
         f" the leader is killed in a second run with {runs[-1].clients_count:,} clients."
     )
-
-
-@contextlib.contextmanager
-def running(run: Run, folder: Path) -> Iterator[Servers]:
-    if run.has_standby:
-        from two_sites import SiteCluster  # with the helpers of the tests, which the other runs do not need
-
-        with SiteCluster(folder, site_count=run.nodes_count) as sites:
-            sites.start()
-            sites.wait_in_order("a")
-            members = sorted(sites.nodes, key=lambda node: node is not sites.leader())
-            yield Servers(run.name, [(node.address, node.process.pid) for node in members], sites.link_bytes)
-        return
-    if run.nodes_count > 1:
-        with this_cluster(folder, members_count=run.nodes_count, python=run.python) as cluster:
-            cluster.start()
-            leader = cluster.leader()
-            nodes = sorted(cluster.nodes, key=lambda node: node is not leader)
-            yield Servers(run.name, [(node.address.http, node.pid) for node in nodes])
-        return
-    server = rnacos(run.rnacos, folder) if run.rnacos else this_server(folder, python=run.python)
-    with compare.running_and_consistent(server):
-        time.sleep(compare.SETTLE_SECONDS if run.rnacos else 0)
-        yield Servers(server.name if run.rnacos else run.name, [(server.address.http, server.pid)])
-
-
-def measure(run: Run, generator: Path) -> Result:
-    """Play the load and show each phase when it ends. The generator limits the duration of each phase."""
-    with tempfile.TemporaryDirectory(prefix="nacos-site-") as folder, running(run, Path(folder)) as servers:
-        name, members, earlier_bytes = servers.name, servers.members, servers.link_bytes()
-        command = [str(generator), "site", "--clients", str(run.clients_count), *run.options]
-        command += ["--http", ",".join(address for address, _pid in members)]
-        command += ["--pid", ",".join(str(pid) for _address, pid in members)]
-        command += ["--kill", "0"] if run.kills_leader else []
-        compare.progress(f"{name}: {' '.join(command[1:])}")
-        phases = {}
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-            assert process.stdout is not None
-            try:
-                for line in process.stdout:
-                    compare.progress(line.rstrip())
-                    phase = json.loads(line)
-                    link_bytes = servers.link_bytes()
-                    phase["link_mb"] = [(now - then) / 1e6 for now, then in zip(link_bytes, earlier_bytes, strict=True)]
-                    phases[phase["phase"]], earlier_bytes = phase, link_bytes
-            except BaseException:
-                process.kill()
-                raise
-    if process.returncode == 2:  # the generator has reported an invalid option
-        raise SystemExit(2)
-    return Result(name, run.clients_count, len(members), phases, is_clean=process.returncode == 0)
-
-
-def save_chart(results: list[Result]) -> None:
-    if len(results) > 1 and all("churn" in result.phases for result in results):
-        CHART.write_text(site_report.chart(results), encoding="utf-8")
-    else:
-        compare.progress(f"{CHART} is unchanged: it needs complete runs of both servers")
 
 
 if __name__ == "__main__":

@@ -74,15 +74,19 @@ def number(value: float | None) -> str:
 
 def tables(results: Sequence[Result]) -> list[str]:
     """Return the capacity table, and the phases of each run."""
-    head = ["Server", "clients", "nodes", "MiB per node, idle", "peak", "cores, idle", "deployment", "churn"]
-    head += ["p99 delay ms, deployment", "churn", "errors"]
     note = "Memory is that of the largest node. Cores are processor seconds per second, of all nodes together.\n"
-    parts = ["### Capacity\n", table(head, [capacity_cells(result) for result in results]), note]
+    parts = ["### Capacity\n", capacity_table(results), note]
     head = ["Phase", "seconds", "server CPU s", "generator CPU s", "MiB, all nodes", "peak", "MB received", "pushes"]
     head += ["delay ms, p50", "p99", "timeouts", "repeated connections", "wrong"]
     for result in results:
         parts += [f"### {result.title}\n", table(head, [phase_cells(phase) for phase in result.phases.values()])]
     return parts
+
+
+def capacity_table(results: Sequence[Result]) -> str:
+    head = ["Server", "clients", "nodes", "MiB per node, idle", "peak", "cores, idle", "deployment", "churn"]
+    head += ["p99 delay ms, deployment", "churn", "errors"]
+    return table(head, [capacity_cells(result) for result in results])
 
 
 def capacity_cells(result: Result) -> list[str]:
@@ -110,7 +114,7 @@ def link_traffic(result: Result) -> str:
         for name, phase in result.phases.items()
     ]
     head = ["Phase", "seconds", "MB to the standby", "MB from it", "MB to all clients"]
-    return f"### Traffic on the link\n\n{table(head, rows)}"
+    return table(head, rows)
 
 
 def ratios(ours: Result, other: Result) -> str:

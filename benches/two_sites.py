@@ -43,14 +43,21 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=5, help="duration of each load (%(default)s)")
     arguments = parser.parse_args()
     generator, facts = find_load(arguments.load, compare.CHECKOUT), machine_facts(compare.CHECKOUT)
+    ratio, tables = measure_tables(generator, arguments.rounds, arguments.seconds)
+    compare.print_section("Two sites (`make sites-bench`)", facts, METHOD, *tables)
+    return 0 if ratio <= RATIO_MAX else 1
+
+
+def measure_tables(generator: Path, rounds_count: int, seconds: float) -> tuple[float, tuple[str, str]]:
+    """Return the time of a write with the link divided by that on loopback, and the tables of writes and of lags."""
     with tempfile.TemporaryDirectory(prefix="nacos-sites-") as name, SiteCluster(Path(name)) as linked:
         linked.start()
         linked.wait_in_order("a")
         with on_loopback(Path(name), 3) as near, on_loopback(Path(name), 0) as alone:
             near.start()
             alone.start()
-            medians_ms = time_writes({LINK: linked, LOOPBACK: near, NO_STANDBY: alone}, arguments.rounds)
-        lags = [measure_lag(linked, generator, count, arguments.seconds) for count in (1, 16, 256)]
+            medians_ms = time_writes({LINK: linked, LOOPBACK: near, NO_STANDBY: alone}, rounds_count)
+        lags = [measure_lag(linked, generator, count, seconds) for count in (1, 16, 256)]
     ratios = {
         name: [one / other for one, other in zip(found, medians_ms[LOOPBACK], strict=True)]
         for name, found in medians_ms.items()
@@ -65,8 +72,7 @@ def main() -> int:
     ]
     head = ["Writers", "writes per second", "lag in entries: median", "highest", "in ms: median", "highest"]
     tables = table(["Cluster", "median ms of a write", "ratio"], rows), table([*head, "MB/s on the link"], lags)
-    compare.print_section("Two sites (`make sites-bench`)", facts, METHOD, *tables)
-    return 0 if statistics.median(ratios[LINK]) <= RATIO_MAX else 1
+    return statistics.median(ratios[LINK]), tables
 
 
 def on_loopback(folder: Path, standby_count: int) -> ClusterProcess:

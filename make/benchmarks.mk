@@ -1,7 +1,11 @@
 # Benchmarks
 
 .PHONY: bench generator compare site-bench threads encryption-bench tls-bench restart-bench client-bench sites-bench
-.PHONY: cluster-bench scale load
+.PHONY: cluster-bench scale load results
+
+## results: measure all tables of benches/RESULTS.md, and write it and docs/site.svg; needs root, ip and Go
+results: build generator .venv/.test-tools
+	$(BIN)/python benches/results.py $(ARGS)
 
 ## bench: compare the hot paths with plain Python; takes up to ten minutes
 bench: build .venv/.test-tools
@@ -14,7 +18,7 @@ generator:
 compare: build generator
 	$(BIN)/python benches/compare.py $(ARGS)
 
-## site-bench: play a site of up to 18,000 clients, also on r-nacos; writes docs/site.svg
+## site-bench: play a site of up to 18,000 clients, also on r-nacos
 site-bench: build generator
 	$(BIN)/python benches/site.py $(ARGS)
 

@@ -69,7 +69,7 @@ def test_batches_of_several_processes_survive_a_kill(bench: ModuleType, generato
 
 
 def test_foreign_instance_makes_lists_wrong(bench: ModuleType, generator: Path, tmp_path: Path) -> None:
-    server = bench.this_server(tmp_path)
+    server = importlib.import_module("compare_servers").this_server(tmp_path)
     with server.running():
         query = "serviceName=site-0&ip=10.9.9.9&port=1&metadata=preserved.heart.beat.timeout%3D600000"
         url = f"http://{server.address.http}/nacos/v1/ns/instance?{query},preserved.ip.delete.timeout%3D600000"
