@@ -66,7 +66,7 @@ def test_own_publications_are_read_at_once(client: Any) -> None:
     assert client.config.get("a") is None
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 def test_own_instances_are_selected_at_once(client: Any) -> None:
     client.naming.register("web", "127.0.0.1", 1)
     assert client.naming.select_one("web").port == 1
@@ -78,6 +78,7 @@ def test_own_instances_are_selected_at_once(client: Any) -> None:
     assert client.naming.select_one("web") is None
 
 
+@pytest.mark.thorough
 def test_own_instances_are_listed_at_once(client: Any) -> None:
     client.naming.register_batch("web", [Instance(ip="127.0.0.1", port=port) for port in (1, 2, 3)])
     assert ports(client.naming.list("web")) == [1, 2, 3]
@@ -146,7 +147,7 @@ def test_subscription_and_watch_follow_another_client(nacos: Nacos, client: Any)
         wait_for(services, lambda service: not service.hosts)
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.live
 @pytest.mark.parametrize(
     ("command", "shown"),

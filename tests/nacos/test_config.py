@@ -58,6 +58,7 @@ def test_set_keeps_omitted_attributes(nacos: Nacos, transport: str) -> None:
     assert details(nacos, "app") == {"content": "x: 3", "type": "yaml"}
 
 
+@pytest.mark.thorough
 @both_transports
 def test_set_with_a_condition_replaces_nothing_else(nacos: Nacos, transport: str) -> None:
     md5 = config(nacos, "set", "a", "1", "--create-only").out.strip()

@@ -151,6 +151,7 @@ def test_repeated_run_removes_what_the_source_removed(move: Move, direction: str
     assert move.id not in target.namespaces()
 
 
+@pytest.mark.thorough
 def test_way_back_keeps_removed_objects_removed(move: Move) -> None:
     move.fill(move.old)
     move.run("in")
@@ -161,7 +162,7 @@ def test_way_back_keeps_removed_objects_removed(move: Move) -> None:
     check_retired(move, move.old)
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 def test_way_back_brings_changes_and_removals(move: Move) -> None:
     move.fill(move.old)
     move.old.instance("PUT", 2, enabled="false", weight="2")  # this hides the attributes of later registrations
@@ -175,7 +176,7 @@ def test_way_back_brings_changes_and_removals(move: Move) -> None:
     assert (named(forth, "new"), named(forth, "changed"), named(forth, "removed")) == ({}, {}, {})
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 def test_user_that_nacos_removes_without_its_role_is_removed(move: Move) -> None:
     ann = move.nacos.unique("ann")
     move.fill(move.old)
@@ -186,7 +187,7 @@ def test_user_that_nacos_removes_without_its_role_is_removed(move: Move) -> None
     move.run("in")
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 def test_new_password_in_nacos_is_named(move: Move) -> None:
     ann = move.nacos.unique("ann")
     move.fill(move.old)
@@ -207,7 +208,7 @@ def test_new_password_in_nacos_is_named(move: Move) -> None:
         assert not named(move.run("in"), "new")
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.releases("3")
 def test_ai_resources_arrive_leave_and_do_not_block_the_way_back(move: Move) -> None:
     move.old.create_namespace()
@@ -300,7 +301,7 @@ def test_follower_copies_changes_and_removals(move: Move) -> None:
         assert (old.weights("web"), new.weights("web"), bridge.sync()) == ({}, {}, [])
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @both_directions
 def test_follower_keeps_a_retired_instance_removed(move: Move, direction: str) -> None:
     source, target = move.sides(direction)

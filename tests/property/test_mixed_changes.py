@@ -321,6 +321,7 @@ def run_world(seed, steps_count):
     return counts
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", sweeps.part(1, (3, 4, 7)))
 def test_changes_follow_the_reference(seed):
     counts = run_world(seed, 60)

@@ -40,6 +40,7 @@ def test_only_a_plain_number_stays_a_number(text, is_secret, written):
     assert fill("a: ${{ v }} # ${{ old }}", "yaml", text, is_secret) == f"a: {written} # ${{{{ old }}}}"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("type", "places"),
     [

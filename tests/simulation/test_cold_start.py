@@ -37,6 +37,7 @@ def test_member_with_silent_peers_refuses_lists_until_it_has_loaded() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_restart_of_all_members_keeps_the_newest_lists_for_the_grace_period() -> None:
     async def story(nodes: Nodes) -> None:
         await register(nodes, "n3", "10.0.0.1")

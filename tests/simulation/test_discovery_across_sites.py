@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
+import pytest
 import trio
 
 from nacos_core import limits
@@ -81,6 +82,7 @@ async def record_pushes(
                 pushes.append(listed)
 
 
+@pytest.mark.thorough
 def test_nearest_first_follows_the_minimum_and_the_instances() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -131,6 +133,7 @@ def test_cut_link_hides_the_other_site_until_it_returns() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_lost_site_is_not_adopted_and_goes_after_its_grace_period() -> None:
     async def story(nodes: Nodes) -> None:
         await register_addresses(nodes, "s1")
@@ -145,6 +148,7 @@ def test_lost_site_is_not_adopted_and_goes_after_its_grace_period() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_restarted_site_does_not_bring_dead_instances_back() -> None:
     async def story(nodes: Nodes) -> None:
         for name in B:
@@ -160,6 +164,7 @@ def test_restarted_site_does_not_bring_dead_instances_back() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_addresses_stay_in_their_site_and_expire_without_the_other() -> None:
     async def story(nodes: Nodes) -> None:
         await register_addresses(nodes, "n1")
@@ -177,6 +182,7 @@ def test_addresses_stay_in_their_site_and_expire_without_the_other() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_site_restarts_by_itself_while_the_link_is_cut() -> None:
     async def story(nodes: Nodes) -> None:
         cut(nodes)
@@ -194,6 +200,7 @@ def test_site_restarts_by_itself_while_the_link_is_cut() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_site_that_restarts_with_a_slow_link_loads_from_the_other() -> None:
     async def story(nodes: Nodes) -> None:
         for name in B:
@@ -217,6 +224,7 @@ def test_site_that_restarts_with_a_slow_link_loads_from_the_other() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_health_checks_follow_a_promotion() -> None:
     async def story(nodes: Nodes) -> None:
         def count_checked(site: tuple[str, ...]) -> int:
@@ -233,6 +241,7 @@ def test_health_checks_follow_a_promotion() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_drain_and_history_name_the_members_behind_a_cut_link() -> None:
     async def story(nodes: Nodes) -> None:
         cut(nodes)
@@ -246,6 +255,7 @@ def test_drain_and_history_name_the_members_behind_a_cut_link() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_survivors_without_a_majority_remove_an_instance_of_a_lost_member() -> None:
     async def story(nodes: Nodes) -> None:
         place = {"serviceName": "orders", "ip": "10.0.0.1", "port": "80"}
@@ -265,6 +275,7 @@ def test_survivors_without_a_majority_remove_an_instance_of_a_lost_member() -> N
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_instances_go_with_the_removed_members_of_a_lost_site() -> None:
     async def story(nodes: Nodes) -> None:
         await register_addresses(nodes, "s1")
@@ -283,6 +294,7 @@ def test_instances_go_with_the_removed_members_of_a_lost_site() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_instance_that_moves_behind_a_cut_link_stays_disabled() -> None:
     async def story(nodes: Nodes) -> None:
         await call(nodes, "n1", "PUT", INSTANCE, serviceName="orders", ip="10.0.0.1", port="80", enabled="false")
@@ -309,6 +321,7 @@ def test_broken_link_to_the_other_site_moves_no_address() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_member_that_does_not_return_with_its_site_gets_a_grace_period() -> None:
     async def story(nodes: Nodes) -> None:
         cut(nodes)

@@ -144,6 +144,7 @@ def test_minority_keeps_all_instances_during_partition() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_broken_link_removes_nothing_and_passes_changes() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:
@@ -256,6 +257,7 @@ def test_rolling_restart_keeps_instances_listed() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_stopping_node_refuses_registrations_and_pushes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     """Other nodes would not learn of new registrations, and its removals are no removals from the cluster."""
 

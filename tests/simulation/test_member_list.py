@@ -199,6 +199,7 @@ async def test_longer_list_adds_voters(site: Site, before: str, after: str) -> N
     await site.write(new[0], "second")
 
 
+@pytest.mark.thorough
 @simulated
 async def test_shorter_list_removes_nobody_and_is_reported(site: Site) -> None:
     await site.form("abc")
@@ -212,6 +213,7 @@ async def test_shorter_list_removes_nobody_and_is_reported(site: Site) -> None:
     assert site.troubles("a") == site.troubles("b") == [], "the list of b cannot know of the removal"
 
 
+@pytest.mark.thorough
 @simulated
 async def test_learner_asks_for_its_vote(site: Site) -> None:
     """Members of 0.1.0 that returned empty are learners."""
@@ -253,6 +255,7 @@ async def test_new_address_in_the_list_replaces_a_dead_member(site: Site) -> Non
     await site.write("f", "second")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("down", "listed"), [("", "bcd"), slow("a", "bd"), slow("a", "bcdx"), slow("a", "abcd")])
 @simulated
 async def test_doubtful_list_replaces_nobody(site: Site, down: str, listed: str) -> None:
@@ -282,7 +285,7 @@ async def test_majority_without_data_is_reported(site: Site) -> None:
 # --- new addresses ---------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("after", ["xyz", "bca", slow("bac"), slow("axy")])
 @simulated
 async def test_members_are_found_at_new_addresses(site: Site, after: str) -> None:
@@ -316,7 +319,7 @@ async def test_empty_node_does_not_replace_a_member_that_has_moved(site: Site) -
 # --- copies ----------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(("source", "winner"), [("p", "a"), slow("b", "b")])
 @pytest.mark.parametrize("pause_seconds", [0, 3])
 @simulated
@@ -350,6 +353,7 @@ async def test_copies_that_cannot_reach_each_other_have_one_leader(site: Site) -
     assert site.cluster("b").waiting_for.startswith("waiting for a:8848")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("listed", "join"), [("abcd", None), slow("", "b"), slow("", None)])
 @simulated
 async def test_copy_of_a_running_member_does_not_start(site: Site, listed: str, join: str | None) -> None:
@@ -373,6 +377,7 @@ async def test_member_stops_if_its_copy_has_taken_its_place(site: Site) -> None:
     await site.write("d", "second")
 
 
+@pytest.mark.thorough
 @simulated
 async def test_copy_from_before_the_growth_does_not_lead(site: Site) -> None:
     await site.form("a")
@@ -389,6 +394,7 @@ async def test_copy_from_before_the_growth_does_not_lead(site: Site) -> None:
     assert "a" not in site.leading
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_cut", [False, True])
 @simulated
 async def test_single_nodes_with_one_list_do_not_both_go_on(site: Site, is_cut: bool) -> None:
@@ -406,6 +412,7 @@ async def test_single_nodes_with_one_list_do_not_both_go_on(site: Site, is_cut: 
     await site.write("a", "second")
 
 
+@pytest.mark.thorough
 @simulated
 async def test_other_cluster_in_the_list_is_reported(site: Site) -> None:
     await site.form("abc")
@@ -439,6 +446,7 @@ async def grow_after_an_unused_cluster(site: Site) -> None:
     assert "c" not in site.errors, "the node with the data has yielded"
 
 
+@pytest.mark.thorough
 @simulated
 async def test_unused_cluster_yields_to_a_node_with_data(site: Site) -> None:
     await grow_after_an_unused_cluster(site)
@@ -456,6 +464,7 @@ def test_mutant_that_ignores_data_is_detected(site: Site, monkeypatch: pytest.Mo
         simulated(grow_after_an_unused_cluster)(site)
 
 
+@pytest.mark.thorough
 @simulated
 async def test_unused_member_that_has_yielded_does_not_serve_again(site: Site) -> None:
     """Its supervisor starts it again with the same folder."""
@@ -467,6 +476,7 @@ async def test_unused_member_that_has_yielded_does_not_serve_again(site: Site) -
     await site.until(lambda: len(site.errors) == 2, 0.4)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("order", "is_copy"),
     [("together", False), ("unused first", True), ("cut", False), slow("together", True), slow("cut", True)],
@@ -573,6 +583,7 @@ async def test_join_with_the_address_of_a_running_member_is_refused(site: Site) 
     assert site.voters(leader) == "abc"
 
 
+@pytest.mark.thorough
 @simulated
 async def test_recovered_node_goes_on_when_one_old_member_returns(site: Site) -> None:
     await site.form("abc")

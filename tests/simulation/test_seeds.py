@@ -66,6 +66,7 @@ def test_different_seeds_give_different_traces() -> None:
     assert len(digests) == 3
 
 
+@pytest.mark.thorough
 def test_tracing_does_not_change_run() -> None:
     traced, untraced = Simulation(5, seconds=5.0, trace=Trace()).run(), Simulation(5, seconds=5.0).run()
     assert traced.events_count == untraced.events_count

@@ -19,6 +19,7 @@ from nacos_core.features.backup import unmerged_api
 from nacos_core.features.sites import rules
 from nacos_core.simulation.sites import SitesSimulation
 from simulation.mutation import assert_found, rewrite
+from support.sweeps import extent
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,7 +35,7 @@ def assert_promises_hold(seed: int, nodes_count: int, seconds: float) -> dict[st
 
 
 def test_both_promotions_keep_their_promises() -> None:
-    counts = assert_promises_hold(1, 3, 6)
+    counts = assert_promises_hold(1, nodes_count=extent(1, 3), seconds=extent(1, 6))
     assert counts["planned promotion"] > 0
     assert counts["forced promotion"] > 0
 

@@ -73,6 +73,7 @@ def test_user_gets_access_by_role_and_permission(tool: Tool) -> None:
     assert [each["username"] for each in tool.json("user", "list", *PATIENT)] == ["nacos"]
 
 
+@pytest.mark.thorough
 def test_role_removal_for_all_users_deletes_permissions(tool: Tool) -> None:
     tool.run_ok("user", "add", "bob", *PATIENT, stdin="bobs")
     tool.run_ok("role", "add", "ops", "bob", *PATIENT)
@@ -84,6 +85,7 @@ def test_role_removal_for_all_users_deletes_permissions(tool: Tool) -> None:
     tool.run_ok("user", "remove", "bob", *PATIENT)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("arguments", "reason"),
     [

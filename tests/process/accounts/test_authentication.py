@@ -345,6 +345,7 @@ SPELLINGS = [
 ]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", SPELLINGS)
 @pytest.mark.parametrize("headers", [{}, {"User-Agent": "Nacos-Server"}], ids=["plain", "as a server"])
 def test_path_spellings_do_not_bypass_authentication(
@@ -444,6 +445,7 @@ def test_failed_login_does_not_reveal_whether_the_user_exists(new_node: NodeThre
         assert call_http(node.port, "POST", path, form=form).status == 403
 
 
+@pytest.mark.thorough
 def test_initial_password_is_random_and_not_stored(start_node: StartNode) -> None:
     node = start_node("--auth", "on")
     (line,) = [each for each in node.lines if "password of" in each]

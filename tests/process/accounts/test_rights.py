@@ -529,6 +529,7 @@ def test_first_administrator_is_created_once(start_thread) -> None:
 # --- clusters
 
 
+@pytest.mark.thorough
 def test_permissions_apply_to_all_members_of_a_cluster(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of("--auth", "on")
     for node in cluster.nodes:

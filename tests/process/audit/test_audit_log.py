@@ -142,6 +142,7 @@ def test_log_is_for_administrators_and_readers_page_by_page(node: NodeProcess, a
     assert seen == [each["id"] for each in search(accounts)]
 
 
+@pytest.mark.thorough
 def test_any_member_shows_the_changes_of_all(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of("--auth", "on")
     for node in cluster.nodes:

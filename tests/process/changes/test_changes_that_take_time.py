@@ -219,6 +219,7 @@ def test_writes_name_their_changes_for_timeline_and_undo(admin, monkeypatch):
     assert f"(taken back by {undo})" in admin.ok("changes", "show", ids[2])
 
 
+@pytest.mark.thorough
 def test_draft_is_amended_submitted_shown_and_approved(team, meanwhile):
     meanwhile.append(lambda: None)
     ann, bob = log_in(team, "ann"), log_in(team, "bob")
@@ -237,6 +238,7 @@ def test_draft_is_amended_submitted_shown_and_approved(team, meanwhile):
     assert "nacos (override)" in admin.ok("changes", "--limit", 1)
 
 
+@pytest.mark.thorough
 def test_wait_follows_review_time_and_steps(server, team, meanwhile):
     meanwhile += [lambda: None, lambda: done(team.bob.approve(1)), lambda: server.advance(seconds=601)]
     meanwhile += [lambda: server.advance(seconds=5)] * 10
@@ -247,6 +249,7 @@ def test_wait_follows_review_time_and_steps(server, team, meanwhile):
     assert "why: bigger pool" in log_in(team, "bob").ok("changes", "show", id_in(lines[0]))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("decision", "code", "state"), [("approve", 0, "done"), ("reject", 5, "rejected")])
 def test_wait_ends_with_the_decision(team, meanwhile, decision, code, state):
     meanwhile += [lambda: team.bob.do("POST", f"{REQUEST}/{decision}", id=1, revision=1), lambda: None]

@@ -174,7 +174,7 @@ def test_any_change_since_the_read_refuses_the_whole_apply(
     assert [read_all(server.url)] == seen
 
 
-@pytest.mark.sweep(4)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("files", "code", "reason"),
     [
@@ -209,6 +209,7 @@ def test_no_check_does_not_write_a_mask_over_a_secret(server: nacos_core.testing
     assert (folder.run("apply", "--no-check"), "instead of a secret" in folder.errors) == (1, True)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("files", "reason"),
     [
@@ -228,6 +229,7 @@ def test_incomplete_folder_prunes_nothing(
     assert (folder.run("plan", "--prune"), read_all(server.url)) == (1, before)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("files", "reason"),
     [
@@ -247,6 +249,7 @@ def test_prune_keeps_ignored_and_listed_configurations(
     assert folder.run("plan", "--prune", "--exit-code") == 0
 
 
+@pytest.mark.thorough
 def test_prune_works_in_a_generated_folder_and_after_a_negation(
     server: nacos_core.testing.Server, folder: Folder
 ) -> None:
@@ -405,6 +408,7 @@ def test_export_updates_a_folder_and_deletes_only_on_request(server: nacos_core.
     assert (folder.run("plan", "--exit-code"), "desc: 'drift' -> ''" in folder.output) == (5, True)
 
 
+@pytest.mark.thorough
 def test_apply_on_a_follower_is_taken_back_after_a_change_of_leader(folder: Folder) -> None:
     with stopped.cluster() as cluster:
         folder.url = cluster[(cluster.leader() + 1) % 3].url

@@ -104,6 +104,7 @@ def test_import_that_overwrites_names_the_running_releases(commands: Commands, t
         assert (code, "the gray release percent of public/DEFAULT_GROUP/a.yaml runs" in errors) == (0, is_named)
 
 
+@pytest.mark.thorough
 def test_undo_names_the_releases_of_its_configurations(commands: Commands, tmp_path: Path) -> None:
     (tmp_path / "configs/DEFAULT_GROUP").mkdir(parents=True)
     (tmp_path / "configs/DEFAULT_GROUP/a.yaml").write_text("v: 3")

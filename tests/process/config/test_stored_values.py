@@ -1,5 +1,7 @@
 """Named values and templates after a crash, in a backup, and on the other members of a cluster."""
 
+import pytest
+
 from process.backup.test_backup import back_up, run_ok
 from support import stopped
 from support.reviews import User
@@ -30,6 +32,7 @@ def test_restored_node_serves_and_changes_its_templates(tmp_path, start_thread):
     assert contents(user) == ("formal: first", "gray: first")
 
 
+@pytest.mark.thorough
 def test_all_members_serve_a_changed_value_also_after_a_restart():
     with stopped.cluster(3) as cluster:
         users = [User(cluster[number].port, "") for number in range(3)]

@@ -71,6 +71,7 @@ def test_follower_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluster) -
     check_consistency(cluster, writers)
 
 
+@pytest.mark.thorough
 def test_simultaneous_crashes_lose_no_acknowledged_writes(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()

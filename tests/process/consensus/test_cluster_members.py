@@ -134,6 +134,7 @@ def test_joining_node_gets_a_vote(cluster_of: MakeCluster) -> None:
     wait_published(fourth, "after", "x")
 
 
+@pytest.mark.thorough
 def test_removed_member_leaves_the_member_lists(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -186,6 +187,7 @@ def test_member_without_cluster_settings_does_not_start(cluster_of: MakeCluster)
     assert "--advertise" in node.errors
 
 
+@pytest.mark.thorough
 def test_member_keeps_its_identity_on_other_ports(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()
@@ -248,6 +250,7 @@ def test_remote_members_need_a_cluster_secret(cluster_of: MakeCluster) -> None:
     assert "the member 10.0.0.2:8848 is not on a loopback address and there is no cluster secret" in node.errors
 
 
+@pytest.mark.thorough
 def test_node_with_a_wrong_cluster_secret_cannot_join(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     first, second, third = cluster.nodes
@@ -268,6 +271,7 @@ def test_node_with_a_wrong_cluster_secret_cannot_join(cluster_of: MakeCluster) -
     cluster.start()
 
 
+@pytest.mark.thorough
 def test_recovery_is_refused_while_the_majority_runs(
     cluster_of: MakeCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

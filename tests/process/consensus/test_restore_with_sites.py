@@ -116,7 +116,7 @@ def test_site_that_starts_before_the_restored_one_reports_it_and_then_joins(clus
     wait_without_troubles(first, second)
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("option", ["--join", "--cluster"])
 def test_option_that_names_another_cluster_is_a_trouble_on_both_sides(cluster_of: MakeCluster, option: str) -> None:
     cluster = cluster_of(count=1)

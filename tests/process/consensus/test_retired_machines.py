@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from contextlib import closing
 
+import pytest
+
 from nacos_core._core import Log
 from nacos_core.consensus.raft.eras import ERA_TERMS
 from process.consensus.test_two_sites import add, at, two_sites, wait_trouble
@@ -40,6 +42,7 @@ def test_retired_machine_replaces_nothing_even_on_an_order(cluster_of) -> None:
     assert (read(primary, "key"), read(standby, "key")) == ("newest", "newest")
 
 
+@pytest.mark.thorough
 def test_interrupted_promotion_waits_for_the_command(cluster_of) -> None:
     _, (primary,), (standby,) = two_sites(cluster_of, 1)
     wait_published(standby, "key", "kept")

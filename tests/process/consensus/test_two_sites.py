@@ -110,6 +110,7 @@ def test_rehearsal_moves_the_votes_there_and_back(cluster_of: MakeCluster) -> No
     assert parts(standby[1]) == [("a", "voter")] * 2 + [("b", "learner")] * 2
 
 
+@pytest.mark.thorough
 def test_wrong_sites_are_refused(cluster_of: MakeCluster) -> None:
     cluster, (primary,), (standby,) = two_sites(cluster_of, 1)
     for arguments, text in [
@@ -245,6 +246,7 @@ def test_members_that_return_after_a_recovery_yield(cluster_of: MakeCluster) -> 
     wait_trouble(lost[0], f"{survivor.address} has the newer data")
 
 
+@pytest.mark.thorough
 def test_site_that_has_lost_all_folders_joins_instead_of_beginning_a_cluster(cluster_of: MakeCluster) -> None:
     _, (primary,), (standby,) = two_sites(cluster_of, 1)
     wait_published(standby, "key", "kept")

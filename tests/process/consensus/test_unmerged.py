@@ -154,6 +154,7 @@ def test_healing_keeps_the_readable_changes_and_the_log(cluster_of: MakeCluster)
     assert at(new).ok("cluster", "unmerged") == "there are no unmerged changes\n", "healing within an era loses nothing"
 
 
+@pytest.mark.thorough
 def test_removed_member_names_its_changes_and_brings_them_back(cluster_of: MakeCluster, tmp_path: Path) -> None:
     old, new = lose_writes(cluster_of, "lost")
     at(new).ok("cluster", "remove", old.address)

@@ -137,6 +137,7 @@ def test_wrong_or_missing_key_changes_nothing(start_node: StartNode, key_file: P
     assert read_config(node, "later") == SECRET
 
 
+@pytest.mark.thorough
 def test_restore_and_recover_encrypt_or_decrypt(start_node: StartNode, key_file: Path, tmp_path: Path) -> None:
     node = start_node()
     wait_published(node, "db", SECRET)

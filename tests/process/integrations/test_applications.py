@@ -235,7 +235,8 @@ def test_example_needs_at_most_ten_lines(name: str) -> None:
 
 
 def run_program(program: str, node: NodeThread, **variables: str) -> str:
-    command = [sys.executable, "-c", program]
+    of_fork = "ignore:This process:DeprecationWarning"  # since 3.12 for any fork beside a thread
+    command = [sys.executable, "-W", of_fork, "-c", program]
     environment = clean_environment() | variables | {"NACOS_CORE_SERVER": node.url.replace("127.0.0.1", "localhost")}
     done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
     assert (done.returncode, done.stderr) == (0, ""), done.stderr
@@ -271,6 +272,7 @@ def test_greenlets_wait_without_blocking_each_other(is_patched_first: bool, tmp_
 QUIET_PATCH = "import warnings\nwarnings.simplefilter('ignore')\n" + PATCH
 
 
+@pytest.mark.thorough
 def test_first_hub_after_connect_imports_nothing(node: NodeThread) -> None:
     """After a late patch, two threads create their hubs at once. They would deadlock in a common import."""
     program = """
@@ -284,7 +286,7 @@ def test_first_hub_after_connect_imports_nothing(node: NodeThread) -> None:
     assert run_program(inspect.cleandoc(program), node) == "[]\n"
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("start", ["", PATCH], ids=["plain", "gevent"])
 def test_forked_process_does_not_keep_connection_of_killed_parent(start: str, node: NodeThread) -> None:
     program = """

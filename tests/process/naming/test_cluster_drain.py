@@ -49,6 +49,7 @@ def test_any_member_drains_and_undoes_even_without_a_leader(cluster: ClusterProc
     assert listed(owner) == ["10.0.0.2"]
 
 
+@pytest.mark.thorough
 def test_silent_subscribers_and_members_are_named(cluster: ClusterProcess) -> None:
     owner, second, third = cluster.nodes
     with GrpcConnection(second.grpc_port) as silent:

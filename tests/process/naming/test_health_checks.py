@@ -160,6 +160,7 @@ def test_all_nodes_show_the_clients_of_the_cluster(cluster: ClusterProcess) -> N
     connections[2].close()
 
 
+@pytest.mark.thorough
 def test_client_details_are_available_from_every_node(cluster: ClusterProcess) -> None:
     """Behind a load balancer, an operator does not know which node a client is connected to."""
     key = {"serviceName": "known", "groupName": "DEFAULT_GROUP"}
@@ -181,6 +182,7 @@ def test_client_details_are_available_from_every_node(cluster: ClusterProcess) -
             assert call_http(node.port, "GET", f"{ADMIN}/ns/client", {"clientId": "nobody"}).status == 404
 
 
+@pytest.mark.thorough
 def test_switch_applies_to_all_nodes(cluster: ClusterProcess) -> None:
     path = f"{ADMIN}/ns/ops/switches"
     form = {"entry": "healthCheckTimes", "value": "7"}

@@ -75,6 +75,7 @@ def neighbours(node, side, token="", **query):
     return [(each["name"], each["kind"], each["subscribersCount"]) for each in found]
 
 
+@pytest.mark.thorough
 def test_another_member_tells_why_each_instance_has_gone(tmp_path, connect):
     options = ("--distro-connection-grace-ms", "1000", "--health-check-networks", "127.0.0.0/8")
     with ClusterProcess(tmp_path, *options) as cluster, socket.socket() as dead:
@@ -117,6 +118,7 @@ def test_another_member_tells_why_each_instance_has_gone(tmp_path, connect):
         assert story(lost, "127.0.0.1", serviceName="database").count("arrived registered") == 1
 
 
+@pytest.mark.thorough
 def test_operator_is_named_whichever_member_owns_the_address(tmp_path):
     with ClusterProcess(tmp_path, "--auth", "on") as cluster:
         for node in cluster.nodes:
@@ -204,6 +206,7 @@ def test_user_sees_only_what_it_may_read(tmp_path, connect):
             assert answer.status == 403
 
 
+@pytest.mark.thorough
 def test_log_has_a_limited_number_of_departures_and_a_damaged_history_says_so(tmp_path, connect):
     with NodeProcess(tmp_path) as node:
         batch = [instance(f"10.0.0.{number}") for number in range(200)]

@@ -183,6 +183,7 @@ def test_comparison_detects_lost_and_restored_values() -> None:
         assert key.allowed() == [held], "a value that was read becomes the expected one"
 
 
+@pytest.mark.thorough
 def test_shutdown_under_load_loses_no_acknowledged_write(start_node: StartNode) -> None:
     writers = [Writer(number, 0) for number in range(WRITERS)]
     node = start_node("--threads", "4", "--log-level", "warning")

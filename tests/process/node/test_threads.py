@@ -90,6 +90,7 @@ def test_number_of_threads_has_limits(start_node: StartNode, count: str) -> None
         start_node("--threads", count)
 
 
+@pytest.mark.thorough
 def test_long_polls_that_begin_during_a_publication_are_answered(start_node: StartNode) -> None:
     """A thread compares the md5 before the change, but the main thread gets the request after its notifications."""
     node = start_node("--threads", "4")

@@ -103,6 +103,7 @@ def test_draft_is_scheduled_renewed_and_rejected(shell: Shell) -> None:
     assert shell.run("ann", "config remove a.yaml --draft")[0] == 2
 
 
+@pytest.mark.thorough
 def test_apply_and_its_undo_are_reviewed(shell: Shell, tmp_path: Path) -> None:
     shell.do("ann", "config export --folder", str(tmp_path / "export"))
     (file,) = tmp_path.rglob("a.yaml")
@@ -131,6 +132,7 @@ def test_server_without_reviews_gets_no_write(shell: Shell, monkeypatch: pytest.
     assert (code, "has no reviews" in errors, shell.do("ann", "config get a.yaml")) == (1, True, "threads: 1")
 
 
+@pytest.mark.thorough
 def test_skill_is_reviewed_once_the_registry_is_protected(shell: Shell, tmp_path: Path) -> None:
     namespace, file = shell.namespace, tmp_path / "SKILL.md"
     file.write_text("---\nname: pdf\ndescription: reads\n---\nRead it.\n")

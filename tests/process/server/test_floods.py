@@ -121,7 +121,7 @@ def test_frames_of_the_floods_are_valid(node: NodeProcess) -> None:
             received += part
 
 
-@pytest.mark.sweep(5)
+@pytest.mark.thorough
 @pytest.mark.parametrize("reads", [True, False], ids=["reading", "not reading"])
 @pytest.mark.parametrize("flood", FLOODS, ids=lambda flood: flood.__name__)
 def test_flood_is_bounded_and_does_not_block_others(

@@ -100,6 +100,7 @@ def test_plain_text_is_refused_if_tls_is_required(strict_node: NodeProcess) -> N
     assert (refused.status_code, refused.text) == (400, "This server accepts only encrypted connections (https).\r\n")
 
 
+@pytest.mark.thorough
 def test_clients_need_a_certificate_of_the_authority(strict_node: NodeProcess, folder: Path) -> None:
     server, trust = f"https://{strict_node.address}", {"ca_file": folder / "ca.pem"}
     own = {"cert_file": folder / "client.pem", "key_file": folder / "client-key.pem"}
@@ -117,6 +118,7 @@ def test_clients_need_a_certificate_of_the_authority(strict_node: NodeProcess, f
         wait_for(lambda reason=reason: reason in strict_node.errors)
 
 
+@pytest.mark.thorough
 @pytest.mark.filterwarnings("ignore:ssl.TLSVersion")
 @pytest.mark.parametrize(
     ("version", "ciphers"),

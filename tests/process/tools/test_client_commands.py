@@ -228,6 +228,7 @@ def test_exported_configs_can_be_imported(tool: Tool) -> None:
     assert {path.name for path in tool.folder.iterdir()} == {"data", "all.zip", "no.zip"}
 
 
+@pytest.mark.thorough
 def test_config_export_writes_to_stdout_pipes_and_links(tool: Tool) -> None:
     tool.run_ok("config", "set", "a", "1")
     tool.run_ok("config", "export", "all.zip")
@@ -256,6 +257,7 @@ def test_text_is_utf_8_in_every_locale(tool: Tool) -> None:
     assert (refused.returncode, refused.stderr) == (2, "nacos-core config set: an argument is not UTF-8\n")
 
 
+@pytest.mark.thorough
 def test_commands_print_json(tool: Tool) -> None:
     first = tool.json("config", "set", "a", "1")["md5"]
     tool.run_ok("config", "set", "a", "2")
@@ -279,6 +281,7 @@ def test_commands_print_json(tool: Tool) -> None:
     assert interrupt(register)[0] == 0
 
 
+@pytest.mark.thorough
 def test_progress_is_shown_only_on_a_terminal(tool: Tool) -> None:
     tool.run_ok("config", "set", "a", "1")
     reader, terminal = pty.openpty()
@@ -292,6 +295,7 @@ def test_progress_is_shown_only_on_a_terminal(tool: Tool) -> None:
     assert tool.run("config", "export", "all.zip").stderr == ""
 
 
+@pytest.mark.thorough
 def test_config_watch_prints_each_version_until_ctrl_c(tool: Tool) -> None:
     watch = tool.start("config", "watch", "a", "--json")
     assert json.loads(line_of(watch)) is None
@@ -349,6 +353,7 @@ def test_persistent_instance_outlives_its_command(tool: Tool) -> None:
     assert tool.json("naming", "list", "db")["hosts"] == []
 
 
+@pytest.mark.thorough
 def test_registrations_and_watches_survive_a_server_crash(start_node: StartNode, tmp_path: Path) -> None:
     node = start_node()
     tool = Tool(node, tmp_path)
@@ -404,6 +409,7 @@ def test_requests_refused_by_the_server_exit_with_1(tool: Tool) -> None:
         assert "Traceback" not in run_ok.stderr
 
 
+@pytest.mark.thorough
 def test_config_get_accepts_a_closed_output_pipe(tool: Tool) -> None:
     tool.run_ok("config", "set", "a", stdin="x" * 1_000_000)
     command = [*COMMAND, "config", "get", "a"]
@@ -416,6 +422,7 @@ def test_config_get_accepts_a_closed_output_pipe(tool: Tool) -> None:
     assert get.returncode == 0
 
 
+@pytest.mark.thorough
 def test_simulate_accepts_a_closed_output_pipe(tmp_path: Path) -> None:
     command = [*COMMAND, "simulate", "--trace"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:

@@ -108,6 +108,7 @@ def test_nodes_with_port_0_use_different_ports(start_node: StartNode) -> None:
     assert len({node.port for node in nodes}) == 3
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("by", [signal.SIGTERM, signal.SIGINT], ids=lambda by: by.name)
 def test_signal_stops_a_node_with_open_requests(start_node: StartNode, by: signal.Signals) -> None:
     """Neither open connections nor a push stream, a long poll or an incomplete request may delay the shutdown."""
@@ -135,6 +136,7 @@ def test_signal_stops_a_node_with_open_requests(start_node: StartNode, by: signa
     assert call_http(node.port, "GET", phrases.V1_CONFIG, {"dataId": "kept", "group": phrases.GROUP}).text == "a"
 
 
+@pytest.mark.thorough
 def test_node_runs_with_a_closed_output_pipe(tmp_path: Path) -> None:
     (port,) = free_ports(1)
     command = [*COMMAND, "--port", str(port), "--data", str(tmp_path / "data")]
@@ -203,6 +205,7 @@ def test_signal_interrupts_the_replay_of_a_long_log(tmp_path: Path, by: signal.S
     assert "Traceback" not in node.errors
 
 
+@pytest.mark.thorough
 def test_settings_precedence_is_option_environment_file(tmp_path: Path) -> None:
     ports = free_ports(3)
     settings = tmp_path / "settings.toml"
@@ -306,6 +309,7 @@ def test_unusable_data_folder_is_named(tmp_path: Path) -> None:
     assert str(tmp_path / "file") in message
 
 
+@pytest.mark.thorough
 def test_damaged_log_is_refused_with_file_and_offset(start_node: StartNode, tmp_path: Path) -> None:
     node = start_node()
     for number in range(50):
@@ -327,6 +331,7 @@ def test_damaged_log_is_refused_with_file_and_offset(start_node: StartNode, tmp_
     node.start()
 
 
+@pytest.mark.thorough
 def test_reason_of_a_failed_start_is_json_in_a_json_log(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     command = [sys.executable, "-m", "nacos_core", "--log-format=json", "--port=0", f"--data={tmp_path / 'file'}"]

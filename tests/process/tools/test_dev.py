@@ -128,7 +128,7 @@ def test_dev_stops_when_its_input_is_closed(dev: Callable[..., Dev]) -> None:
     assert node.process.wait(PATIENCE_S) == 0
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("how", ["pipe", "no input"])
 def test_dev_stops_when_its_parent_is_killed(tmp_path: Path, how: str) -> None:
     stdin = "subprocess.PIPE" if how == "pipe" else "subprocess.DEVNULL"
@@ -157,6 +157,7 @@ def is_alive(process_id: int) -> bool:
     return done.stdout.strip()[:1] not in ("", "Z")
 
 
+@pytest.mark.thorough
 def test_dev_continues_without_exit_with_parent_when_its_input_ends(dev: Callable[..., Dev]) -> None:
     node = dev(stdin=subprocess.PIPE)
     assert node.address

@@ -181,6 +181,7 @@ print("open_client" in pydoc.render_doc(nacos_core))
 """
 
 
+@pytest.mark.thorough
 def test_client_works(pure: Pure) -> None:
     assert pure.python("-c", APPLICATION) == (0, "3\n10.0.0.7\nTrue\n", "")
 

@@ -123,6 +123,7 @@ def test_options_choose_and_rename(nacos: Commands, options: tuple[str, ...], ex
     assert (list_values(nacos), served(nacos)) == (expected, CONFIGS)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("options", "reason"),
     [

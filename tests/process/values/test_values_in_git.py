@@ -123,7 +123,7 @@ def test_values_and_templates_change_together(team: Team, options: tuple[str, ..
         assert team.read("dev") == {"word": f"{SECRET}dev", "pool": 2, "region": "eu"}
 
 
-@pytest.mark.sweep(3)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("files", "reason"),
     [
@@ -153,6 +153,7 @@ def test_mistake_with_values_stops_the_apply(team: Team, files: dict[str, str], 
     assert team.read("dev")["pool"] == 2
 
 
+@pytest.mark.thorough
 def test_value_that_has_changed_since_the_plan_refuses_the_apply(team: Team, monkeypatch: pytest.MonkeyPatch) -> None:
     async def confirm(args: object, found: config_apply.Plan) -> bool:
         async with remote.administer(args, "dev") as admin:  # type: ignore[arg-type]
@@ -165,6 +166,7 @@ def test_value_that_has_changed_since_the_plan_refuses_the_apply(team: Team, mon
     assert (team.read("dev")["pool"], team.read("prod")["pool"]) == (9, 50)
 
 
+@pytest.mark.thorough
 def test_prune_removes_plain_values_only(team: Team) -> None:
     team.ok("value", "set", "unused", "--secret", "--namespace", "dev", stdin=SECRET.encode())
     team.ok("value", "set", "plain", "1", "--namespace", "dev")

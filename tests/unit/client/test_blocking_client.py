@@ -198,6 +198,7 @@ async def _never() -> Any:
 # --- processes
 
 
+@pytest.mark.thorough
 def test_program_ends_with_open_client(node: NodeThread, client: nacos_core.BlockingClient, tmp_path: Any) -> None:
     program = f"""
         cached = nacos_core.connect("localhost:{node.port}", cache={str(tmp_path)!r})
@@ -221,6 +222,7 @@ def test_program_ends_with_open_client(node: NodeThread, client: nacos_core.Bloc
             pass
 
 
+@pytest.mark.thorough
 def test_thread_connects_after_end_of_main_thread(node: NodeThread) -> None:
     """The standard executor of asyncio looks up no host names then."""
     program = """
@@ -237,6 +239,7 @@ def test_thread_connects_after_end_of_main_thread(node: NodeThread) -> None:
     assert run_program(program.replace("ADDRESS", f"'localhost:{node.port}'"), node) == "1\n"
 
 
+@pytest.mark.thorough
 def test_forked_process_opens_its_own_connection(node: NodeThread) -> None:
     program = f"""
         client.naming.register("orders", "10.0.0.1", 80)
@@ -290,6 +293,7 @@ def test_close_ends_connection_that_forked_process_shares(node: NodeThread) -> N
     assert run_program(program, node) == "ended\n"
 
 
+@pytest.mark.thorough
 def test_ctrl_c_ends_waiting_call(node: NodeThread) -> None:
     program = f"""
 import nacos_core

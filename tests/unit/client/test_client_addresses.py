@@ -144,7 +144,7 @@ def test_login_in_an_address_is_reported_without_its_text(login: str, caplog: py
     assert caplog.messages == ["ignoring the login in the address of a: give name and password separately"]
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("prefix", ["/registry", ""])
 def test_commands_work_through_an_http_proxy(server: Server, command: Command, tmp_path: Path, prefix: str) -> None:
     with http_proxy(server, prefix) as port:
@@ -236,6 +236,7 @@ def tls_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Pa
     background.stop()
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "arguments", [("config", "get", "a"), ("config", "list"), ("user", "list", *LOGIN), ("doctor",)]
 )
@@ -288,6 +289,7 @@ def test_given_authority_is_not_checked_strictly(monkeypatch: pytest.MonkeyPatch
 # --- login
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "arguments",
     [("config", "set", "a", "1"), ("config", "list"), ("naming", "list"), ("namespace", "list"), ("cluster", "list")],

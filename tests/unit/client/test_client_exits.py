@@ -75,7 +75,7 @@ except KeyboardInterrupt:
 """
 
 
-@pytest.mark.sweep(2)
+@pytest.mark.thorough
 @pytest.mark.parametrize(("cause", "code"), [("callback", 3), ("signal", 130)])
 def test_exit_or_ctrl_c_in_a_task_of_the_client_ends_the_program(backend, nacos_server, cause: str, code: int) -> None:
     command = [sys.executable, "-c", PROGRAM, nacos_server.url, backend, cause]

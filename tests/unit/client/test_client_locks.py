@@ -88,6 +88,7 @@ def test_lost_lock_is_reported_and_does_not_free_the_next_holder(server, client)
     assert server.locks.holder("job") is not None
 
 
+@pytest.mark.thorough
 def test_lock_and_token_survive_the_loss_of_the_member() -> None:
     with stopped.cluster(3) as cluster, nacos_core.connect(cluster.address) as client:
         with client.locks.hold("job", lease_seconds=600) as lock:

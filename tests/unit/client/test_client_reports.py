@@ -132,6 +132,7 @@ def test_watch_reports_only_an_exception_that_a_version_causes(server, client) -
         client.config.report(client.config.get(NAME), rejection=ValueError("s3cret"))
 
 
+@pytest.mark.thorough
 def test_report_is_repeated_after_a_restart_of_the_server(tmp_path) -> None:
     with NodeProcess(tmp_path) as node, nacos_core.connect(node.address) as client:
         client.config.publish(NAME, "pool: 1")

@@ -119,6 +119,7 @@ def test_other_protocol_is_reported_as_unreachable(greeting: bytes) -> None:
     run("trio", work)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("breaks", [False, True])
 def test_unconfirmed_publish_has_unknown_outcome(backend: str, node: NodeThread, breaks: bool) -> None:
     """A proxy drops all data after the first request; ``breaks``: it then closes the connection."""
@@ -157,6 +158,7 @@ async def make_move(client: Client) -> None:
             await anyio.lowlevel.checkpoint()
 
 
+@pytest.mark.thorough
 def test_client_moves_when_server_rebalances(backend: str, node: NodeThread, tmp_path: Path) -> None:
     """The servers form no cluster, so only the client can make the new one list its instances in time."""
 

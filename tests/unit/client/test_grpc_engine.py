@@ -311,6 +311,7 @@ def test_damaged_response_raises_nothing() -> None:
     assert closed_count == 1000
 
 
+@pytest.mark.thorough
 def test_ended_calls_are_forgotten() -> None:
     engine = connected(settings={INITIAL_WINDOW_SIZE: 0})
     for _ in range(4200):

@@ -111,6 +111,7 @@ def test_all_formats_give_the_same_settings(server, client, name, content) -> No
     assert client.config.live(name, Orders).value == Orders(2, True, Database(3, ["x", "é😀"]))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("format", "content"),
     [
@@ -367,6 +368,7 @@ def test_login_is_never_mixed_from_two_users(given, variables, login) -> None:
     assert environment.complete_login(*given, variables) == login
 
 
+@pytest.mark.thorough
 def test_refused_configuration_does_not_stop_the_others(server, client, caplog) -> None:
     first, second = (client.config.live(name, dict, optional=True) for name in ("a.yaml", "b.yaml"))
     with server.faults.refuse("config.get", name="a.yaml"):

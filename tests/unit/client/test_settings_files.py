@@ -65,6 +65,7 @@ def test_names_are_relaxed_at_every_depth(name, content, library, spring, caplog
     assert not caplog.text
 
 
+@pytest.mark.thorough
 @each_mode
 @each_library
 @pytest.mark.parametrize(
@@ -160,6 +161,7 @@ def test_unused_value_is_named_but_not_quoted(content, warning, spring, caplog) 
     assert "s3cret" not in caplog.text
 
 
+@pytest.mark.thorough
 @each_mode
 @each_library
 @pytest.mark.parametrize("unread", ["a=1\na.b=2", "a.b=1\na=2", "a[999999999]=1", "a=${a}", "a[x=1", "a..b=", ".=1"])

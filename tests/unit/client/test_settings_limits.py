@@ -86,6 +86,7 @@ SHAPES = {
 """The name, the frame and the repeated part of each content."""
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("case", SHAPES)
 def test_work_stays_within_the_budget_at_any_size(case, monkeypatch) -> None:
     monkeypatch.setattr(budget, "WORK_MAX", WORK_MAX // 5)

@@ -113,6 +113,7 @@ def test_change_to_another_member_is_no_outage(log: Log, until) -> None:
         assert (settings.is_stale, log.warnings) == (False, [])
 
 
+@pytest.mark.thorough
 def test_member_without_majority_makes_settings_stale(log: Log, until) -> None:
     with stopped.cluster() as cluster, connect(cluster.addresses[0]) as client:
         settings = client.config.live("a.yaml", dict, optional=True)

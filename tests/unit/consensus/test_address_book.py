@@ -58,6 +58,7 @@ def test_book_keeps_two_addresses_of_a_limited_number_of_names() -> None:
     assert (len(book.entries()), book.find("b")) == (HOSTS_COUNT_MAX, ())
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("stale", [None, "nobody", "a", "c", "stranger"])
 async def test_member_is_found_whatever_its_name_leads_to(stale: str | None) -> None:
     network = Routed({"b": stale, IP: "b"})

@@ -101,6 +101,7 @@ def test_new_connection_starts_a_comparison_at_once() -> None:
     assert cluster["b"].listed() == ["10.9.0.1:80"]
 
 
+@pytest.mark.thorough
 def test_pending_changes_are_sent_before_a_comparison() -> None:
     """Otherwise every burst of changes would look like a difference."""
     cluster = full_cluster(20)
@@ -114,6 +115,7 @@ def test_pending_changes_are_sent_before_a_comparison() -> None:
     assert not [message for _, _, _, message in cluster.sent[before:] if isinstance(message, DigestsWanted)]
 
 
+@pytest.mark.thorough
 def test_repair_succeeds_during_further_changes() -> None:
     cluster = full_cluster(100)
     cluster.drop = lose_changes("b")

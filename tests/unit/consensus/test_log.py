@@ -352,6 +352,7 @@ def test_missing_segment_is_refused(tmp_path: Path) -> None:
         Log.open(str(tmp_path))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("size", [1, 15, 33 * 2**20 + 1], ids=["one byte", "small", "for several threads"])
 def test_damaged_snapshot_is_refused(tmp_path: Path, size: int) -> None:
     log, data = Log.open(str(tmp_path)), random.Random(size).randbytes(size)

@@ -107,6 +107,7 @@ async def test_unauthenticated_connections_are_limited(network: MemoryNetwork, a
         )
 
 
+@pytest.mark.thorough
 async def test_remembered_log_messages_are_limited(caplog: pytest.LogCaptureFixture) -> None:
     b = PeerNode(MemoryNetwork(), "b")
     for number in range(2 * limits.PEER_COMPLAINTS_COUNT_MAX):

@@ -121,6 +121,7 @@ def test_instances_survive_a_crash(tmp_path: Path) -> None:
     run_in_virtual_time(main)
 
 
+@pytest.mark.thorough
 def test_deregistration_after_a_restart_is_final(tmp_path: Path) -> None:
     async def main() -> None:
         async with open_node(tmp_path) as node:
@@ -196,6 +197,7 @@ def test_file_is_rewritten_when_it_has_grown(tmp_path: Path, monkeypatch: pytest
     run_in_virtual_time(main)
 
 
+@pytest.mark.thorough
 def test_file_that_grows_by_new_records_is_not_rewritten(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.system.journal.JOURNAL_BYTES_MIN", 1_000)
 

@@ -165,6 +165,7 @@ def test_https_demands_the_name_of_the_service(site: Site) -> None:
     assert len(provider.seen) == 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("scheme", ["http", "https"])
 def test_connection_serves_only_the_checked_name(site: Site, scheme: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("no_proxy", "*")
@@ -185,6 +186,7 @@ def test_name_that_servers_refuse_is_not_sent_as_host(site: Site, service: str) 
     assert provider.seen == [(provider.authority, TOKEN), ("own", TOKEN)]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("service", "certified"), [("my_bank", None), ("bank", IP), ("bank", "bank")])
 def test_redirect_of_an_instance_stays_at_its_service(site: Site, service: str, certified: str | None) -> None:
     provider = site.add(service, certified, metadata=SECURE if certified else {})
@@ -192,6 +194,7 @@ def test_redirect_of_an_instance_stays_at_its_service(site: Site, service: str, 
     assert [token for _, token in provider.seen] == [TOKEN] * 2
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("ip", "port"), [("a..b", 80), ("a" * 64, 80), ("a:b", 80), (IP, 0)])
 def test_invalid_address_is_a_failed_connection(site: Site, ip: str, port: int) -> None:
     site.client.naming.register("bank", ip, port, cluster="near")

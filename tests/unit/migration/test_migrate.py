@@ -178,6 +178,7 @@ def test_migrate_works_with_r_nacos_in_both_directions(node: Node, old: Side, mo
     assert old.text("app.yaml") == "a: 9"
 
 
+@pytest.mark.thorough
 def test_migrate_never_overwrites_changes_on_the_target(node: Node, old: Side, new: Side) -> None:
     old.namespace = new.namespace = "public"
     for name in "abcd":
@@ -196,7 +197,7 @@ def test_migrate_never_overwrites_changes_on_the_target(node: Node, old: Side, n
     assert new.text("a") == "second"
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("version", [1, 3])
 def test_migrate_copies_back_to_nacos(
     node: Node, old: Side, new: Side, monkeypatch: pytest.MonkeyPatch, version: int

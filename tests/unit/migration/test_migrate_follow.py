@@ -302,6 +302,7 @@ def test_retired_instance_loses_the_copy_of_a_plain_run(pair: Pair) -> None:
         assert (bridge.sync(3), pair.ports("db")) == (["copied instance"], ([1, 2], [1, 2])), "it has moved"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("cause", ["lost state", "changed copy", "removed copy"])
 def test_instance_in_doubt_is_named_once_and_not_copied(pair: Pair, cause: str) -> None:
     copy_instances(pair)
@@ -316,6 +317,7 @@ def test_instance_in_doubt_is_named_once_and_not_copied(pair: Pair, cause: str) 
     assert pair.ports("db") == (([1, 2], [2]) if cause == "removed copy" else ([2], [1, 2]))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("count", [1, services.LOSS_COUNT_MIN])
 def test_emptied_server_keeps_its_persistent_copies(
     pair: Pair, other_server: nacos_core.testing.Server, count: int

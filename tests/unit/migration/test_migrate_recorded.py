@@ -196,7 +196,7 @@ def test_history_arrives_without_gray_contents(move: Move, direction: str) -> No
     assert contents == ["2", "1", "1"]
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @both_directions
 def test_services_arrive_with_their_kind_and_settings(move: Move, direction: str) -> None:
     source, target = move.sides(direction)

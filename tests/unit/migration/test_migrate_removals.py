@@ -113,6 +113,7 @@ def test_removed_namespace_goes_with_all_its_copies(old: Side, new: Side) -> Non
     assert (list(new.namespaces()), new.find("ns/service", serviceName="db")) == (["public"], None)
 
 
+@pytest.mark.thorough
 @with_copies
 def test_way_back_does_not_undo_removals(old: Side, new: Side) -> None:
     retire(old)
@@ -121,7 +122,7 @@ def test_way_back_does_not_undo_removals(old: Side, new: Side) -> None:
     assert outline(old) == WHOLE
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @with_copies
 @pytest.mark.parametrize("more", [[], ["--overwrite", "--missing", "remove"]])
 def test_changes_on_the_target_are_never_removed(old: Side, new: Side, more: list[str]) -> None:
@@ -152,6 +153,7 @@ def test_own_objects_of_the_target_stay(old: Side, new: Side) -> None:
     assert (named(run(old, new), "removed"), new.text("same"), len(new.accounts("bob"))) == ({}, "1", 3)
 
 
+@pytest.mark.thorough
 @with_copies
 def test_narrowed_run_removes_nothing_outside(old: Side, new: Side) -> None:
     old.publish("other", namespaceId="public")
@@ -175,6 +177,7 @@ def test_emptied_source_removes_nothing(old: Side, new: Side, other_server: naco
     assert outline(new) == (None, None, [], set(), False)
 
 
+@pytest.mark.thorough
 @with_copies
 def test_source_that_lost_most_configurations_removes_none(old: Side, new: Side) -> None:
     for name in "0123456789":
@@ -184,6 +187,7 @@ def test_source_that_lost_most_configurations_removes_none(old: Side, new: Side)
     assert run(old, new, code=1)["configurations"]["refused"] == 10
 
 
+@pytest.mark.thorough
 @with_copies
 def test_source_at_another_address_removes_nothing(
     old: Side, new: Side, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -196,7 +200,7 @@ def test_source_at_another_address_removes_nothing(
     assert outline(new) == WHOLE
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @with_copies
 @pytest.mark.parametrize("failing", ["accounts", "load_quotas"])
 def test_source_that_hides_a_part_removes_nothing(
@@ -224,7 +228,7 @@ def test_lost_state_names_what_only_the_target_has(old: Side, new: Side, tmp_pat
     run(old, new)
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @with_copies
 @pytest.mark.parametrize("release", ["0.1.0", "0.2.0"])
 def test_state_of_a_release_names_removals(old: Side, new: Side, tmp_path: Path, release: str) -> None:
@@ -244,6 +248,7 @@ def test_state_of_a_release_names_removals(old: Side, new: Side, tmp_path: Path,
     assert named(run(old, new, "--missing", "remove", code=1), "removed") == {"configurations": ["dev/G/gone"]}
 
 
+@pytest.mark.thorough
 @with_copies
 def test_way_back_without_the_state_refuses_what_may_be_removed(old: Side, new: Side, tmp_path: Path) -> None:
     state_file(tmp_path).unlink()
@@ -269,6 +274,7 @@ def test_new_and_empty_cluster_as_the_source_is_named(old: Side, new: Side) -> N
     assert (named(run(old, new, code=1), "refused"), new.text("a")) == ({"configurations": ["public/G/a"]}, "1")
 
 
+@pytest.mark.thorough
 def test_service_that_has_moved_stays(old: Side, new: Side) -> None:
     """Nacos drops a service without instances, and needs it again on the way back."""
     old.namespace = new.namespace = "public"
@@ -284,6 +290,7 @@ def test_service_that_has_moved_stays(old: Side, new: Side) -> None:
     assert new.find("ns/service", serviceName="web")["protectThreshold"] == 0.5
 
 
+@pytest.mark.thorough
 def test_gray_release_that_nacos_does_not_tell_is_not_removed(
     old: Side, new: Side, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -298,6 +305,7 @@ def test_gray_release_that_nacos_does_not_tell_is_not_removed(
     assert named(run(new, old, code=1), "refused") == {"gray releases": ["dev/G/a (tag_t)"]}
 
 
+@pytest.mark.thorough
 def test_files_remove_only_on_request(node: Node, tmp_path: Path) -> None:
     node.migrate(save(tmp_path, f"{ONE}{CONFIGS}('', 'G', 'b', 'text', NULL);"))
     cut = node.migrate(save(tmp_path, f"-- MySQL dump 10.13\n{ONE}"), "--missing", "remove", code=1)

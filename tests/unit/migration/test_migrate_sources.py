@@ -172,7 +172,7 @@ def test_export_without_ids_keeps_tags_and_history(node: Node, tmp_path: Path) -
     assert earlier == ["3", "2", "2"]
 
 
-@pytest.mark.sweep(2)
+@pytest.mark.thorough
 @pytest.mark.parametrize("more", [[], ["--history"]], ids=["archive", "one by one"])
 @pytest.mark.parametrize("type", ["yml", "Properties", "unset", "x" * 64])
 def test_unusual_attributes_follow_later_changes(node: Node, tmp_path: Path, type: str, more: list[str]) -> None:
@@ -222,6 +222,7 @@ def test_accounts_that_the_source_hides_fail_the_run(node: Node, old: Side, monk
     assert list(refused(node.migrate(old.url, code=1), "users")) == ["all users"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("version", [1, 3])
 def test_namespace_that_nacos_does_not_list_is_copied(
     node: Node, old: Side, monkeypatch: pytest.MonkeyPatch, version: int
@@ -270,6 +271,7 @@ def test_overwrite_removes_settings_of_a_service(node: Node, old: Side) -> None:
     assert counts(node.migrate(old.url))["services"] == (0, 0, 1, 0)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("has_file", [False, True], ids=["default file", "--state"])
 def test_new_cluster_at_the_same_address_gets_everything(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], has_file: bool

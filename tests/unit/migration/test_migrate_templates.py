@@ -69,6 +69,7 @@ def test_nacos_gets_finished_contents_only_on_request(
         assert other.ok("config", "get", "a.txt", "--template") == text
 
 
+@pytest.mark.thorough
 def test_template_is_copied_on_request_to_a_server_with_its_values(ours: Commands, other: Commands) -> None:
     ours.ok("config", "gray", "start", "plain.txt", "--tag", "t", "--values", "gray ${{ word }}")
     report = migrate(ours, other, code=1)
@@ -80,6 +81,7 @@ def test_template_is_copied_on_request_to_a_server_with_its_values(ours: Command
     assert other.run("value", "show", "word", "--json").json()["value"]["usersCount"] == 2
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", [(), ("--finished",)])
 def test_plain_copy_never_replaces_a_template(ours: Commands, other: Commands, options: tuple[str, ...]) -> None:
     other.ok("config", "set", "a.txt", "flat")
@@ -87,6 +89,7 @@ def test_plain_copy_never_replaces_a_template(ours: Commands, other: Commands, o
     assert ours.ok("config", "get", "a.txt", "--template") == "${{ word }}"
 
 
+@pytest.mark.thorough
 def test_template_on_the_target_names_the_option_that_compares_it(ours: Commands, other: Commands) -> None:
     migrate(ours, other, "--finished")
     assert "--finished compares it" in reasons(migrate(other, ours, code=1))
@@ -103,6 +106,7 @@ def test_history_and_archives_bring_no_template_as_plain_text(ours: Commands, ot
     assert len(other.run("config", "history", "a.txt", "--json").json()) == 1
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_finished", [False, True])
 def test_follower_copies_a_new_value_only_on_request(
     ours: Commands, other: Commands, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, is_finished: bool

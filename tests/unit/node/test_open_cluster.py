@@ -48,7 +48,7 @@ async def test_changes_at_one_node_reach_all_nodes() -> None:
                 await content_at(node, "a-1", None)
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("event", ["acknowledged", "notified"])
 async def test_change_is_at_all_members_when_a_client_learns_of_it(event: str) -> None:
     """Members that are late, or follow a new leader, are not awaited. So require an unbroken series of changes.
@@ -104,6 +104,7 @@ async def test_leader_announces_a_change_at_once_only_to_members_with_listeners(
             assert (silent.identity.node_id, index) not in announced
 
 
+@pytest.mark.thorough
 async def test_log_names_the_address_of_the_leader(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("INFO")
     with trio.fail_after(PATIENCE_S):
@@ -125,6 +126,7 @@ async def test_linearizable_read_sees_acknowledged_writes() -> None:
                 assert view.content == str(turn).encode()
 
 
+@pytest.mark.thorough
 async def test_compare_and_set_succeeds_at_only_one_node() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
@@ -228,6 +230,7 @@ async def ask(node: nacos_core.Node, path: str, **query: str) -> Any:
     return response.json["data"]
 
 
+@pytest.mark.thorough
 async def test_namespaces_and_history_are_on_all_nodes(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -268,6 +271,7 @@ async def test_namespaces_and_history_are_on_all_nodes(
             assert whole["content"] == "1"
 
 
+@pytest.mark.thorough
 async def test_metadata_changes_reach_all_nodes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
@@ -287,6 +291,7 @@ async def test_metadata_changes_reach_all_nodes() -> None:
                 assert host.metadata == {"a": "1", "b": "2"}
 
 
+@pytest.mark.thorough
 async def test_token_of_one_node_is_valid_on_all() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3, auth=True, admin_password="over-there") as cluster:
@@ -331,6 +336,7 @@ async def test_new_cluster_is_ready_before_it_has_a_leader(tmp_path: Path) -> No
             nursery.cancel_scope.cancel()
 
 
+@pytest.mark.thorough
 async def test_schema_is_checked_only_by_the_receiving_node(tmp_path: Path) -> None:
     """The settings of the leader and of the nodes that apply the entry do not matter."""
     ports = free_ports(3)
@@ -355,6 +361,7 @@ async def test_schema_is_checked_only_by_the_receiving_node(tmp_path: Path) -> N
             nursery.cancel_scope.cancel()
 
 
+@pytest.mark.thorough
 async def test_quotas_of_the_leader_apply_to_all_nodes(tmp_path: Path) -> None:
     ports = free_ports(3)
     listed = ",".join(f"127.0.0.1:{port}" for port in ports)
@@ -395,6 +402,7 @@ async def is_enforced_at(cluster: EmbeddedCluster) -> None:
             await trio.sleep(0.01)
 
 
+@pytest.mark.thorough
 async def test_change_too_large_for_a_message_is_refused_without_an_election() -> None:
     async with nacos_core.open_cluster(3) as cluster:
         node, results = await cluster.leader(), []

@@ -97,6 +97,7 @@ def test_every_command_changes_only_what_it_declares() -> None:
     assert [each.__struct_config__.tag for each in COMMANDS - check_story()] == ["upgrade.finish"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     "kind", [config.PublishConfig, config.Transaction, ApplyChanges, StartRollout, Permit, ApproveRequest]
 )

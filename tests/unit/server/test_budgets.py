@@ -64,6 +64,7 @@ async def test_listener_with_an_impossible_name_takes_no_memory(autojump_clock) 
     assert world.hub.counts()["config_listeners"] == 1
 
 
+@pytest.mark.thorough
 async def test_frozen_subscribers_share_one_list(autojump_clock) -> None:
     async with open_world(output=8 * MIB) as world:
         for _ in range(20):
@@ -112,6 +113,7 @@ async def test_one_connection_has_a_limit_below_any_budget(autojump_clock) -> No
     assert (connections.output_bytes(), world.excesses()) == (0, {"output": (1, "10.0.0.7")})
 
 
+@pytest.mark.thorough
 async def test_grpc_requests_wait_while_their_answers_are_not_read(autojump_clock) -> None:
     world = World()
     world.publish(b"x" * 3 * MIB)

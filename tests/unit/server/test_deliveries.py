@@ -48,6 +48,7 @@ async def test_later_response_carries_a_small_first_push(
         assert (client.times, list(map(len, client.lists))) == ([push_s], [ports_count])
 
 
+@pytest.mark.thorough
 async def test_small_first_pushes_of_a_crowd_wait_longer_for_a_response(autojump_clock) -> None:
     async with open_world() as world:
         world.register(*range(1, 101), service="large")
@@ -65,6 +66,7 @@ async def test_small_first_pushes_of_a_crowd_wait_longer_for_a_response(autojump
         assert crowd[0].times == pytest.approx([0.25, 6.25], abs=0.25), "it is repeated like any push"
 
 
+@pytest.mark.thorough
 async def test_change_does_not_wait_with_the_first_pushes_of_a_crowd(autojump_clock) -> None:
     async with open_world() as world:
         crowd = [world.connect() for _ in range(400)]

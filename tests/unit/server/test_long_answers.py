@@ -107,6 +107,7 @@ async def test_no_parts_are_produced_for_disconnected_client() -> None:
     assert given.made_count < 5
 
 
+@pytest.mark.thorough
 async def test_client_that_stops_reading_is_disconnected(mock_clock: trio.testing.MockClock) -> None:
     mock_clock.autojump_threshold = 0
     hub, given = FakeHub(taken_bytes=0), Given(*[PART] * 30)

@@ -169,7 +169,7 @@ def outcome(method: str, path: str, query: Mapping[str, str], headers: Mapping[s
     return response, [hub.naming.all_instances(*key) for key in keys]
 
 
-@pytest.mark.sweep(3)
+@pytest.mark.thorough
 @pytest.mark.parametrize(("method", "path"), CORE_ROUTES)
 def test_core_reads_exactly_the_declared_parameters(method: str, path: str) -> None:
     declared = api.parameters(method, path)

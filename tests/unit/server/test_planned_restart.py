@@ -85,7 +85,7 @@ def test_troubles_of_a_restart_are_expected_for_five_minutes() -> None:
     assert unexpected(stopped, 303) == []
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_mended", [True, False])
 def test_member_without_a_link_serves_but_is_not_ready(is_mended: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(driver, "SETTLE_SECONDS_MAX", 12.0)
@@ -107,6 +107,7 @@ def test_member_without_a_link_serves_but_is_not_ready(is_mended: bool, monkeypa
     play(story)
 
 
+@pytest.mark.thorough
 def test_announced_stop_ends_readiness_and_keep_alive() -> None:
     async def story(nodes: Nodes) -> None:
         ours, theirs = trio.testing.memory_stream_pair()
@@ -125,6 +126,7 @@ def test_announced_stop_ends_readiness_and_keep_alive() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_stop_answers_long_polls_and_writes_in_flight() -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, own = await by_role(nodes)
@@ -154,6 +156,7 @@ def test_stop_answers_long_polls_and_writes_in_flight() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_client_with_one_address_delays_the_stop_only_briefly() -> None:
     async def story(nodes: Nodes) -> None:
         leader, *_ = await by_role(nodes)
@@ -187,6 +190,7 @@ def test_client_that_ignores_requests_is_dismissed_after_its_write(monkeypatch: 
     play(story)
 
 
+@pytest.mark.thorough
 def test_instances_wait_for_a_client_that_registers_late() -> None:
     """The official Python client has connected to one member. The other one must keep its instance as well."""
 

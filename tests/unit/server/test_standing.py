@@ -83,7 +83,7 @@ def test_client_leaves_a_member_that_cannot_serve_it(fault: str) -> None:
     play(story)
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("fault", ["others dead", "all apart", "one address", "others out of reach"])
 def test_client_without_a_better_member_keeps_its_connection(fault: str) -> None:
     async def story(nodes: Nodes) -> None:
@@ -115,6 +115,7 @@ def test_client_without_a_better_member_keeps_its_connection(fault: str) -> None
     play(story)
 
 
+@pytest.mark.thorough
 def test_election_moves_no_client() -> None:
     async def story(nodes: Nodes) -> None:
         leader, other, own = await by_role(nodes)
@@ -128,6 +129,7 @@ def test_election_moves_no_client() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_long_poll_at_an_isolated_member_ends_with_503() -> None:
     async def story(nodes: Nodes) -> None:
         *_, cut = await by_role(nodes)
@@ -142,6 +144,7 @@ def test_long_poll_at_an_isolated_member_ends_with_503() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_broken_link_is_named_by_all_and_only_the_stale_member_is_unready() -> None:
     async def story(nodes: Nodes) -> None:
         leader, other, stale = await by_role(nodes)
@@ -162,6 +165,7 @@ def test_broken_link_is_named_by_all_and_only_the_stale_member_is_unready() -> N
     play(story)
 
 
+@pytest.mark.thorough
 def test_member_that_applies_nothing_is_behind(monkeypatch: pytest.MonkeyPatch) -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, slow = await by_role(nodes)
@@ -181,6 +185,7 @@ def test_member_that_applies_nothing_is_behind(monkeypatch: pytest.MonkeyPatch) 
     play(story)
 
 
+@pytest.mark.thorough
 def test_removed_member_is_not_ready_and_says_why() -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, removed = await by_role(nodes)
@@ -196,6 +201,7 @@ def test_removed_member_is_not_ready_and_says_why() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_instance_stays_if_its_client_leaves_at_the_first_refusal() -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, bad = await by_role(nodes)

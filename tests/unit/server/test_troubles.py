@@ -123,6 +123,7 @@ def test_many_clients_are_asked_in_four_steps() -> None:
         connections -= set(asked)
 
 
+@pytest.mark.thorough
 def test_every_kind_of_trouble_is_in_the_manual_and_has_a_chinese_text() -> None:
     root = Path(__file__).parents[3]
     sources = "".join(path.read_text() for path in (root / "python" / "nacos_core").rglob("*.py"))

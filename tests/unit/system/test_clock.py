@@ -50,6 +50,7 @@ def test_stepping_clock_accumulates_slewing_until_it_is_a_step() -> None:
     assert clocks.steps == [CLOCK_STEP_MS_MIN] * 3
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("step_ms", [HOUR_MS, -HOUR_MS])
 def test_wall_clock_step_affects_no_instance_or_connection(step_ms: int) -> None:
     offset_ms = 1_700_000_000_000

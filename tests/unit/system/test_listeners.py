@@ -50,6 +50,7 @@ def test_restart_gets_its_port_while_old_connections_remain() -> None:
         assert second.getsockname() == address
 
 
+@pytest.mark.thorough
 async def test_cluster_of_machines_is_refused_where_untested(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(PLATFORM, "runs_clusters_of_machines", False)
     settings = Settings(port=8848, data=tmp_path / "data", cluster="127.0.0.1:8848,other.invalid:8848")

@@ -7,6 +7,7 @@ import logging
 import time
 from typing import TYPE_CHECKING
 
+import pytest
 import trio
 
 from nacos_core.node import run_node
@@ -19,8 +20,6 @@ from wire.client import call_http
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-    import pytest
 
 
 def record(message: str, *arguments: object, **attributes: object) -> logging.LogRecord:
@@ -80,6 +79,7 @@ def test_lasting_delay_is_a_cause_before_it_ends() -> None:
     assert (stalls.find_cause(5.5, 7.0), stalls.find_cause(7.0, 9.0)) == (NO_LEADER, None)
 
 
+@pytest.mark.thorough
 def test_slow_request_is_logged_with_its_cause(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -75,6 +75,7 @@ def test_clients_are_counted_by_the_limit_of_the_kernel(monkeypatch: pytest.Monk
     assert resources.client_connections_max() == 2000 - resources.DESCRIPTORS_RESERVED_COUNT
 
 
+@pytest.mark.thorough
 def test_embedded_node_and_command_raise_the_limit_of_files() -> None:
     program = """
 import trio, nacos_core

@@ -45,6 +45,7 @@ def test_large_buffers_are_always_mapped() -> None:
     assert not are_mapped(False), "otherwise the setting is unnecessary"
 
 
+@pytest.mark.thorough
 def test_freeze_gc_excludes_existing_objects() -> None:
     program = """
 import gc

@@ -61,6 +61,7 @@ def test_each_change_of_a_service_reaches_subscribers_of_all_members(nacos_clust
             )
 
 
+@pytest.mark.thorough
 def test_cluster_takes_writes_after_the_loss_of_each_member(nacos_cluster) -> None:
     for number in range(3):
         nacos_cluster.kill(number)

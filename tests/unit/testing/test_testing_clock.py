@@ -132,6 +132,7 @@ def test_empty_services_are_removed(server) -> None:
     assert server.naming.services().names == []
 
 
+@pytest.mark.thorough
 def test_connected_client_keeps_its_instances_and_notifications(server) -> None:
     with nacos_core.connect(server.url, username="nacos", password="nacos") as client:
         client.naming.register("orders", "10.0.0.1", 80)

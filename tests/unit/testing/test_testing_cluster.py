@@ -43,6 +43,7 @@ def test_members_replicate_and_serve_clients(cluster) -> None:
             assert response.read() == b"1"
 
 
+@pytest.mark.thorough
 def test_lost_leader_is_replaced(cluster) -> None:
     cluster[0].config.publish("a", "1")
     lost = cluster.lose_leader()
@@ -55,6 +56,7 @@ def test_lost_leader_is_replaced(cluster) -> None:
     assert texts(cluster, "a") == ["2", "2", "2"]
 
 
+@pytest.mark.thorough
 def test_cluster_without_a_majority_has_no_leader_and_keeps_its_data(cluster) -> None:
     for number in range(5):
         cluster[0].config.publish("a", str(number))
@@ -83,6 +85,7 @@ def test_partition_separates_members_until_it_is_healed(cluster) -> None:
     assert texts(cluster, "a") == ["1", "1", "1"]
 
 
+@pytest.mark.thorough
 def test_time_passes_without_elections(cluster) -> None:
     leader = cluster.leader()
     term = cluster._running.nodes[leader].raft.machine.current_term

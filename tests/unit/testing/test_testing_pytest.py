@@ -259,6 +259,7 @@ def test_loaders():
 """
 
 
+@pytest.mark.thorough
 def test_pytest_does_not_compile_the_package_again(tmp_path: Path) -> None:
     """Pytest rewrites the assertions of all packages in a distribution with a plugin, here of `other`."""
     for folder in ("other", "other-1.dist-info"):

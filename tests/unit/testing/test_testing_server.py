@@ -246,6 +246,7 @@ def run(program: str, folder: Path, *arguments: str) -> subprocess.CompletedProc
     )
 
 
+@pytest.mark.thorough
 def test_killed_process_leaves_nothing_behind(tmp_path: Path) -> None:
     program = """
 import nacos_core.testing, os
@@ -259,6 +260,7 @@ with nacos_core.testing.server() as server:
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.thorough
 def test_program_ends_although_the_server_was_not_closed(tmp_path: Path) -> None:
     program = """
 import nacos_core.testing
@@ -300,6 +302,7 @@ with nacos_core.testing.server() as server:
 """
 
 
+@pytest.mark.thorough
 def test_forked_process_can_only_use_the_address(tmp_path: Path) -> None:
     done = run(FORKING, tmp_path)
     assert (done.returncode, log_lines(done.stderr)) == (0, [])

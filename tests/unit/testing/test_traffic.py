@@ -489,6 +489,7 @@ async def test_delayed_push_needs_no_other_event(mock_clock: trio.testing.MockCl
 # --- the whole server
 
 
+@pytest.mark.thorough
 def test_expired_tokens_require_a_new_login() -> None:
     with testing.server(auth=True, password="secret") as server:
 

@@ -83,6 +83,7 @@ def test_asynchronous_test_waits_in_a_thread(nacos_server, wait, backend: str) -
     run(backend, work)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_watch_late", [False, True])
 def test_clients_of_a_cluster_have_the_change_of_another_member(nacos_cluster, monkeypatch, is_watch_late) -> None:
     if is_watch_late:  # a follower without listeners learns only from the next heartbeat that it may tell them

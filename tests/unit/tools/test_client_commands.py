@@ -89,6 +89,7 @@ def test_unconfirmed_write_exits_with_4(arguments: list[str], capsys: pytest.Cap
     assert "the outcome is unknown" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("tool", ["config", "naming", "cluster", "user", "role", "permission"])
 def test_help_of_each_command_explains_exit_codes(tool: str, capsys: pytest.CaptureFixture[str]) -> None:
     def commands_below(*words: str) -> list[tuple[str, ...]]:

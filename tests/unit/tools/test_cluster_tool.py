@@ -91,6 +91,7 @@ async def test_list_is_the_same_at_every_member(cluster: EmbeddedCluster, capsys
     assert [answer["raft"]["role"] for answer in answers].count("leader") == 1
 
 
+@pytest.mark.thorough
 async def test_list_prints_table(cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str]) -> None:
 
     async def listed(at: int) -> list[str]:
@@ -141,6 +142,7 @@ async def test_joining_node_becomes_voter_and_can_be_removed(
     await cluster[0].config.publish("a", "3")
 
 
+@pytest.mark.thorough
 async def test_impossible_change_is_refused_with_reason(
     cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -207,6 +209,7 @@ async def test_single_node_lists_itself_and_accepts_no_members(
         assert "stands alone" in capsys.readouterr().err
 
 
+@pytest.mark.thorough
 async def test_linearizable_read_over_http(cluster: EmbeddedCluster) -> None:
     from wire.client import call_http
 

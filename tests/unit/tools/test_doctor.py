@@ -77,6 +77,7 @@ def test_doctor_finds_no_problem_at_healthy_server(node: NodeThread) -> None:
     assert "user name or password of nacos is wrong" in examine(node.port, node.port + 1000, credentials=("nacos", "x"))
 
 
+@pytest.mark.thorough
 def test_doctor_recognizes_http2_proxy(node: NodeThread) -> None:
     with http2_proxy(node.port + 1000) as port:
         found = examine(node.port, port)
@@ -154,6 +155,7 @@ def test_doctor_command_exits_with_1_after_problem(node: NodeThread, capsys: pyt
     assert json.loads(capsys.readouterr().out)[0]["findings"][0]["outcome"] == "problem"
 
 
+@pytest.mark.thorough
 def test_troubles_of_the_cluster_are_problems(capsys: pytest.CaptureFixture[str]) -> None:
     with stopped.cluster() as cluster:
         arguments = ["--server", cluster.addresses[0]]

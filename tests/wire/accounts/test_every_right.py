@@ -147,6 +147,7 @@ def test_user_without_permissions_is_refused_by_all_routes(node: NodeThread, acc
     assert "User 'nobody' needs the right 'r' on dev:g:config/a" in refusal["message"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("action", ["r", "w"])
 def test_read_and_write_permissions_are_separate(node: NodeThread, accounts: Accounts, action: str) -> None:
     answers = request_all(node, accounts.add(f"all-{action}", all=action))

@@ -129,6 +129,7 @@ def test_only_expected_routes_are_public() -> None:
     assert len(GUARDED) > 200
 
 
+@pytest.mark.thorough
 def test_every_route_refuses_requests_without_identity(guarded: NodeThread) -> None:
     requests = [
         (each, spelling)
@@ -150,6 +151,7 @@ def token(guarded: NodeThread) -> str:
     return given
 
 
+@pytest.mark.thorough
 def test_every_route_accepts_the_administrator(guarded: NodeThread, token: str) -> None:
     connection = http.client.HTTPConnection("127.0.0.1", guarded.port, timeout=PATIENCE_S)
     for method, path in GUARDED:

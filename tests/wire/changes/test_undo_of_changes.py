@@ -125,6 +125,7 @@ def test_approved_value_is_taken_back_with_its_users(team):
     assert served(team.ann) == "host: db1"
 
 
+@pytest.mark.thorough
 def test_rollout_is_one_row_that_is_aborted_or_taken_back(team, server):
     server.advance(seconds=1)
     ann, bob = team.ann, team.bob

@@ -226,7 +226,7 @@ def test_schema_survives_rollbacks_and_blank_texts(space: Space) -> None:
 # --- size
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(("character", "bytes_count"), [('"', 2), ("\x01", 6), ("\N{CJK UNIFIED IDEOGRAPH-4E2D}", 3)])
 def test_largest_accepted_content_is_readable_over_grpc(character: str, bytes_count: int) -> None:
     count, rest_count = divmod(CONTENT_JSON_BYTES_MAX, bytes_count)

@@ -69,6 +69,7 @@ def test_rollback_is_refused(stored: ConfigNamespace, type: str) -> None:
     assert (answer.status, DEEP in answer.text) == (400, True)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", PATHS)
 def test_clone_is_refused_with_the_config_name(stored: ConfigNamespace, path: str) -> None:
     target = ConfigNamespace(stored.node)
@@ -79,6 +80,7 @@ def test_clone_is_refused_with_the_config_name(stored: ConfigNamespace, path: st
     assert target.listed() == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", PATHS)
 def test_import_is_refused_with_the_config_name(
     stored: ConfigNamespace, path: str, tmp_path_factory: pytest.TempPathFactory

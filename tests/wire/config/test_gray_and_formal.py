@@ -202,6 +202,7 @@ def test_release_that_cannot_be_ended_is_reported(config: Config, monkeypatch: p
     assert config.listed() == ["beta"]
 
 
+@pytest.mark.thorough
 def test_removal_through_a_follower_ends_the_releases_on_all_members() -> None:
     with stopped.cluster() as cluster:
         config = Config(cluster[(cluster.leader() + 1) % 3])

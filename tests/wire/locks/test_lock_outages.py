@@ -51,7 +51,7 @@ def test_lease_that_ends_long_after_a_start_is_not_prolonged() -> None:
         assert b.ask("ACQUIRE")["result"]
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("seconds", [0, 40])
 def test_node_renews_for_a_java_client_whose_renewal_has_failed(seconds: int) -> None:
     """That client never renews again. With 40 s, the lease ends while there is no leader."""
@@ -72,6 +72,7 @@ def test_node_renews_for_a_java_client_whose_renewal_has_failed(seconds: int) ->
         wait_for(lambda: not listed(cluster[0]))
 
 
+@pytest.mark.thorough
 def test_node_renews_over_a_later_connection() -> None:
     with stopped.cluster(3) as cluster:
         with Owner(cluster[0], "a") as a:
@@ -109,6 +110,7 @@ def test_holder_for_which_the_node_renews_is_not_sent_away() -> None:
         assert "ConnectResetRequest" not in [each.kind for each in a.pushes]
 
 
+@pytest.mark.thorough
 def test_node_does_not_renew_a_lock_that_its_holder_has_tried_to_release() -> None:
     with stopped.cluster(3) as cluster, Owner(cluster[0], "a") as a:
         assert a.ask("ACQUIRE", expiredTime=LEASE_MS)["result"]

@@ -173,7 +173,7 @@ def test_lock_and_queue_survive_a_change_of_leader() -> None:
             assert b.take_turn() > token
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("restarts", [False, True])
 def test_lost_member_frees_the_locks_that_nobody_renews(restarts: bool) -> None:
     with stopped.cluster(3) as cluster:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+import pytest
 import trio
 
 import nacos_core
@@ -16,8 +17,6 @@ from wire import phrases
 from wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
-    import pytest
-
     from support.node_thread import NodeThread
 
 CONSOLE = "/nacos/v3/console/ns"
@@ -81,6 +80,7 @@ async def test_client_is_described_by_any_member() -> None:
             await trio.to_thread.run_sync(converse, *ports[:2])
 
 
+@pytest.mark.thorough
 def test_any_member_lists_the_load_of_all(nacos_cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     here, there = nacos_cluster[0].port, nacos_cluster[1].port
     with GrpcConnection(there + GRPC_PORT_OFFSET) as client:

@@ -91,6 +91,7 @@ def test_clients_without_metrics_support_are_left_out(node: NodeThread, path: st
     assert PendingQuery(node.port, path, ip="10.7.0.3", dataId="a").answer().status == 400
 
 
+@pytest.mark.thorough
 async def test_metrics_include_clients_of_other_members() -> None:
     def converse(here: int, there: int) -> None:
         with GrpcConnection(there + GRPC_PORT_OFFSET) as client:

@@ -117,6 +117,7 @@ async def test_fuzzy_watch_reports_services_of_other_nodes(cluster: nacos_core.E
     assert await in_thread(run_clients) == [(key, "ADD_SERVICE"), (key, "DELETE_SERVICE")]
 
 
+@pytest.mark.thorough
 async def test_registrations_of_all_apis_reach_and_leave_all_nodes(cluster: nacos_core.EmbeddedCluster) -> None:
     nodes = cluster.nodes
     await nodes[0].naming.register("orders", "10.0.0.1", 80)
@@ -136,6 +137,7 @@ async def test_registrations_of_all_apis_reach_and_leave_all_nodes(cluster: naco
     await until(lambda: all(listed(node) == [] for node in nodes))
 
 
+@pytest.mark.thorough
 async def test_metrics_count_the_clients_a_node_is_responsible_for(cluster: nacos_core.EmbeddedCluster) -> None:
     path, nodes = "/nacos/v1/ns/instance", cluster.nodes
     for number, node in enumerate(nodes):
@@ -156,6 +158,7 @@ async def test_metrics_count_the_clients_a_node_is_responsible_for(cluster: naco
     assert all(instances < 16 for _, instances, _ in metrics)
 
 
+@pytest.mark.thorough
 async def test_instance_overrides_reach_all_nodes_and_persist(
     cluster: nacos_core.EmbeddedCluster,
 ) -> None:
@@ -315,6 +318,7 @@ async def test_consistency_endpoint_works_on_a_single_node() -> None:
         assert [each["kind"] for each in service["publishers"]] == ["connection"]
 
 
+@pytest.mark.thorough
 async def test_instances_survive_a_graceful_node_shutdown(tmp_path: Any) -> None:
     from nacos_core.node import run_node
     from nacos_core.settings import Settings

@@ -93,6 +93,7 @@ def all_writes(team: Team) -> Iterator[tuple[str, Callable[[User, dict[str, str]
         yield kind, lambda user, more, kind=kind: call(kind, user, more)
 
 
+@pytest.mark.thorough
 def test_no_route_changes_a_protected_namespace(server: Server, team: Team) -> None:
     """Each write that works without the protection changes nothing with it, and works through a request."""
     ann, bob = team.ann, team.bob
@@ -295,6 +296,7 @@ def test_invalid_request_never_becomes_a_direct_write(team: Team) -> None:
     assert (team.ann.content(), team.admin.do("GET", f"{REQUEST}/list", state="all")["totalCount"]) == (OLD, 0)
 
 
+@pytest.mark.thorough
 def test_import_is_one_request_or_refused_as_a_whole(team: Team) -> None:
     files = {"a.yaml": NEW} | {f"{number}.txt": "x" for number in range(300)}
 

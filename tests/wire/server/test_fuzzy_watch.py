@@ -251,6 +251,7 @@ def test_reconnected_config_watch_gets_the_difference(configs: Watcher, provider
 # --- both ------------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("module", ["Naming", "Config"])
 @pytest.mark.parametrize(
     ("fields", "words"),

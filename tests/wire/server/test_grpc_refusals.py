@@ -85,6 +85,7 @@ def test_requests_with_more_than_ten_thousand_items_are_refused(connection: Grpc
             assert registered["errorCode"] == listened["errorCode"] == 400
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("kind", HANDLED)
 @pytest.mark.parametrize(
     "body",
@@ -121,6 +122,7 @@ DOCUMENTED = {
 INSTANCE_FIELDS = list(phrases.instance())
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("kind", "name"), PLACES)
 def test_wrong_type_of_a_request_field_is_answered(connection: GrpcConnection, kind: str, name: str) -> None:
     for wrong in WRONG_VALUES:
@@ -153,6 +155,7 @@ def test_unknown_grpc_method_is_unimplemented(connection: GrpcConnection, path: 
     assert is_usable(connection)
 
 
+@pytest.mark.thorough
 def test_message_size_limit_is_exact(connection: GrpcConnection) -> None:
     prefix = b"\0" + (MESSAGE_BYTES_MAX + 1).to_bytes(4, "big")
     with pytest.raises(GrpcFailure) as refused:
@@ -164,6 +167,7 @@ def test_message_size_limit_is_exact(connection: GrpcConnection) -> None:
     assert connection.finish(connection.start_raw(padded), within_s=PATIENCE_S).body["errorCode"] == 302
 
 
+@pytest.mark.thorough
 def test_config_of_nine_mebibytes_is_stored(connection: GrpcConnection) -> None:
     data_id, content = phrases.unique("big"), "x" * (9 * 1024 * 1024)
     published = connection.call("ConfigPublishRequest", phrases.config(data_id, content=content))

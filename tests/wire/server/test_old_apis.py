@@ -55,6 +55,7 @@ def test_old_routes_have_all_audiences() -> None:
     assert {api.AUDIENCES[route] for route in OLD} == {None, *Audience}
 
 
+@pytest.mark.thorough
 def test_switch_disables_exactly_its_old_routes(disabled_api: DisabledApi) -> None:
     off, node = disabled_api
     assert [route for route in OLD if is_gone(node, *route)] == [route for route in OLD if api.AUDIENCES[route] is off]
@@ -64,7 +65,7 @@ def test_all_routes_are_available_by_default(node: NodeThread) -> None:
     assert [route for route in api.ROUTES if is_gone(node, *route)] == []
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 def test_switches_do_not_disable_new_routes(disabled_api: DisabledApi) -> None:
     _, node = disabled_api
     assert [route for route in api.ROUTES if route not in OLD and is_gone(node, *route)] == []

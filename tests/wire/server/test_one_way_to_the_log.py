@@ -136,6 +136,7 @@ async def test_locks_and_persistent_instances_pass_the_stages_of_clients(observe
         assert without_upkeep(observer.take()) == [("client", "AcquireLock"), ("client", "RegisterPersistent")]
 
 
+@pytest.mark.thorough
 def test_records_of_versions_and_forwarded_writes_pass_their_stages(observer: Observer) -> None:
     async def story(nodes: Nodes) -> None:
         await trio.sleep(5)

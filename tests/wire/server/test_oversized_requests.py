@@ -37,6 +37,7 @@ def test_body_with_too_many_values_is_not_decoded(node: NodeThread, path: str, s
     assert (answer.status, f"The body has more than {count_max} JSON values" in answer.text) == (400, True)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("method", "path", "name"),
     [
@@ -51,6 +52,7 @@ def test_parameter_with_too_many_values_is_not_decoded(node: NodeThread, method:
     assert (answer.status, f"'{name}' has more than {BULK_VALUES_COUNT_MAX} JSON values" in answer.text) == (400, True)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("method", "path", "name"), [("POST", "", "metadata"), ("PUT", "/beat", "beat")])
 def test_long_metadata_is_not_decoded_by_the_core(node: NodeThread, method: str, path: str, name: str) -> None:
     answer = call_http(node.port, method, f"/nacos/v1/ns/instance{path}", SERVICE, {name: '{"a":' + MANY * 2})

@@ -90,6 +90,7 @@ def test_default_page_size_is_100(node: NodeThread, path: str, fill: Fill) -> No
     assert [each for part in parts for each in part] == page(pageSize=SIZE + 1)["pageItems"]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("api", [ADMIN, CONSOLE, "/nacos/v2"])
 def test_default_page_size_of_history_is_100(node: NodeThread, api: str) -> None:
     asked = events(node, phrases.unique("page"), SIZE)  # the history keeps no more events

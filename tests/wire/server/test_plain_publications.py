@@ -174,6 +174,7 @@ async def play(log, path, requests, *features):
         return [(await send(**each), *log.take()) for each in requests]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("path", [None, *PATHS])
 async def test_batches_have_the_commands_and_answers_of_the_handler(log, path):
     plain, unusual = (PLAIN_OVER_HTTP, UNUSUAL_OVER_HTTP) if path else (PLAIN, UNUSUAL)
@@ -219,6 +220,7 @@ async def test_rights_review_and_audit_hold_for_batches(log):
         assert shown["createUser"] == "ann"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("auth", [True, "console"])
 async def test_rights_review_and_audit_hold_for_batches_over_http(log, auth):
     async with open_connected(auth=auth, admin_password=ADMINISTRATOR_PASSWORD) as (node, _):

@@ -83,6 +83,7 @@ def test_removal_can_be_taken_back_but_gives_no_secret_to_a_plain_value(admin):
     assert show_value(admin, "db.password")["history"] == []
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("fields", "text"),
     [

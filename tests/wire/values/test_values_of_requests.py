@@ -223,6 +223,7 @@ class Orders:
         )
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", range(3))
 def test_no_order_of_operations_gives_away_a_secret(server, team, seed):
     orders = Orders(server, team, seed)

@@ -51,6 +51,7 @@ def test_password_is_verified_by_its_hash() -> None:
         verify_password("x", "bcrypt$1$2$3$4$5")
 
 
+@pytest.mark.thorough
 def test_password_hashes_are_as_slow_as_recommended() -> None:
     product = runpy.run_path(passwords.__file__)  # the tests lower the costs of the imported module
     stored = product["hash_password"]("pass:wörd", b"0123456789abcdef")

@@ -24,6 +24,7 @@ def test_member_is_ready_only_with_an_administrator(monkeypatch: pytest.MonkeyPa
     play(story, SETTINGS)
 
 
+@pytest.mark.thorough
 def test_member_under_a_leader_without_authentication_starts_and_explains(monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise a rolling restart that turns authentication on would never reach the leader."""
 

@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import msgspec
+import pytest
 import trio
 
 import nacos_core
@@ -25,8 +26,6 @@ from support.patience import PATIENCE_S
 from wire.client import call_http
 
 if TYPE_CHECKING:
-    import pytest
-
     from nacos_core.replication.state_machine import StateMachine
 
 
@@ -112,6 +111,7 @@ def test_highest_online_version_follows_the_latest() -> None:
     assert lifecycle.next_version(stored) == "1.10.1"
 
 
+@pytest.mark.thorough
 async def test_client_may_send_each_request_to_another_member() -> None:
     async def ask(number: int, method: str, path: str, **query: Any) -> Any:
         port, headers = cluster.nodes[number].http_port or 0, {"X-Nacos-Client-Id": "process-1"}

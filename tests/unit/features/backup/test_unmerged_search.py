@@ -145,6 +145,7 @@ CASES = {
 }
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("is_compacted", [False, True])
 @pytest.mark.parametrize(("common", "lost", "newer", "expected"), CASES.values(), ids=CASES)
 def test_comparison_finds_conflicts(common: list, lost: list, newer: list, expected: list, is_compacted: bool) -> None:

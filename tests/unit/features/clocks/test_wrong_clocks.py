@@ -45,6 +45,7 @@ def test_login_from_the_future_is_refused() -> None:
         tokens.check(tokens.issue("ann", now_ms + 2 * DAY_MS), now_ms)
 
 
+@pytest.mark.thorough
 @on_machine
 async def test_backup_from_the_future_gets_the_right_time_and_keeps_its_leases(
     machine: Machine, tmp_path: Path
@@ -63,6 +64,7 @@ async def test_backup_from_the_future_gets_the_right_time_and_keeps_its_leases(
         assert await node.locks.acquire("job") > token
 
 
+@pytest.mark.thorough
 @on_machine
 async def test_old_folder_from_the_future_applies_nothing_early_and_recovers(
     machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

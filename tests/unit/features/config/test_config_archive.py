@@ -311,6 +311,7 @@ def test_metadata_with_too_many_lines_is_refused() -> None:
         archive.unpack(zipped(("G/a", b"a"), (archive.METADATA_V1, b"\n" * 500_000)))
 
 
+@pytest.mark.thorough
 def test_too_large_archives_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     large = b"\0" * (4 * limits.CONTENT_CHARACTERS_MAX + 1)
     ((group, data_id, why),) = archive.unpack(zipped(("G/a", large))).refused

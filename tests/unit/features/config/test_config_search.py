@@ -63,6 +63,7 @@ def test_search_without_filter_scans_only_one_page(hub: _core.Hub) -> None:
     assert [data_id for _, _, data_id, _ in search.found()] == ["099979", "099989", "099999"]
 
 
+@pytest.mark.thorough
 def test_search_in_contents_runs_in_slices(hub: _core.Hub) -> None:
     search = _core.ConfigSearch("ns", content="needle", skip_count=90, count=100)
     assert 500 < pieces(hub, search) < 1000

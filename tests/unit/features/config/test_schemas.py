@@ -181,7 +181,7 @@ async def test_schema_references_are_never_fetched() -> None:
             server.accept()
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("type", "schema", "content", "why"),
     [
@@ -300,6 +300,7 @@ async def test_content_of_other_types_is_not_checked() -> None:
             await node.config.publish("a", "port: x", type="text", schema="[]")
 
 
+@pytest.mark.thorough
 async def test_with_warnings_only_a_bad_schema_is_refused(caplog: pytest.LogCaptureFixture) -> None:
     async with a_node(Strictness.WARN) as node:
         await node.config.publish("a", '{"port": "x"}', type="json", schema=PORT)

@@ -72,6 +72,7 @@ async def test_snapshot_backup_and_start_hold_no_copy_of_the_data(tmp_path: Path
         assert node.state_machine.freeze().digests() == digests
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("has_snapshot", [False, True])
 async def test_too_large_folder_names_its_need_and_stays_whole(
     tmp_path: Path, has_snapshot: bool, monkeypatch: pytest.MonkeyPatch

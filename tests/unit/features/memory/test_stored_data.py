@@ -195,6 +195,7 @@ def test_commands_that_remove_are_never_refused() -> None:
     assert {each.need for each in commands if each.__name__.startswith(words)} == {"nothing"}
 
 
+@pytest.mark.thorough
 def test_trouble_comes_before_the_refusal_and_ends_with_removals() -> None:
     async def story(nodes: Nodes) -> None:
         for number in range(8):

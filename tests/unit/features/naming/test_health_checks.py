@@ -243,6 +243,7 @@ def test_cluster_without_health_checks_is_skipped() -> None:
     run(main)
 
 
+@pytest.mark.thorough
 def test_only_the_responsible_node_checks() -> None:
     async def main() -> None:
         worlds = [World(), World()]

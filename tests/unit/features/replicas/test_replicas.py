@@ -115,7 +115,7 @@ def test_member_that_fails_a_command_stops_serving_and_repairs_itself(
     play(story)
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("at", [0, 1])
 def test_silent_difference_is_repaired_under_load_and_stays_repaired(at: int) -> None:
     async def story(nodes: Nodes) -> None:
@@ -139,6 +139,7 @@ def test_silent_difference_is_repaired_under_load_and_stays_repaired(at: int) ->
     play(story)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("remains", [("", "", ""), ("x", "y", "z")])
 def test_entry_that_fails_on_all_members_does_not_stop_them(remains: tuple[str, ...]) -> None:
     async def story(nodes: Nodes) -> None:
@@ -156,6 +157,7 @@ def test_entry_that_fails_on_all_members_does_not_stop_them(remains: tuple[str, 
     play(story)
 
 
+@pytest.mark.thorough
 def test_dispute_overwrites_nothing_until_the_absent_member_decides_it() -> None:
     async def story(nodes: Nodes) -> None:
         leader, other, absent = await settle(nodes)
@@ -204,6 +206,7 @@ def test_failure_remains_evidence_if_its_member_misses_the_verdict(monkeypatch: 
     play(story)
 
 
+@pytest.mark.thorough
 def test_members_serve_again_if_the_only_right_one_dies_during_their_repair() -> None:
     async def story(nodes: Nodes) -> None:
         leader, *others = await settle(nodes)
@@ -219,6 +222,7 @@ def test_members_serve_again_if_the_only_right_one_dies_during_their_repair() ->
     play(story)
 
 
+@pytest.mark.thorough
 def test_restarts_snapshots_and_ephemeral_instances_raise_no_alarm(caplog: pytest.LogCaptureFixture) -> None:
     async def story(nodes: Nodes) -> None:
         await settle(nodes)
@@ -238,6 +242,7 @@ def test_restarts_snapshots_and_ephemeral_instances_raise_no_alarm(caplog: pytes
     assert [each.getMessage() for each in caplog.records if "replicas" in each.name] == []
 
 
+@pytest.mark.thorough
 def test_versions_of_stopped_members_are_remembered_by_the_log() -> None:
     async def story(nodes: Nodes) -> None:
         await settle(nodes)
@@ -317,6 +322,7 @@ async def test_entry_that_damages_the_stores_is_skipped_at_the_third_start(
         assert (node.state_machine.failures_count, node.hub.counts()["configs"]) == (1, 2)
 
 
+@pytest.mark.thorough
 def test_copy_of_the_leaders_snapshot_decides_no_dispute() -> None:
     async def story(nodes: Nodes) -> None:
         leader, other, absent = await settle(nodes)

@@ -71,6 +71,7 @@ async def test_new_folder_needs_no_step(tmp_path: Path) -> None:
             assert await apply(node, NEWEST) == 0
 
 
+@pytest.mark.thorough
 def test_new_cluster_needs_no_step() -> None:
     async def story(nodes: Nodes) -> None:
         await trio.sleep(0.5)
@@ -79,6 +80,7 @@ def test_new_cluster_needs_no_step() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_cluster_with_an_old_founder_waits_for_the_step(old_founder) -> None:
     async def story(nodes: Nodes) -> None:
         await trio.sleep(0.5)

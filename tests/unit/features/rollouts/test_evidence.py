@@ -84,6 +84,7 @@ async def test_result_says_what_it_rests_on(fleet: Fleet) -> None:
     assert len({fleet.nodes[name].state_machine.freeze().digests()["rollout_evidence"] for name in NAMES}) == 1
 
 
+@pytest.mark.thorough
 @story
 async def test_steps_with_one_address_need_a_person(fleet: Fleet) -> None:
     events = collect_events(fleet)
@@ -114,6 +115,7 @@ async def test_reader_that_never_listens_needs_a_person(fleet: Fleet) -> None:
     assert (held["state"], held["evidence"]["unheardCount"]) == ("waiting", 1)
 
 
+@pytest.mark.thorough
 @story
 async def test_reader_that_listens_late_passes(fleet: Fleet) -> None:
     await fleet.add(2)
@@ -126,6 +128,7 @@ async def test_reader_that_listens_late_passes(fleet: Fleet) -> None:
     assert (await fleet.until())["state"] == "finished"
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("content", "polls", "ip"), [("loop", False, "10.0.0.1"), ("late", True, "10.0.9.1")])
 @story
 async def test_clients_that_keep_dying_need_a_person(fleet: Fleet, content: str, polls: bool, ip: str) -> None:
@@ -139,7 +142,7 @@ async def test_clients_that_keep_dying_need_a_person(fleet: Fleet, content: str,
     assert held["reason"].endswith(f"keep ending after they have read the new version ({ip})")
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(("is_leader", "seconds"), [(False, 4), (True, 15)])
 @story
 async def test_pause_of_a_member_is_not_held_against_it(fleet: Fleet, is_leader: bool, seconds: int) -> None:
@@ -188,6 +191,7 @@ async def test_failing_url_takes_it_back_under_a_new_leader(fleet: Fleet, answer
     assert "hunter2" not in str(fleet.nodes["n1"].state_machine[Rollouts].save())
 
 
+@pytest.mark.thorough
 @with_networks
 async def test_check_that_was_bad_before_neither_fails_nor_passes(fleet: Fleet, answer: Callable) -> None:
     await fleet.add(2)
@@ -220,6 +224,7 @@ async def test_check_that_cannot_be_read_is_no_pass(fleet: Fleet, answer: Callab
     assert held["reason"].endswith("the URL cannot be read: no connection: it is refused")
 
 
+@pytest.mark.thorough
 @with_networks
 async def test_check_that_fails_once_repeats_the_step(fleet: Fleet, answer: Callable) -> None:
     await fleet.add(2)

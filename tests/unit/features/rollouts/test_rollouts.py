@@ -77,6 +77,7 @@ async def test_client_that_reports_only_when_notified_passes(fleet: Fleet) -> No
     assert (await fleet.until())["state"] == "finished"
 
 
+@pytest.mark.thorough
 @story
 async def test_one_failure_in_the_last_step_is_taken_back(fleet: Fleet) -> None:
     await fleet.add()
@@ -106,6 +107,7 @@ async def test_instance_that_fails_for_a_while_takes_it_back(fleet: Fleet) -> No
     assert f"1 of 1 addresses lost healthy instances ({first.ip})" in (await fleet.until())["reason"]
 
 
+@pytest.mark.thorough
 @story
 async def test_disabled_instance_at_another_address_takes_it_back(fleet: Fleet) -> None:
     for each in await fleet.add(3, polls=False):
@@ -119,7 +121,7 @@ async def test_disabled_instance_at_another_address_takes_it_back(fleet: Fleet) 
     assert f"1 of 1 addresses lost healthy instances ({first.ip})" in (await fleet.until())["reason"]
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(("content", "state"), [("new", "finished"), ("exit", "taken-back")])
 @story
 async def test_dead_leader_whose_clients_have_moved_needs_no_person(fleet: Fleet, content: str, state: str) -> None:
@@ -134,6 +136,7 @@ async def test_dead_leader_whose_clients_have_moved_needs_no_person(fleet: Fleet
     assert (await fleet.until())["state"] == state
 
 
+@pytest.mark.thorough
 @story
 async def test_delivery_reminds_a_client_that_reports_only_when_notified(fleet: Fleet) -> None:
     await fleet.add(1, polls=False)
@@ -211,6 +214,7 @@ async def test_restart_changes_no_result(fleet: Fleet, are_all: bool, content: s
     assert (ended["state"], ended["step"]) == (state, step)
 
 
+@pytest.mark.thorough
 @story
 async def test_new_leader_knows_a_crash_that_nobody_has_seen(fleet: Fleet) -> None:
     await fleet.add()
@@ -254,6 +258,7 @@ async def test_no_listener_needs_a_person(fleet: Fleet) -> None:
     assert (await fleet.until())["reason"] == "all steps have passed"
 
 
+@pytest.mark.thorough
 @story
 async def test_shared_address_needs_a_person(fleet: Fleet) -> None:
     await fleet.add(ip="10.0.0.1")

@@ -76,6 +76,7 @@ async def test_bad_set_is_taken_back_as_a_whole(fleet):
     assert (await show(fleet, started))["itemsCount"] == 3
 
 
+@pytest.mark.thorough
 @story
 async def test_set_survives_the_death_of_the_leader(fleet):
     await prepare(fleet)
@@ -89,6 +90,7 @@ async def test_set_survives_the_death_of_the_leader(fleet):
     assert (found["state"], await read_all(fleet, "10.9.9.9")) == ("finished", ["new"] * 3)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("method", "path", "form", "served"),
     [
@@ -123,6 +125,7 @@ async def test_parts_of_a_rollout_are_not_promoted_or_rolled_out_alone(fleet):
     assert "nothing to roll out" in str(await start(fleet, "", values=unused))
 
 
+@pytest.mark.thorough
 @story
 async def test_undo_can_roll_out_too(fleet):
     await prepare(fleet)

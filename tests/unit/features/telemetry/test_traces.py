@@ -120,6 +120,7 @@ def test_publication_over_http_is_traced_to_its_push(collector: Collector, tmp_p
     assert push.end_time_unix_nano > push.start_time_unix_nano
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("variable", "value", "name"),
     [

@@ -217,6 +217,7 @@ def test_cluster_without_a_majority_still_reports_its_trouble(start, receiver) -
         pass_time(cluster, lambda: receiver.accepted("cluster.recovered"))
 
 
+@pytest.mark.thorough
 def test_planned_stop_is_reported_only_if_the_member_stays_away(start, receiver, monkeypatch) -> None:
     monkeypatch.setattr(restarts, "ABSENCE_SECONDS_MAX", 3600.0)
     with start(3) as cluster:
@@ -342,6 +343,7 @@ def taken(receiver, text: str) -> list[bytes]:
     return [each.body for each in receiver.received if text.encode() in each.body and b"poison" not in each.body]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("format", "refusal"),
     [
@@ -373,7 +375,7 @@ def test_chat_that_refuses_a_name_gets_a_count(start, receiver) -> None:
         pass_time(cluster, lambda: taken(receiver, "Events of the type service.down: 1."))
 
 
-@pytest.mark.sweep(2)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("format", "refusal"),
     [
@@ -412,6 +414,7 @@ def test_message_that_fails_while_others_arrive_is_dropped(start, receiver, monk
         pass_time(cluster, lambda: listed(cluster)["droppedCount"] == 1 and taken(receiver, "later"))
 
 
+@pytest.mark.thorough
 def test_retry_after_pauses_all_requests(start, receiver) -> None:
     receiver.status, receiver.headers = 429, {"retry-after": "60"}
     with start(1) as cluster:
