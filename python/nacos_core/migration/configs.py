@@ -53,9 +53,26 @@ class Changed(Exception):
 
 async def list_configs(server: Server, namespace: str) -> AsyncIterator[dict[Key, Listed]]:
     """Yield the configurations of a namespace, page by page."""
+    if not server.has_two_tenants(namespace):
+        async for page in list_tenant(server, namespace):
+            yield page
+        return
+    public: dict[Key, Listed] = {}
+    async for page in list_tenant(server, namespace, tenant=DEFAULT_NAMESPACE):
+        public |= page
+    async for page in list_tenant(server, namespace):
+        yield {key: server.tenants.join(key, each, public.pop(key, None)) for key, each in page.items()}
+    if public:
+        server.tenants.add_public(public)
+        yield public
+
+
+async def list_tenant(server: Server, namespace: str, *, tenant: str = "") -> AsyncIterator[dict[Key, Listed]]:
+    """Yield the pages of one list of configurations: of the usual tenant of a namespace, or of the named one."""
     path = f"{_CONFIG[3]}/list" if server.version == 3 else _CONFIG[1]
     # In a search with "blur", Nacos reads the namespace as a pattern of SQL: dev_1 also finds dev-1.
     query = {"search": "blur" if server.is_rnacos else "accurate", "dataId": ""} | server.place(namespace, "")
+    query |= {"tenant": tenant} if tenant else {}
     page_count = PAGE_COUNT * 2 if server.is_own else PAGE_COUNT
     of_values = ""
     if server.gives_finished and await server.has_values():  # a change of a value leaves the templates as they are
@@ -120,7 +137,7 @@ async def _load_stored(server: Server, namespace: str, listed: dict[Key, Listed]
 
 
 def _detail_query(server: Server, namespace: str, key: Key) -> dict[str, str]:
-    query = server.place(namespace, key[0]) | {"dataId": key[1]}
+    query = server.locate(namespace, key)
     return query | {"show": "all"} if server.version == 1 else query
 
 
@@ -270,8 +287,7 @@ async def publish(
         current = await get_config(server, namespace, config.key)
         if current is not None and _md5(current.content) != expected:
             raise Changed(_CHANGED)
-    form = server.place(namespace, config.group) | {
-        "dataId": config.data_id,
+    form = {
         "content": config.content,
         "type": config.type or DEFAULT_TYPE,
         **{
@@ -285,7 +301,8 @@ async def publish(
         form["createOnly"] = "true"
     headers = {} if expected is None else {"casMd5": expected}
     try:
-        await server.admin.request("POST", _CONFIG[server.version], form, headers)
+        for place in server.locate_all(namespace, config.key):
+            await server.admin.request("POST", _CONFIG[server.version], place | form, headers)
     except ServerRefused as error:
         if error.code == _EXISTS or (expected is not None and "cas" in str(error).lower()):
             raise Changed(_CHANGED) from None
@@ -296,8 +313,8 @@ async def publish(
 
 async def remove_config(server: Server, namespace: str, key: Key) -> None:
     """Remove a configuration."""
-    query = server.place(namespace, key[0]) | {"dataId": key[1]}
-    await server.admin.request("DELETE", _CONFIG[server.version], query)
+    for place in server.locate_all(namespace, key):
+        await server.admin.request("DELETE", _CONFIG[server.version], place)
 
 
 # --- history
@@ -305,7 +322,7 @@ async def remove_config(server: Server, namespace: str, key: Key) -> None:
 
 async def load_history(server: Server, namespace: str, key: Key, count: int) -> list[Event]:
     """Return the versions before the current one, oldest first."""
-    query = server.place(namespace, key[0]) | {"dataId": key[1]}
+    query = server.locate(namespace, key)
     path = f"{_HISTORY[3]}/list" if server.version == 3 else _HISTORY[1]
     ids: list[str] = []
     async with aclosing(server.pages(path, query | {"search": "accurate"})) as pages:
@@ -345,7 +362,7 @@ async def load_grays(server: Server, namespace: str, keys: Iterable[Key]) -> lis
 
 
 async def _load_own_grays(server: Server, namespace: str, key: Key) -> list[Gray]:
-    query = server.place(namespace, key[0]) | {"dataId": key[1]}
+    query = server.locate(namespace, key)
     listed = await server.admin.request("GET", "/nacos/v3/admin/cs/config/gray/list", query)
     found = []
     for each in listed or []:
@@ -356,13 +373,19 @@ async def _load_own_grays(server: Server, namespace: str, key: Key) -> list[Gray
 
 
 async def _load_betas(server: Server, namespace: str, keys: Sequence[Key]) -> list[Gray]:
-    queries = [server.place(namespace, key[0]) | {"dataId": key[1]} for key in keys]
+    """A configuration can have two different ones, if it is in two tenants and neither is preferred."""
+    places = [(key, each) for key in keys for each in server.locate_all(namespace, key)]
+    queries = [query for _, query in places]
     if server.version == 3:
         items = await server.admin.read_many(f"{_CONFIG[3]}/beta", queries)
     else:
         items = await server.admin.read_many(_CONFIG[1], [query | {"beta": "true"} for query in queries])
-    found = zip(keys, items, strict=True)
-    return [read_gray(key, item) for key, item in found if _is_config(item) and not _is_decrypted(item)]
+    found: dict[Key | Gray, Gray] = {}
+    for (key, _), item in zip(places, items, strict=True):
+        if _is_config(item) and not _is_decrypted(item):
+            gray = read_gray(key, item)
+            found.setdefault(key if server.tenants.preferred else gray, gray)
+    return list(found.values())
 
 
 def read_gray(key: Key, item: dict[str, Any]) -> Gray:
@@ -389,11 +412,7 @@ async def publish_gray(server: Server, namespace: str, gray: Gray) -> None:
     Raises:
         ServerRefused: the target does not know this kind of rule.
     """
-    form = server.place(namespace, gray.group) | {
-        "dataId": gray.data_id,
-        "content": gray.content,
-        "encryptedDataKey": gray.encrypted_data_key,
-    }
+    form = {"content": gray.content, "encryptedDataKey": gray.encrypted_data_key}
     form |= {"values": "true"} if gray.is_template else {}
     headers = {}
     match gray.kind:
@@ -406,18 +425,19 @@ async def publish_gray(server: Server, namespace: str, gray: Gray) -> None:
             form |= {"grayName": gray.name, "grayPriority": str(gray.priority)}
         case _:
             raise ServerRefused(f"{server.kind} has no gray releases of the kind {gray.kind}", 400)
-    await server.admin.request("POST", _CONFIG[server.version], form, headers)
+    for place in server.locate_all(namespace, (gray.group, gray.data_id)):
+        await server.admin.request("POST", _CONFIG[server.version], place | form, headers)
 
 
 async def remove_gray(server: Server, namespace: str, gray: Gray) -> None:
     """Stop a gray release. On Nacos, that is always the beta release."""
-    query = server.place(namespace, gray.group) | {"dataId": gray.data_id}
-    if server.is_own:
-        await server.admin.request("DELETE", f"{_CONFIG[3]}/gray", query | {"grayName": gray.name})
-    elif server.version == 3:
-        await server.admin.request("DELETE", f"{_CONFIG[3]}/beta", query)
-    else:
-        await server.admin.request("DELETE", _CONFIG[1], query | {"beta": "true"})
+    for place in server.locate_all(namespace, (gray.group, gray.data_id)):
+        if server.is_own:
+            await server.admin.request("DELETE", f"{_CONFIG[3]}/gray", place | {"grayName": gray.name})
+        elif server.version == 3:
+            await server.admin.request("DELETE", f"{_CONFIG[3]}/beta", place)
+        else:
+            await server.admin.request("DELETE", _CONFIG[1], place | {"beta": "true"})
 
 
 # --- quotas

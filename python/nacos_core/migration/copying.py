@@ -115,6 +115,10 @@ class ConfigCopier:
         )
 
     async def _copy_batch(self, namespace: str, batch: dict[Key, Listed], there: dict[Key, Listed]) -> None:
+        for key, listed in list(batch.items()):
+            if doubt := listed.doubt or there.get(key, listed).doubt:
+                del batch[key]
+                self._refuse(namespace, key, doubt)
         known = self._state.get(namespace, batch)
         equal = [key for key, listed in batch.items() if self._is_unchanged(known.get(key), listed, there.get(key))]
         for key in equal:

@@ -1,4 +1,4 @@
-"""Joins the two tenants that a database can have for the default namespace: the empty one, and ``public``.
+"""Joins the two tenants that Nacos can have for the default namespace: the empty one, and ``public``.
 
 Nacos 1 and 2 use the empty tenant. Up to 2.4, clients that name the namespace ``public`` write a separate tenant.
 Nacos 3 uses ``public``. It copies each change to the other tenant and marks that row, unless its compatibility mode is
@@ -6,11 +6,11 @@ off; then the empty tenant keeps outdated and removed configurations.
 """
 
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.migration.model import Remark
+from nacos_core.migration.model import Key, Listed, Remark
 
 COPY_USER: Final = "nacos_namespace_migrate"
 """``src_user`` of the copies that Nacos 3 makes."""
@@ -31,6 +31,46 @@ _LEFTOVER: Final = (
     "only the empty tenant has it, so it may have been removed in Nacos 3: "
     f"--prefer-tenant {EMPTY} copies it, and --prefer-tenant {DEFAULT_NAMESPACE} skips it"
 )
+
+SERVED_CONFLICT: Final = (
+    "Nacos has one version for clients without a namespace, and another for clients with namespace=public: "
+    f"make them equal, or choose with --prefer-tenant {EMPTY} or {DEFAULT_NAMESPACE}"
+)
+
+
+class Tenants:
+    """The tenants in which a running Nacos before 2.5 has each configuration, as of its last lists."""
+
+    def __init__(self) -> None:
+        self.preferred = ""
+        """``EMPTY`` or ``DEFAULT_NAMESPACE`` decides between different contents."""
+        self._holders: dict[Key, tuple[str, ...]] = {}
+        """Only for configurations that the tenant ``public`` has."""
+
+    @property
+    def is_public_used(self) -> bool:
+        """Return whether the tenant ``public`` has had a configuration."""
+        return bool(self._holders)
+
+    def find(self, key: Key) -> tuple[str, ...]:
+        """Return the tenants that get the changes of a configuration. It is read from the first one."""
+        return self._holders.get(key, ("",))
+
+    def add_public(self, keys: Iterable[Key]) -> None:
+        """Record configurations that the empty tenant lacks."""
+        self._holders |= dict.fromkeys(keys, (DEFAULT_NAMESPACE,))
+
+    def join(self, key: Key, empty: Listed, public: Listed | None) -> Listed:
+        """Record a configuration of the empty tenant and its twin, and return the one that counts."""
+        if public is None:
+            self._holders.pop(key, None)
+            return empty
+        is_same, prefers_public = empty.md5 == public.md5, self.preferred == DEFAULT_NAMESPACE
+        both = (DEFAULT_NAMESPACE, "") if prefers_public else ("", DEFAULT_NAMESPACE)
+        self._holders[key] = both if is_same else both[:1]
+        if not is_same and not self.preferred:
+            return empty._replace(doubt=SERVED_CONFLICT)
+        return public if prefers_public else empty
 
 
 def join_tenants(db: sqlite3.Connection, preferred: str) -> Iterator[Remark]:

@@ -1,5 +1,6 @@
 """Copies everything that a source tells to a running server, in the order in which the parts need each other."""
 
+from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -9,6 +10,7 @@ from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.migration import configs
 from nacos_core.migration.account_copying import AccountCopier
 from nacos_core.migration.copying import ConfigCopier
+from nacos_core.migration.default_namespace import SERVED_CONFLICT
 from nacos_core.migration.ledger import Ledger, Options
 from nacos_core.migration.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, Item, Namespace, Quota, Remark
 from nacos_core.migration.removals import Remover
@@ -27,6 +29,10 @@ _UNLISTED_NOTE: Final = (
     "servers do not list namespaces that clients use without creating them: copy those with --namespace ID"
 )
 _EPHEMERAL_NOTE: Final = "ephemeral instances are not copied: applications register them when they start (or --follow)"
+_TENANT_NOTE: Final = (
+    "clients of this Nacos with namespace=public do not see new configurations of the default namespace: "
+    "publish those once with the tenant public, too"
+)
 _GRAY_TEMPLATE: Final = "it is a template: promote or stop the release, or copy it to a nacos-core with --templates"
 
 
@@ -184,13 +190,17 @@ class Migration:
             if not found:
                 continue
             keys = dict.fromkeys((each.group, each.data_id) for each in found)
+            counts = Counter(each.item(namespace) for each in found)
             there = await configs.load_grays(self._target, namespace, keys)
             present = {each.item(namespace): each.digest() for each in there}
             for gray in found:
                 item, write = gray.item(namespace), partial(configs.publish_gray, self._target, namespace, gray)
+                reason = SERVED_CONFLICT if counts[item] > 1 else page[gray.group, gray.data_id].doubt
                 if gray.is_template and not self._options.copies_templates:
+                    reason = _GRAY_TEMPLATE
+                if reason:
                     self._ledger.see(item)
-                    self._report.add(item.kind, "refused", item.name, _GRAY_TEMPLATE)
+                    self._report.add(item.kind, "refused", item.name, reason)
                     continue
                 if not self._target.tells_gray(gray.name) and (base := self._ledger.state.find(item)):
                     present[item] = base.target_digest
@@ -216,6 +226,8 @@ class Migration:
             self._report.note("r-nacos does not list disabled instances and users: they stay behind")
         if self._source.kind.startswith("Nacos") and self._with_grays:
             self._report.note("Nacos tells only beta releases: publish other gray releases again")
+        if self._target.tenants.is_public_used:
+            self._report.note(_TENANT_NOTE)
         if not self._options.history_count:
             self._report.note("the history of configurations stays on the source (--history copies contents)")
         if self._options.copies_templates:

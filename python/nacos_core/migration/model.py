@@ -111,6 +111,8 @@ class Listed(NamedTuple):
     md5: str
     stamp: str
     """Changes with each change of the configuration. Empty if the server does not list the time of the last change."""
+    doubt: str = ""
+    """Why it is neither copied nor replaced."""
 
 
 class Gray(msgspec.Struct, frozen=True):

@@ -17,7 +17,8 @@ from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
 from nacos_core.client.values import has_values
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
-from nacos_core.migration.model import Namespace
+from nacos_core.migration.default_namespace import Tenants
+from nacos_core.migration.model import Key, Namespace
 
 Item = TypeVar("Item")
 Result = TypeVar("Result")
@@ -48,6 +49,7 @@ class Server:
         """This is an r-nacos, which has only a part of version 1: no attributes, service settings and accounts."""
         self.gives_finished = False
         """Its templates are read as clients get them, with their secrets."""
+        self.tenants = Tenants()
         self._has_values: bool | None = None
 
     async def has_values(self) -> bool:
@@ -159,6 +161,21 @@ class Server:
             return found if group is None else found | {"groupName": group}
         found = {"tenant": "" if namespace == DEFAULT_NAMESPACE else namespace}
         return found if group is None else found | {"group": group}
+
+    def has_two_tenants(self, namespace: str) -> bool:
+        """Return whether clients that name this namespace have other configurations than clients that name none."""
+        return namespace == DEFAULT_NAMESPACE and is_before(self.release, 2, 5)
+
+    def locate(self, namespace: str, key: Key) -> dict[str, str]:
+        """Return the parameters with which a configuration is read."""
+        return self.locate_all(namespace, key)[0]
+
+    def locate_all(self, namespace: str, key: Key) -> list[dict[str, str]]:
+        """Return the parameters of a configuration for each tenant that has it."""
+        found = self.place(namespace, key[0]) | {"dataId": key[1]}
+        if self.has_two_tenants(namespace):
+            return [found | {"tenant": each} for each in self.tenants.find(key)]
+        return [found]
 
     async def pages(
         self, path: str, parameters: dict[str, str], count: int = PAGE_COUNT

@@ -56,7 +56,8 @@ def build_parser() -> Parser:
     add(
         "--prefer-tenant",
         choices=["empty", DEFAULT_NAMESPACE],
-        help="rows that count if a database has different ones for the default namespace (default: refuse them)",
+        help="tenant that counts if Nacos has two versions of a configuration in the default namespace (default: "
+        "refuse both)",
     )
     add("--dry-run", action="store_true", help="change nothing, and print what a run would do")
     add("--overwrite", action="store_true", help="also replace what was changed on the target")
@@ -136,6 +137,7 @@ async def _migrate(args: argparse.Namespace) -> int:
         source = await _open_source(args, stack, report)
         admin = await stack.enter_async_context(remote.administer(args, DEFAULT_NAMESPACE))
         target = await open_server(admin)
+        target.tenants.preferred = args.prefer_tenant or ""
         await _prepare_templates(args, source, target)
         ids = await source.server.cluster_id() if isinstance(source, RunningServer) else "", await target.cluster_id()
         if ids[0] == ids[1] != "":
@@ -205,6 +207,9 @@ async def _follow(
             reason = f": {event.reason}" if event.reason else ""
             remote.print_line(f"{event.change} {event.kind} {event.name}".rstrip() + place + reason)
 
+    if args.namespace:
+        named = ", ".join(args.namespace)
+        remote.print_message("migrate", f"changes and instances cross only in the namespaces of --namespace: {named}")
     remote.print_message("migrate", "following both servers; Ctrl-C ends, and copied instances stay for 5 minutes")
     follower = Follower(
         source, target, state, wanted=args.namespace, notify=notify, skipped=skipped, copies_templates=args.templates
@@ -236,17 +241,21 @@ async def _open_source(args: argparse.Namespace, stack: AsyncExitStack, report: 
     if args.database and "://" in args.source:
         raise SettingsError("--database is for dumps: an address names its database itself")
     if args.source.startswith(_SERVERS):
+        from nacos_core.migration.configs import list_tenant
         from nacos_core.migration.server import open_server
         from nacos_core.migration.source import RunningServer
 
         admin = await stack.enter_async_context(_source_admin(args))
         try:
             source = RunningServer(await open_server(admin))
-            async for _ in source.list_configs(DEFAULT_NAMESPACE):  # Nacos 1 and 2 list namespaces to anybody
+            source.server.tenants.preferred = args.prefer_tenant or ""
+            # Check the login with a list of configurations: Nacos 1 and 2 list their namespaces without one.
+            async for _ in list_tenant(source.server, DEFAULT_NAMESPACE):
                 break
         except AccessDenied as error:
-            text = f"{args.source}: {error} (log in with --source-username and {_PASSWORD})"
-            raise SettingsError(text) from None
+            advice = "log in with" if args.source_password is None else "check"
+            address = "" if admin.servers[0].url in str(error) else f"{args.source}: "
+            raise SettingsError(f"{address}{error} ({advice} --source-username and {_PASSWORD})") from None
         return source
     from nacos_core.migration import export_archive, files
     from nacos_core.migration.database import HISTORY_TABLE, TABLES, Database
