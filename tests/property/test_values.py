@@ -1,6 +1,6 @@
 """Random commands for values and templates: clients get today's values, and a refused command changes nothing."""
 
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from nacos_core.features.change_log.state import ChangeLog
@@ -87,6 +87,7 @@ def check_served(state):
 
 
 @given(st.lists(steps, max_size=25))
+@example([("apply", {"y": (None, False)}, {})] * 2 + [("undo", KEYS[0])])  # removes a value that is gone already
 def test_clients_get_the_values_of_today_on_a_member_that_restores_snapshots_too(story):
     steady, restoring = Log(), Log()
     for step in (("apply", dict.fromkeys(NAMES, ("p", True)), {}), *story):

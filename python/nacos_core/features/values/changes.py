@@ -82,7 +82,7 @@ def build_reversal(values: Values, log: ChangeLog, item: ValueItem, revision: in
     is_secret, base = value is not None and value.is_secret, 0 if item.operation == "D" else revision
     if base and value is not None and not value.is_removed and _is_back_at(value, revision, log):
         base = value.current.revision
-    if item.operation == "I":
+    if not item.base:  # it did not exist before: the change has added it, or found nothing to remove
         return ValueChange(item.namespace, item.name, None, is_secret, (), base)
     if value is None or (old := value.find_version(item.base)) is None:
         raise ConfigRefused(f"the old text of {reference} is no longer kept")
