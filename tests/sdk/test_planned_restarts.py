@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -42,14 +41,6 @@ def write(client: Client, is_over: threading.Event) -> list[str]:
         longest_s = max(longest_s, time.monotonic() - began)
     print(f"{client.kind.name}: {count} writes, {len(failures)} failed, the longest took {longest_s:.2f} s")
     return failures
-
-
-def find_lost_races(folder: Path) -> list[str]:
-    """Return the failures of a Java client that closed its own connection for a move (reference/clusters.md)."""
-    log = (folder / "stderr").read_text(errors="replace")
-    names = re.findall(r"\[publish-single\] error, dataId=([^,]+),.*UNAVAILABLE: Channel shutdown invoked", log)
-    assert len(names) <= log.count("_config-0] Abandon prev connection"), "at most one for each move"
-    return [f"{name}: false" for name in names]
 
 
 def read_lists(cluster: ClusterProcess, is_over: threading.Event) -> list[list[int]]:
@@ -104,6 +95,5 @@ def test_rolling_restart_fails_no_write_and_hides_no_provider(
             pool.shutdown()
             for client in clients:
                 client.close()
-    lost_races = [each for client in clients for each in find_lost_races(tmp_path / client.kind.name)]
-    assert [failure for writer in writers for failure in writer.result()] == lost_races
+    assert [failure for writer in writers for failure in writer.result()] == []
     assert reader.result() == []
