@@ -124,6 +124,8 @@ tests:
       - { series: 'nacos_core_disk_size_bytes{instance="a"}', values: "100x20" }
       - { series: 'nacos_core_memory_share{instance="a"}', values: "0.9x20" }
       - { series: 'nacos_core_tls_days_left{instance="a"}', values: "13x20" }
+      - { series: 'nacos_core_token_days_left{instance="a", token="pipeline"}', values: "2.5x20" }
+      - { series: 'nacos_core_token_days_left{instance="a", token="scraper"}', values: "80x20" }
       - { series: 'process_open_fds{job="nacos-core", instance="a"}', values: "900x20" }
       - { series: 'process_max_fds{job="nacos-core", instance="a"}', values: "1000x20" }
       - { series: 'process_open_fds{job="other", instance="b"}', values: "900x20" }
@@ -132,6 +134,11 @@ tests:
       - { series: 'nacos_core_backup_interval_seconds{instance="a"}', values: "3600x20" }
     alert_rule_test:
       - { eval_time: 3m, alertname: NacosCoreBackupOverdue }
+      - eval_time: 3m
+        alertname: NacosCoreTokenExpires
+        exp_alerts:
+          - exp_labels: { severity: warning, token: pipeline }
+            exp_annotations: { summary: "The access token pipeline expires in 2.5 days" }
       - { eval_time: 9m, alertname: NacosCoreDiskFull }
       - eval_time: 11m
         alertname: NacosCoreDiskFull

@@ -190,6 +190,12 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value }} days"
 
+      - alert: NacosCoreTokenExpires
+        expr: min by (job, token) (nacos_core_token_days_left) < 14
+        labels: { severity: warning }
+        annotations:
+          summary: "The access token {{ $labels.token }} expires in {{ $value | printf \"%.1f\" }} days"
+
       - alert: NacosCoreMemoryHigh
         expr: nacos_core_memory_share > 0.8
         labels: { severity: warning }

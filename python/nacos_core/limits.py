@@ -56,7 +56,7 @@ SILENCE_WITHIN_MS: Final = 10_000
 KEY_BYTES_MIN: Final = 32
 CREDENTIAL_CHARACTERS_MAX: Final = 1024
 LOGINS_WAITING_MAX: Final = 16
-"""Logins that may wait for a worker thread. Further ones are refused and have to try again."""
+"""Logins that may wait for a worker thread. Further ones wait in the ``LoginBacklog``."""
 PASSWORD_CACHE_COUNT_MAX: Final = 10_000
 """Number of correct passwords to remember, and of wrong ones. They are not hashed again."""
 ACCOUNTS_PAGE_SIZE_MAX: Final = 500

@@ -12,6 +12,7 @@ export type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
 /** Texts by kind. The English ones come from the node, so that they are the same everywhere. */
 const CHINESE: Record<string, string> = {
   address_taken: "{first} 被两个成员同时使用：请用 --advertise 为每个成员指定各自的地址",
+  audit_short: "审计日志即将写满，之后写入最多的用户的记录会在保留期结束前被删除：请把 audit.jsonl 发送到日志收集系统，或调低 --config-history-days",
   awaiting_promotion: "有站点被强制提升，该成员在取得该站点的数据之前不接受写入：若该站点接受写入，请修复链路；若没有站点接受写入，则提升已中断且不会自行继续，请对应当接管的站点再次运行 `nacos-core cluster promote SITE --force`",
   behind: "变更延迟到达或无法到达，存储的数据已过期：请检查磁盘、网络和日志",
   clock_differs: "该机器的时钟与集群时间不一致：请同步所有成员的时钟；多数成员的时钟保持一致 30 秒后，集群时间会随之校正",
@@ -28,6 +29,8 @@ const CHINESE: Record<string, string> = {
   era_refused: "已过时或已被移除的成员被强制提升，该成员与 {all} 互不跟随。双方都保留各自的数据，且可能都接受写入：请停止已过时的一方，并按手册“Sites”页的“A promotion that is not followed”处理",
   folder_damaged: "该成员的数据目录已损坏。其余成员构成多数后它会自行修复：请启动其他成员，或按手册 Failures 一页中的“No majority”处理",
   folder_unmended: "该节点无法检查或修复数据目录，下次启动可能失败：请立即备份，并在其日志中查看原因",
+  history_needs_upgrade: "历史已接近旧版本的固定上限，超过后将无法撤销删除操作：请在所有成员升级后运行 `nacos-core cluster finish-upgrade`",
+  history_short: "存储的数据连同历史已超过其内存份额的 80%，达到 100% 后写入最多的用户的历史会在保留期结束前被删除：请调低 --config-history-days，或提高{owner}的内存上限",
   leader_unreachable: "无法连接领导者，客户端将被转到其他成员：请修复网络",
   link_broken: "成员 {first} 与 {second} 无法互通：请修复两者之间的网络",
   lost_data: "{all} 恢复运行时没有数据，集群已失去多数：请放回数据目录，或用 `nacos-core cluster recover` 从一个成员重建集群",
@@ -51,6 +54,7 @@ const CHINESE: Record<string, string> = {
   standby_unreachable: "备用站点（{all}）没有响应，因此收不到变更：请修复链路，或启动其成员",
   state_differs: "该成员的数据与其他成员不一致：获取其他成员的数据后将恢复服务",
   state_disputed: "成员之间的数据不一致，且没有多数可判定哪份正确：请启动所有成员；若仍未解决，请查阅手册",
+  token_expires: "正在使用的访问令牌将在 14 天内过期或已经过期：请用 `nacos-core token list` 找到它，为相应程序换用新令牌，然后删除旧令牌",
   two_clusters: "{first} 属于另一个集群，该集群的成员或启动选项中有本节点的地址：若要加入该集群，请把本节点的数据目录移到别处，并用完整的成员列表启动；否则请停止那个节点，或在该集群中移除此地址。`/health` 列出双方的数据量",
   unmerged_changes: "集群缺少强制提升之前的一些变更，该成员保留了它们：请用 `nacos-core cluster unmerged` 列出，重新应用仍需要的变更，再用 --dismiss 消除此提示",
   work_held: "强制提升后，定时变更和分批发布已暂停，因为它们可能已在原主站点被取消：请用 `nacos-core changes --open` 查看，撤回或撤销不需要的变更，再运行 `nacos-core cluster resume`",

@@ -108,6 +108,19 @@ KINDS: Final = {
             "Stored data fills more than 80 % of its share of the memory of the smallest member.",
             "Remove data, or raise the memory of that member ([details](limits.md#stored-data)).",
         ),
+        "history_short": Kind(
+            "Stored data and the history of the retention time fill more than 80 % of that share.",
+            "Raise the memory, or lower `--config-history-days` ([details](history.md#when-room-is-short)).",
+        ),
+        "history_needs_upgrade": Kind(
+            "The history is near the fixed limit of 0.4.0, above which removals cannot be taken back.",
+            "When all members are upgraded, run `nacos-core cluster finish-upgrade`.",
+        ),
+        "audit_short": Kind(
+            "The audit log of a member cannot hold the whole retention time for much longer.",
+            "Send `audit.jsonl` to a log collector, or lower `--config-history-days` "
+            "([details](history.md#the-audit-log)).",
+        ),
         "encryption_stalled": Kind(
             "Files in plain text or with an old key cannot be rewritten, usually because the disk is full.",
             "`nacos-core key status` names the cause ([details](encryption.md)).",
@@ -115,6 +128,12 @@ KINDS: Final = {
         "data_key": Kind(
             "The key file has changed and cannot be used, so the next start may fail.",
             "`nacos-core key status` names the cause ([details](encryption.md)).",
+        ),
+    },
+    "Access": {
+        "token_expires": Kind(
+            "An access token that this member has seen in use ends within 14 days, or is still sent after its end.",
+            "Give its program a new token, and remove the old one. `nacos_core_token_days_left` names it.",
         ),
     },
     "Clocks": {

@@ -12,11 +12,16 @@ import msgspec
 
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
+from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
 
 ACCESS_TOKENS_COUNT_MAX: Final = 1000
+WARNING_DAYS: Final = 14
+_DAY_MS: Final = 86_400_000
+_REFUSED_MS: Final = 3_600_000
+"""An expired token counts as in use for this long after a request with it."""
 
 
 _SECRET_BYTES: Final = 32
@@ -65,6 +70,8 @@ class AccessTokens:
         self._by_digest: dict[bytes, AccessToken] = {}
         self._ended: set[str] = set()
         """Users of the expired tokens that the core knows to be expired."""
+        self._seen_ms: dict[str, int] = {}
+        """When this member has last checked each token. The core remembers a valid one, so it may be used later."""
 
     def __iter__(self) -> Iterator[AccessToken]:
         """Return all tokens by name."""
@@ -73,6 +80,35 @@ class AccessTokens:
     def find(self, secret: str) -> AccessToken | None:
         """Return the token with this secret, which may be expired."""
         return self._by_digest.get(digest_of(secret))
+
+    def note_use(self, token: AccessToken, now_ms: int) -> None:
+        """Remember that a program has sent a token to this member."""
+        self._seen_ms[token.name] = now_ms
+
+    def count_days_left(self, now_ms: int) -> dict[str, float]:
+        """Return the days until the end of each token in use, by name. They are negative after its end."""
+        days = {}
+        for name, seen_ms in sorted(self._seen_ms.items()):
+            token = self._by_name[name]
+            if not token.is_expired(now_ms) or (token.is_expired(seen_ms) and now_ms - seen_ms < _REFUSED_MS):
+                days[name] = (token.expires_ms - now_ms) / _DAY_MS
+        return days
+
+    def find_troubles(self, now_ms: int) -> list[Trouble]:
+        """Return the warning, if a token in use is near its end. It names none, because it needs no login."""
+        days = min(self.count_days_left(now_ms).values(), default=WARNING_DAYS)
+        if days >= WARNING_DAYS:
+            return []
+        state = f"expires within {WARNING_DAYS} days" if days > 0 else "has expired"
+        remedy = "find it with `nacos-core token list`, give its program a new one, and remove it"
+        return [Trouble("token_expires", f"an access token that is in use {state}: {remedy}")]
+
+    def find_displaced(self, name: str, now_ms: int) -> AccessToken | None:
+        """Return the expired token that must go to make room for one with this name, if any."""
+        if name in self._by_name or len(self._by_name) < ACCESS_TOKENS_COUNT_MAX:
+            return None
+        oldest = min(self, key=lambda each: each.expires_ms)
+        return oldest if oldest.is_expired(now_ms) else None
 
     def role_of(self, user: str) -> str | None:
         """Return the role of the token whose requests have this user name, or None if there is no such token."""
@@ -104,6 +140,7 @@ class AccessTokens:
         removed = self._by_name.pop(name, None)
         if removed is not None:
             del self._by_digest[removed.digest]
+            self._seen_ms.pop(name, None)
             self._ended.discard(removed.user)
             self._hub.access.remove_user(removed.user)
         return removed

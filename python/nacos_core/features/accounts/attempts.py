@@ -2,7 +2,8 @@
 
 import hashlib
 import hmac
-from typing import Final
+from collections import deque
+from typing import Final, NamedTuple
 
 from nacos_core import limits
 from nacos_core.features.accounts.identity import Password
@@ -20,6 +21,9 @@ LOGIN_TURNS_COUNT_MAX: Final = 4
 LOGIN_TURN_KEPT_SECONDS: Final = 10.0
 """How long the turn of a client is reserved if it does not come back."""
 LOGIN_ADDRESSES_COUNT_MAX: Final = 10_000
+BACKLOG_COUNT_MAX: Final = 10_000
+BACKLOG_OF_ADDRESS_COUNT_MAX: Final = 2000
+"""Different passwords that wait for their check. Further ones are refused."""
 
 
 class FailedLogins:
@@ -81,6 +85,43 @@ class LoginQueue:
             del self._addresses[next(iter(self._addresses))]
         self._addresses[address] = (next_at, turns)
         return max(0.0, wait_seconds)
+
+
+class Attempt(NamedTuple):
+    """A password that waits for its check."""
+
+    login: Password
+    address: str
+    has_turn: bool
+    """Its address is above a limit, and ``LoginQueue`` has let it pass."""
+
+
+class LoginBacklog:
+    """Logins that wait because others are checked. Addresses take turns, so that none can hold up the others."""
+
+    def __init__(self) -> None:
+        self._by_address: dict[str, deque[Attempt]] = {}
+        self._count = 0
+
+    def add(self, attempt: Attempt) -> bool:
+        """Let a login wait. Return False if there is no room."""
+        own_count = len(self._by_address.get(attempt.address, ()))
+        if self._count >= BACKLOG_COUNT_MAX or own_count >= BACKLOG_OF_ADDRESS_COUNT_MAX:
+            return False
+        self._by_address.setdefault(attempt.address, deque()).append(attempt)
+        self._count += 1
+        return True
+
+    def take(self) -> Attempt | None:
+        """Remove and return the next login, if one waits."""
+        if not self._count:
+            return None
+        waiting = self._by_address.pop(next(iter(self._by_address)))
+        attempt = waiting.popleft()
+        if waiting:
+            self._by_address[attempt.address] = waiting
+        self._count -= 1
+        return attempt
 
 
 class CheckedPasswords:

@@ -1,5 +1,6 @@
 """Users, roles, permissions, access tokens, and all ways to sign in."""
 
+from collections.abc import Iterator
 from typing import Final
 
 from nacos_core.features.accounts import commands
@@ -7,8 +8,9 @@ from nacos_core.features.accounts.api import access_tokens, console, login, oidc
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
-from nacos_core.server.context import Guard
+from nacos_core.server.context import Context, Guard
 from nacos_core.server.feature import Basis, Feature, Host
+from nacos_core.server.metrics import Family
 from nacos_core.system.services import SerialRunner
 
 
@@ -22,6 +24,7 @@ def _make_authenticator(basis: Basis) -> Guard | None:
 
 def _open(host: Host) -> None:
     accounts = host.context.state[Accounts]
+    host.context.standing.sources.append(lambda: accounts.tokens.find_troubles(host.wall_clock()))
     host.keep(AccountService(accounts, host.random_bytes, SerialRunner(host.run_in_thread)))
     host.keep(
         AdministratorPassword(
@@ -40,6 +43,12 @@ async def _start(host: Host) -> None:
         await host.context.own(AdministratorPassword).start(host.tasks("administrator", restarts=True))
 
 
+def _metrics(context: Context) -> Iterator[Family]:
+    days = context.state[Accounts].tokens.count_days_left(context.wall_clock())
+    text = "Days until the end of each access token that this member has seen in use since its start. Labels: token."
+    yield Family("token_days_left", "gauge", text, [({"token": name}, left) for name, left in days.items()])
+
+
 FEATURE: Final = Feature(
     state=[lambda state: Accounts(state.hub)],
     commands=commands.COMMANDS,
@@ -47,4 +56,5 @@ FEATURE: Final = Feature(
     authenticator=_make_authenticator,
     open=_open,
     start=_start,
+    metrics=_metrics,
 )

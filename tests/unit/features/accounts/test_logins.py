@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from typing import TYPE_CHECKING
 
@@ -12,10 +13,13 @@ import trio
 import trio.testing
 
 from nacos_core import _core, limits
+from nacos_core.features.accounts import attempts
 from nacos_core.features.accounts.identity import Password
 from nacos_core.features.accounts.state import Accounts, Administrator
 from nacos_core.features.accounts.tasks import logins
+from nacos_core.features.accounts.tasks.authentication import Authenticator
 from nacos_core.features.accounts.tasks.logins import Logins
+from nacos_core.features.accounts.tokens import Tokens
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire.client import HttpAnswer, call_http
@@ -98,8 +102,39 @@ async def test_logins_follow_the_processors_and_the_memory_of_the_container(
     assert started_count == count
 
 
+def test_addresses_take_turns_in_the_backlog() -> None:
+    backlog = attempts.LoginBacklog()
+    for address in "aaabc":
+        assert backlog.add(attempts.Attempt(Password("ann", "guess"), address, has_turn=False))
+    assert [each.address for each in iter(backlog.take, None)] == list("abcaa")
+
+
+@pytest.mark.parametrize("is_right", [True, False])
+def test_waiting_logins_are_all_answered_and_guesses_stay_limited(is_right: bool) -> None:
+    hub, checks, answers = _core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True), [], Counter()
+    accounts = Accounts(hub)
+    accounts.set_administrator(Administrator("nacos", "hash", bytes(32)))
+    authenticator = Authenticator(
+        hub=hub,
+        tokens=lambda: Tokens(bytes(32)),
+        checked_passwords=attempts.CheckedPasswords(bytes(32)),
+        check_password=lambda login, complete: not checks and not checks.append(complete),
+        accounts=accounts,
+        wall_clock=lambda: 0,
+        now=lambda: 0.0,
+        random_bytes=bytes,
+    )
+    callbacks = {name: lambda *_, name=name: answers.update([name]) for name in ("welcome", "refuse", "busy")}
+    for number in range(200):
+        authenticator.login(Password("nacos", str(number)), "10.0.0.1", **callbacks)
+    while checks:
+        checks.pop()(is_right)
+    assert answers == ({"welcome": 200} if is_right else {"refuse": 11, "busy": 189})
+
+
 def test_login_beyond_the_queue_gets_429(hashing: Hashing, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(limits, "LOGINS_WAITING_MAX", 2)
+    monkeypatch.setattr(limits, "LOGINS_WAITING_MAX", 1)
+    monkeypatch.setattr(attempts, "BACKLOG_COUNT_MAX", 1)
 
     def log_in(number: int) -> HttpAnswer:
         form = {"username": "nacos", "password": f"guess {number}"}

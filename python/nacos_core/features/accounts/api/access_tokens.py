@@ -52,6 +52,8 @@ async def create_token(call: Call, asked: NewToken) -> CreatedToken:
     command, secret = context.own(AccountService).build_add_token(
         asked.name, asked.role, asked.expires, context.wall_clock()
     )
+    if (expired := context.state[Accounts].tokens.find_displaced(asked.name, context.wall_clock())) is not None:
+        await apply(call, context.own(AccountService).build_remove_token(expired.name), "")
     await apply(call, command, "")
     return CreatedToken(asked.name, asked.role, asked.expires, secret)
 

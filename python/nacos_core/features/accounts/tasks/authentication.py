@@ -11,7 +11,7 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core.errors import NotReady
-from nacos_core.features.accounts.attempts import CheckedPasswords, FailedLogins, LoginQueue
+from nacos_core.features.accounts.attempts import Attempt, CheckedPasswords, FailedLogins, LoginBacklog, LoginQueue
 from nacos_core.features.accounts.identity import Identity, Password, Token, read_identity
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS
 from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
@@ -91,6 +91,8 @@ class Authenticator:
         self._directory = directory
         self._failed = FailedLogins()
         self._slow_lane = LoginQueue()
+        self._backlogs = {each: LoginBacklog() for each in (None, directory)}
+        """One for stored passwords, and one for the directory."""
         self._being_checked: dict[Password, list[_Waiter]] = {}
         """Requests that wait for the same hash: some clients send a password with each of many requests."""
 
@@ -111,6 +113,7 @@ class Authenticator:
         identity = _identity(request, parameters)
         access_token = self._find_access_token(identity)
         if access_token is not None:
+            self.accounts.tokens.note_use(access_token, self._wall_clock())
             if access_token.is_expired(self._wall_clock()):
                 refuse(TOKEN_EXPIRED)
                 return
@@ -221,23 +224,38 @@ class Authenticator:
         if login in self._being_checked:
             self._being_checked[login].append(waiter)
             return
-        wait_seconds = self._wait_seconds(login, password_hash, address)
-        if wait_seconds > 0:
+        attempt = Attempt(login, address, has_turn=self._failed.wait_seconds(address, login.user, self._now()) > 0)
+        if (wait_seconds := self._wait_seconds(login, address)) > 0:
             busy(ceil(wait_seconds))
-        elif self._start_check(login, address, directory):
+        elif self._start_check(login, address, directory) or (
+            self.has_administrator and self._backlogs[directory].add(attempt)
+        ):
             self._being_checked[login] = [waiter]
         else:
             busy(LOGIN_RETRY_SECONDS)
+
+    def _start_next(self, directory: "Directory | None") -> None:
+        """Give the place of a finished check to a waiting login. Its address may have reached a limit meanwhile."""
+        while (attempt := self._backlogs[directory].take()) is not None:
+            wait_seconds = 0.0 if attempt.has_turn else self._wait_seconds(attempt.login, attempt.address)
+            if not wait_seconds and self._start_check(attempt.login, attempt.address, directory):
+                return
+            self._put_off(attempt.login, wait_seconds)
+
+    def _put_off(self, login: Password, wait_seconds: float = 0.0) -> None:
+        for waiter in self._being_checked.pop(login):
+            waiter.busy(max(LOGIN_RETRY_SECONDS, ceil(wait_seconds)))
 
     def _start_check(self, login: Password, address: str, directory: "Directory | None") -> bool:
         if directory is None:
             return self._check_password(login, partial(self._checked, login, address))
         return directory.check(login, partial(self._checked_external, login, address))
 
-    def _wait_seconds(self, login: Password, password_hash: str, address: str) -> float:
+    def _wait_seconds(self, login: Password, address: str) -> float:
         now = self._now()
         if self._failed.wait_seconds(address, login.user, now) == 0:
             return 0.0
+        password_hash = self.accounts.password_hash(login.user) or ""
         return self._slow_lane.wait_seconds(address, self._checked_passwords.digest(login, password_hash), now)
 
     def _count(self, login: Password, address: str, is_right: bool) -> None:
@@ -248,18 +266,20 @@ class Authenticator:
 
     def _checked(self, login: Password, address: str, is_right: bool) -> None:
         self._count(login, address, is_right)
+        self._start_next(None)
         password_hash = self.accounts.password_hash(login.user) or ""
         self._checked_passwords.remember(login, password_hash, is_right=is_right)
         self._answer(self._being_checked.pop(login), login.user if is_right else None)
 
     def _checked_external(self, login: Password, address: str, result: "ExternalIdentity | Unavailable | None") -> None:
-        waiters = self._being_checked.pop(login)
         if isinstance(result, Exception):
-            for waiter in waiters:
-                waiter.busy(LOGIN_RETRY_SECONDS)
+            self._put_off(login)
+            while (attempt := self._backlogs[self._directory].take()) is not None:  # each would wait for its timeout
+                self._put_off(attempt.login)
             return
         self._count(login, address, result is not None)
-        self._answer_external(waiters, result)
+        self._start_next(self._directory)
+        self._answer_external(self._being_checked.pop(login), result)
 
     def _answer_external(self, waiters: list[_Waiter], result: "ExternalIdentity | None") -> None:
         if result is None:

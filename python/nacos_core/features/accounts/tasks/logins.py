@@ -73,7 +73,7 @@ class Logins:
             is_user = password_hash is not None and password_hash == self._accounts.password_hash(login.user)
             if is_password and is_user and password_hash and is_bcrypt(password_hash) and self._renew is not None:
                 await self._renew(login, password_hash)  # first, because a new hash ends the tokens of the user
-            complete(is_password and is_user)
         finally:
             self._waiting -= 1
+        complete(is_password and is_user)
         self._process_events()
