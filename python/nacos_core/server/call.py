@@ -1,7 +1,7 @@
 """One HTTP request while a handler works on it, and all ways to answer it."""
 
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
 from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
 
 import msgspec
@@ -25,6 +25,8 @@ T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
 
 INTERNAL_ERROR: Final = "Internal error, see the log of the server."
+MISSING_HEADER: Final = "X-Missing-Members"
+"""Names the members whose part an answer lacks. The bodies of Nacos have no place for that."""
 CLOSED_GRACE_SECONDS: Final = 1.0
 """Computations for a request begin for this long even if its client has stopped sending: it may still read."""
 
@@ -48,6 +50,13 @@ class Call(msgspec.Struct, eq=False):
     style: ResponseStyle
     started_at: float = 0.0
     """When its work in the background began."""
+    missing_members: tuple[str, ...] = ()
+
+    def note_answers(self, node_ids: Collection[str]) -> None:
+        """Let the response name the other members, whose parts it lacks."""
+        cluster = self.context.cluster
+        silent = (each.address for each in cluster.members() if each.node_id not in (cluster.node_id, *node_ids))
+        self.missing_members = tuple(sorted({*self.missing_members, *silent}))
 
     def answer(self, outcome: object) -> None:
         """Send the return value of a handler."""
@@ -127,7 +136,7 @@ class Call(msgspec.Struct, eq=False):
 
     async def stream(self, headers: Headers, parts: Parts) -> Deferred:
         """Answer with a body that is produced in parts."""
-        await send_in_parts(self.context, self.request, headers, parts)
+        await send_in_parts(self.context, self.request, self._add_missing(headers), parts)
         return DEFERRED
 
     async def stream_list(self, parts: Parts, around: tuple[bytes, bytes] | None = None) -> Deferred:
@@ -139,4 +148,8 @@ class Call(msgspec.Struct, eq=False):
         return await self.stream(self.style.headers, join_lists(parts, *(around or self.style.around_list())))
 
     def _send(self, reply: Reply) -> None:
-        self.context.hub.connections.reply_http(self.request.connection, self.request.call, *reply)
+        request, headers = self.request, self._add_missing(reply.headers)
+        self.context.hub.connections.reply_http(request.connection, request.call, reply.status, headers, reply.body)
+
+    def _add_missing(self, headers: Headers) -> Headers:
+        return (*headers, (MISSING_HEADER, ",".join(self.missing_members))) if self.missing_members else headers

@@ -1,7 +1,7 @@
 """Queries about clients, such as subscribers and listeners, on this node or on all members."""
 
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
 from typing import TYPE_CHECKING, TypeAlias
 
 import msgspec
@@ -31,6 +31,8 @@ UDP_CLIENT_END = "#true"
 ALL_CLIENTS = ClientQuery("clients", ("details",))
 HEAVIEST_CLIENTS = ClientQuery("clients", ("load",))
 Done: TypeAlias = Callable[[list[Row]], None]
+Heard: TypeAlias = Callable[[Collection[str]], None]
+"""Gets the ids of the other members that have answered."""
 
 
 class ClusterQuery:
@@ -121,18 +123,19 @@ class ClusterQuery:
         self._pushes.remind_listeners(key)
         self._process_events()
 
-    def all(self, query: ClientQuery, done: Done) -> None:
+    def all(self, query: ClientQuery, done: Done, heard: Heard) -> None:
         """Call ``done`` with the results of all members, without those that do not respond in time."""
         if query.kind == "config-held" or (self._cluster is not None and self._others()):
-            self._nursery.start_soon(self._gather, query, done)
+            self._nursery.start_soon(self._gather, query, done, heard)
         else:
+            heard(())
             done(self.local(query))
 
-    async def _gather(self, query: ClientQuery, done: Done) -> None:
-        done(await self.gather(query))
+    async def _gather(self, query: ClientQuery, done: Done, heard: Heard) -> None:
+        done(await self.gather(query, heard))
         self._process_events()
 
-    async def gather(self, query: ClientQuery) -> list[Row]:
+    async def gather(self, query: ClientQuery, heard: Heard | None = None) -> list[Row]:
         """Return the results of all members, without those that do not respond in time."""
         own: list[Row] = []
         remote: list[Row] = []
@@ -142,15 +145,15 @@ class ClusterQuery:
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(query_local)
-            remote.extend(await self.remote(query))
+            remote.extend(await self.remote(query, heard))
         return [*own, *remote]
 
-    async def remote(self, query: ClientQuery) -> list[Row]:
+    async def remote(self, query: ClientQuery, heard: Heard | None = None) -> list[Row]:
         """Return the results of the other members, without those that do not respond in time."""
-        rows = await self.remote_by_member(query)
+        rows = await self.remote_by_member(query, heard)
         return [row for node_id in sorted(rows) for row in rows[node_id]]
 
-    async def remote_by_member(self, query: ClientQuery) -> dict[str, list[Row]]:
+    async def remote_by_member(self, query: ClientQuery, heard: Heard | None = None) -> dict[str, list[Row]]:
         """Return the results of the other members by their ids, without those that do not respond in time."""
         rows: dict[str, list[Row]] = {}
         cluster = self._cluster
@@ -168,6 +171,8 @@ class ClusterQuery:
         async with trio.open_nursery() as nursery:
             for node_id in self._others():
                 nursery.start_soon(ask, node_id)
+        if heard is not None:
+            heard(rows)
         return rows
 
     def _client(self, client_id: str, kind: str) -> list[Row]:

@@ -80,7 +80,7 @@ def list_configs_of_client(call: Call, asked: ConfigsOfClient) -> Deferred:
 
 def _gather(call: Call, query: ClientQuery, show: Callable[[list[Row]], object], *, asks_others: bool) -> Deferred:
     if asks_others:
-        call.context.cluster_query.all(query, call.when_done(show))
+        call.context.cluster_query.all(query, call.when_done(show), call.note_answers)
     else:
         call.answer(show(call.context.cluster_query.local(query)))
     return DEFERRED

@@ -81,7 +81,7 @@ async def list_clients(call: Call) -> Deferred:
         while place is not None:
             ids, place = call.context.hub.naming.client_ids(place)
             yield to_json(ids)
-        rows = await call.context.cluster_query.remote(ClientQuery("clients", ()))
+        rows = await call.context.cluster_query.remote(ClientQuery("clients", ()), call.note_answers)
         yield to_json([client_id for (client_id,) in rows])
 
     return await call.stream_list(parts())
@@ -205,7 +205,7 @@ def _find(call: Call, kind: Kind, client_id: str, show: Callable[[str, list[Row]
         return show(client, rest)
 
     async def ask_others() -> T:
-        return show_rows(await call.context.cluster_query.remote(query))
+        return show_rows(await call.context.cluster_query.remote(query, call.note_answers))
 
     if local or "#" in client_id:
         return show_rows(local)

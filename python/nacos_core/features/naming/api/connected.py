@@ -149,7 +149,7 @@ async def get_client_details(call: Call, asked: OneClient) -> ClientDetails:
     query = ClientQuery("clients", ("details", asked.client_id))
     found = {call.context.cluster.node_id: call.context.cluster_query.local(query)}
     if not any(found.values()) or "#" in asked.client_id:
-        found |= await call.context.cluster_query.remote_by_member(query)
+        found |= await call.context.cluster_query.remote_by_member(query, call.note_answers)
     # All members know the clients that send beats, but only one of them receives these.
     known = [(_client(_addresses(call).get(node_id, ""), rows[0]), rows[1:]) for node_id, rows in found.items() if rows]
     if not known:

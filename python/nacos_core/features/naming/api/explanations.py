@@ -95,7 +95,7 @@ def explain_instance(call: Call, asked: ExplainedInstance) -> list[InstanceRegis
         return sorted(shown, key=lambda each: each.registered_time or 0, reverse=True)
 
     async def ask_others() -> list[InstanceRegistration]:
-        return show(await call.context.cluster_query.remote_by_member(query))
+        return show(await call.context.cluster_query.remote_by_member(query, call.note_answers))
 
     if any(each.record is not None and each.record.node_id != own_id for each in found):
         return call.start(ask_others)

@@ -167,7 +167,7 @@ def _gather(call: Call, asked: Subscribers, show: Callable[[list[Row]], object])
         rows: list[Row] = []
 
         async def list_rows() -> None:
-            rows.extend(await call.context.cluster_query.gather(query))
+            rows.extend(await call.context.cluster_query.gather(query, call.note_answers))
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(list_rows)
@@ -200,7 +200,7 @@ def _find_publishers(call: Call, asked: ClientsOfService, show: Callable[[list[P
 
     async def ask_others() -> T:
         ids: defaultdict[Row, list[str]] = defaultdict(list)
-        for client_id, *place in await call.context.cluster_query.remote(query):
+        for client_id, *place in await call.context.cluster_query.remote(query, call.note_answers):
             ids[tuple(place)].append(client_id)
         for row in rows:
             known = ids[row.ip, str(row.port), row.cluster_name] if "@" in row.client_id else []
