@@ -5,7 +5,7 @@ connection (`call`). Responses to closed connections are dropped silently. All t
 in by the caller.
 """
 
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from ipaddress import IPv4Address, IPv6Address
 from os import PathLike
 from typing import Protocol, final, overload, type_check_only
@@ -16,6 +16,7 @@ __all__ = [
     "DISTRO_NODES_COUNT",
     "FAILURE_FIELDS",
     "GRAYS_PER_CONFIG_COUNT_MAX",
+    "HISTORY_BYTES_MAX",
     "HISTORY_EVENTS_PER_KEY_MAX",
     "HISTORY_KEEP_COUNT",
     "INPUT_BYTES_MAX",
@@ -65,6 +66,7 @@ __all__ = [
     "MemberTls",
     "Naming",
     "OutdatedPoll",
+    "Past",
     "PersistentInstance",
     "Pieces",
     "Publications",
@@ -98,6 +100,8 @@ GRAYS_PER_CONFIG_COUNT_MAX: int
 HISTORY_KEEP_COUNT: int
 """Number of history events kept per existing configuration, regardless of age."""
 HISTORY_EVENTS_PER_KEY_MAX: int
+HISTORY_BYTES_MAX: int
+"""These two limits hold until `Configs.make_history_last`."""
 NAMESPACE_CHARACTERS_MAX: int
 DELETE_TIMEOUT_MS_DEFAULT: int
 DISTRO_NODES_COUNT: int
@@ -561,8 +565,28 @@ class Frozen:
     def measure(self) -> dict[str, tuple[int, int]]:
         """Return the encoded bytes and the number of items of each store.
 
-        `lasting_configurations` is `configurations` without the history that its size limit may remove.
+        `lasting_configurations` is `configurations` without the history that may give way.
         """
+
+@final
+class Past:
+    """The records that share some room, and the order in which they give way. Use it in a worker thread.
+
+    Args:
+        listed: records with the fields of `OldRecord`.
+        since_ms: the start of the retention time.
+        stores: adds the events of their history.
+    """
+
+    def __new__(
+        cls, listed: Iterable[tuple[str, str, int, int, bool]], since_ms: int, stores: Frozen | None = None
+    ) -> Past: ...
+    def count_bytes(self) -> list[int]:
+        """Return the fields of `Tiers`."""
+    def list_writers(self, count: int) -> list[tuple[str, int]]:
+        """Return name and bytes of the heaviest writers."""
+    def select(self, missing_bytes: int) -> tuple[list[int], list[int]]:
+        """Return what must go to free this many bytes: ids of events, and positions in `listed`. Both are sorted."""
 
 @type_check_only
 class _Readable(Protocol):
@@ -1350,7 +1374,16 @@ class Configs:
         of the event that created it.
         """
     def history_size(self) -> tuple[int, int]:
-        """Return the number of events, and their estimated memory in addition to the configs."""
+        """Return the number of events, and their estimated memory if they were not packed."""
+    def skip_events(self, last_id: int, namespaces: set[str], count_max: int) -> int:
+        """Go back from the event `last_id` over at most `count_max` of these namespaces. Return the next id, or 0."""
+    def make_history_last(self) -> None:
+        """End the fixed limits of the history, and pack its old versions."""
+    @property
+    def longest_history_count(self) -> int:
+        """The most events that a config has had after a change. Members may differ in it."""
+    def forget_events(self, ids: list[int]) -> list[tuple[tuple[str, str, str], str, int]]:
+        """Remove events. Return their keys and users, each with the time of the latest removed event."""
     def count_old_history(self, before_ms: int, keep_count: int, after_id: int, scan_count: int) -> tuple[int, int]:
         """Return how many events `trim_history` would remove, and its return value."""
     def trim_history(self, before_ms: int, keep_count: int, after_id: int, scan_count: int) -> int:

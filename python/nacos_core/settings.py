@@ -342,7 +342,7 @@ class Settings:
         limits.HISTORY_DAYS,
         number(1, 36_500),
         "DAYS",
-        "retention of configuration history",
+        "retention of configuration history, changes and the audit log",
         more="The leader's value applies",
     )
     config_history_count: int = _CONFIGS.option(
@@ -350,7 +350,7 @@ class Settings:
         number(1, HISTORY_EVENTS_PER_KEY_MAX),
         "COUNT",
         "events per configuration that do not expire with age, at most 100",
-        more="If the whole history exceeds 32 MiB, only 10 are sure to stay",
+        more="They give way when the memory is short",
     )
     config_quota: bool = _CONFIGS.option(
         False,

@@ -16,6 +16,7 @@ from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder
 from nacos_core.features.locks import commands as locks
 from nacos_core.features.locks.model import Claimant, Link
+from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.namespaces import commands as namespaces
 from nacos_core.features.naming import commands as naming
 from nacos_core.features.naming import instance_log
@@ -120,6 +121,7 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield NoteBulkWrite("removal", "ann", "", [(configs.last_event_id, configs.last_event_id)])
     yield UndoChange([ConfigChange(publish("undone"), "")], change_id="bulk-1")
     yield PartOf(publish("imported"), "action-1", "import", "ann")
+    yield ForgetPast([configs.last_event_id, configs.last_event_id - 1])
     yield config.TrimHistory(2**40, 0, 0, 100)
     yield config.SetQuotaDefaults(True, 1000, 100, 1000)
     yield config.SetConfigQuota("dev", "G", 50, None)

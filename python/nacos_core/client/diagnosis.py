@@ -42,6 +42,8 @@ Outcome: TypeAlias = Literal["ok", "note", "problem"]
 CLOCK_SECONDS_MAX: Final = 30.0
 _READINESS_PATH: Final = "/nacos/v1/console/health/readiness"
 _TROUBLES_PATH: Final = "/nacos/v3/console/health/troubles"
+_STORAGE_PATH: Final = "/nacos/v3/admin/core/storage"
+_MIB: Final = 1024 * 1024
 _OK: Final = 200
 _UNREGISTERED: Final = "is unregistered"
 """Part of the message if no client is known at the connection of a request."""
@@ -70,6 +72,23 @@ class _Troubles(msgspec.Struct):
 
 class _Health(msgspec.Struct):
     problems: list[str] = []
+
+
+class _Writer(msgspec.Struct):
+    name: str
+    bytes: int
+
+
+class _StoredData(msgspec.Struct, rename="camel"):
+    limit_bytes: int
+    configs_bytes: int
+    history_bytes: int
+    other_bytes: int
+    writers: list[_Writer]
+
+
+class _Storage(msgspec.Struct):
+    data: _StoredData
 
 
 async def diagnose(
@@ -105,8 +124,10 @@ async def diagnose(
         if unfinished := state.get("unfinished_upgrade"):
             findings.append(_note("upgrade", str(unfinished)))
         is_required = state.get("auth_enabled") == "true"
+        token = None
         if is_required or not is_login_optional:
-            await _check_login(server, tls, credentials, is_required, timeout_seconds, findings)
+            token = await _check_login(server, tls, credentials, is_required, timeout_seconds, findings)
+        findings += await _describe_room(server, tls, token, timeout_seconds)
     version = "" if state is None else str(state.get("version") or "")
     if version.startswith("1.") and "startup_mode" not in (state or {}):  # which nacos-core sends, too
         findings.append(_problem("gRPC", f"Nacos {version} has no gRPC: use clients of 1.x, or a newer server"))
@@ -186,6 +207,26 @@ async def _read_troubles(http: httpx.AsyncClient, server: "ServerAddress") -> li
     return []
 
 
+async def _describe_room(
+    server: "ServerAddress", tls: "Tls | None", token: str | None, timeout_seconds: float
+) -> list[Finding]:
+    """Say what takes the memory for stored data, unless that is nearly empty or the server does not tell this user."""
+    try:
+        async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
+            response = await http.get(server.url_of(_STORAGE_PATH), headers={"accessToken": token} if token else {})
+        stored = msgspec.json.decode(response.content, type=_Storage).data
+    except (httpx.HTTPError, ssl.SSLError, msgspec.MsgspecError):
+        return []
+    parts = {"configurations": stored.configs_bytes, "history": stored.history_bytes, "other data": stored.other_bytes}
+    if sum(parts.values()) < _MIB:
+        return []
+    text = ", ".join(f"{name} {size / _MIB:.1f} MiB" for name, size in parts.items())
+    text += f", of {stored.limit_bytes / _MIB:.0f} MiB"
+    if writers := ", ".join(f"{each.name or 'unknown'} {each.bytes / _MIB:.1f} MiB" for each in stored.writers):
+        text += f"; most history: {writers}"
+    return [_note("room", text)]
+
+
 def _explain_foreign(server: "ServerAddress", response: httpx.Response) -> str:
     port, status = server.http_port, response.status_code
     if response.is_redirect:
@@ -243,15 +284,16 @@ async def _check_login(
     is_required: bool,
     timeout_seconds: float,
     findings: list[Finding],
-) -> None:
+) -> str | None:
+    """Return the token if the user can log in."""
     if credentials is None:
         if is_required:
             text = "clients must log in: give them a user, and this command --username to check its password"
             findings.append(_note("login", text))
-        return
+        return None
     user, password = credentials
     try:
-        await Login(user, password, tls, timeout_seconds=timeout_seconds).token(server)
+        token = await Login(user, password, tls, timeout_seconds=timeout_seconds).token(server)
     except AccessDenied:
         text = f"user name or password of {user} is wrong: `nacos-core user password` sets a new password"
         findings.append(_problem("login", text))
@@ -262,6 +304,8 @@ async def _check_login(
             findings.append(_note("login", "the server has authentication off and ignores users"))
     else:
         findings.append(_ok("login", f"{user} can log in"))
+        return token
+    return None
 
 
 # --- gRPC ------------------------------------------------------------------------------------------------------------

@@ -385,6 +385,9 @@ class Node:
         await self._standing.settle()
         self._standing.open()
         self._process_events()
+        for feature in self._runtime.features:
+            if feature.on_ready is not None:
+                feature.on_ready(self._context)
 
     async def _wait_for_majority(self, damage: healing.Damage) -> "tuple[Configuration, tuple[str, ...]]":
         """Stand in for a damaged member, in place of ``_start``. Return its cluster and peers once it may heal."""

@@ -27,6 +27,8 @@ class Footprint(NamedTuple):
     bytes_count: int = 0
     surplus_bytes: int = 0
     """The part of it that is old history of configurations."""
+    configs_bytes: int = 0
+    """Configurations with all their history."""
 
 
 def of_state(stores: Mapping[str, tuple[int, int]], pieces: Mapping[str, object]) -> Footprint:
@@ -34,7 +36,7 @@ def of_state(stores: Mapping[str, tuple[int, int]], pieces: Mapping[str, object]
     sizes = {name: length + count * _ITEM_BYTES[name] for name, (length, count) in stores.items()}
     lasting_bytes = sizes.pop("lasting_configurations")
     whole_bytes = sum(sizes.values()) + sum(map(of_value, pieces.values()))
-    return Footprint(whole_bytes, max(0, sizes["configurations"] - lasting_bytes))
+    return Footprint(whole_bytes, max(0, sizes["configurations"] - lasting_bytes), sizes["configurations"])
 
 
 def of_value(value: object) -> int:

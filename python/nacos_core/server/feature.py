@@ -55,6 +55,8 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     """Returns its steps on the way to the log (``writes.STAGES``), once all features are open."""
     start: Callable[["Host"], Awaitable[None]] | None = None
     """Starts its tasks once the log is applied. The node is ready when all features have returned."""
+    on_ready: Callable[["Context"], None] | None = None
+    """Runs once, when the node has begun to serve and has processed the changes of its log."""
     abandon: Callable[["Context"], None] | None = None
     """Prepares to end as if the process had been killed."""
     allows_pushes: Callable[["StateMachine"], Callable[[], bool]] | None = None
@@ -66,10 +68,6 @@ class Feature(msgspec.Struct, frozen=True, kw_only=True, eq=False):
     on_broken_poll: Callable[["Context", "WaitingRequest"], None] | None = None
     """Gets each long poll whose client has closed its connection."""
     metrics: Callable[["Context"], Iterable["Family"]] | None = None
-    free_surplus: Callable[["Context", int], Iterable["Command"]] | None = None
-    """Yields commands that free about this many bytes of old records, which the leader deletes when memory is short."""
-    count_surplus: Callable[["Context"], int] | None = None
-    """Returns the bytes of those records, unless the core counts them."""
 
 
 class Basis(msgspec.Struct, kw_only=True):

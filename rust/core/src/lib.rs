@@ -14,6 +14,7 @@ pub mod platform;
 pub mod reactor;
 pub mod registry;
 pub mod replication;
+pub mod retention;
 pub mod serve;
 mod signal;
 pub mod templates;

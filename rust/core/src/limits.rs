@@ -165,11 +165,12 @@ pub const CLIENT_SCAN_COUNT: usize = 1024;
 /// Maximum number of cached access tokens. Above it, expired tokens are removed first, then all tokens; the core
 /// requests them again.
 pub const TOKENS_COUNT_MAX: usize = 100_000;
-/// Maximum number of history events per configuration. All nodes of a cluster must use the same value, because it
-/// determines which events they remove.
+/// Changes of one object by one writer. Its earlier ones are the first to give way when room is short.
+pub const CHATTER_AFTER_COUNT: usize = 100;
+/// Maximum number of history events per configuration. This and the next three limits hold until the history is made to
+/// last. They must keep the values of 0.4.0, because they determine which events the members remove.
 pub const HISTORY_EVENTS_PER_KEY_MAX: usize = 100;
-/// Maximum size of the history of all configurations. Above it, the oldest events are removed. All nodes must use the
-/// same value for this and the next two limits.
+/// Maximum size of the history of all configurations. Above it, the oldest events are removed.
 pub const HISTORY_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Minimum number of events kept per existing configuration, regardless of their size.
 pub const HISTORY_KEEP_COUNT: usize = 10;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use nacos_core::configs::{
-    ATTRIBUTES, Change, Config, Event, Published, Removal, RollbackRefused, RolledBack, StoredConfig,
+    self, ATTRIBUTES, Chain, Change, Config, Event, Published, Removal, RollbackRefused, RolledBack, StoredConfig,
 };
 use nacos_core::registry::ResourceKey;
 use nacos_core::replication::read_publication;
 use pyo3::exceptions::{PyTypeError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::pybacked::PyBackedStr;
-use pyo3::types::{PyBytes, PyDict, PyFrozenSet, PyList, PyString};
+use pyo3::types::{PyBytes, PyDict, PyFrozenSet, PyList, PySet, PyString};
 
 use crate::finished::GivenFilling;
 use crate::grays::{Outcome, SpecParts, spec_parts};
@@ -29,11 +29,18 @@ type SharedKey = (PyBackedStr, PyBackedStr, PyBackedStr);
 pub struct ConfigView {
     key: ResourceKey,
     config: Arc<StoredConfig>,
+    /// Of its event, if it is an old version.
+    chain: Chain,
 }
 
 impl ConfigView {
     pub fn new(key: &ResourceKey, config: &Arc<StoredConfig>) -> Self {
-        Self { key: key.clone(), config: Arc::clone(config) }
+        Self { key: key.clone(), config: Arc::clone(config), chain: Chain::default() }
+    }
+
+    fn unpack(&self) -> PyResult<Bytes> {
+        let damaged = || PyValueError::new_err(format!("an old version of {} is damaged", self.key.name()));
+        self.chain.unpack(&self.config).ok_or_else(damaged)
     }
 }
 
@@ -66,13 +73,15 @@ impl ConfigView {
     }
 
     #[getter]
-    fn content<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
-        PyBytes::new(py, &self.config.content)
+    fn content<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyBytes>> {
+        Ok(PyBytes::new(py, &self.unpack()?))
     }
 
     #[getter]
-    fn text(&self) -> PyResult<&str> {
-        std::str::from_utf8(&self.config.content).map_err(|error| PyValueError::new_err(error.to_string()))
+    fn text<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyString>> {
+        let content = self.unpack()?;
+        let text = std::str::from_utf8(&content).map_err(|error| PyValueError::new_err(error.to_string()))?;
+        Ok(PyString::new(py, text))
     }
 
     #[getter]
@@ -146,11 +155,16 @@ text_getters!(source_user: create_user, source_ip: create_ip);
 pub struct HistoryEvent {
     key: ResourceKey,
     event: Event,
+    chain: Chain,
 }
 
 impl HistoryEvent {
-    pub fn new(key: &ResourceKey, event: &Event) -> Self {
-        Self { key: key.clone(), event: event.clone() }
+    fn new(configs: &configs::Configs, key: &ResourceKey, event: &Event) -> Self {
+        Self { key: key.clone(), event: event.clone(), chain: configs.chain(key.parts(), event) }
+    }
+
+    fn view(&self, version: &Arc<StoredConfig>) -> ConfigView {
+        ConfigView { chain: self.chain.clone(), ..ConfigView::new(&self.key, version) }
     }
 }
 
@@ -203,7 +217,7 @@ impl HistoryEvent {
 
     #[getter]
     fn config(&self) -> ConfigView {
-        ConfigView::new(&self.key, self.event.config())
+        self.view(self.event.config())
     }
 
     #[getter]
@@ -214,7 +228,7 @@ impl HistoryEvent {
     #[getter]
     fn updated(&self) -> Option<ConfigView> {
         match &self.event.change {
-            Change::Inserted(config) | Change::Updated(_, config) => Some(ConfigView::new(&self.key, config)),
+            Change::Inserted(config) | Change::Updated(_, config) => Some(self.view(config)),
             Change::Removed(..) => None,
         }
     }
@@ -344,7 +358,7 @@ impl Configs {
     fn get(&self, namespace: &str, group: &str, data_id: &str) -> Option<ConfigView> {
         let key = (namespace, group, data_id);
         let config = self.lock().configs().get_shared(key)?;
-        Some(ConfigView { key: ResourceKey::new(key), config })
+        Some(ConfigView { key: ResourceKey::new(key), config, chain: Chain::default() })
     }
 
     #[pyo3(signature = (namespace, group, data_id, *, now_ms, source_user = None, source_ip = None))]
@@ -408,23 +422,51 @@ impl Configs {
         let hub = self.lock();
         let events = hub.configs().history(key.parts());
         let page = events.iter().rev().skip(skip_count).take(count);
-        (events.len(), page.map(|event| HistoryEvent::new(&key, event)).collect())
+        (events.len(), page.map(|event| HistoryEvent::new(hub.configs(), &key, event)).collect())
     }
 
     fn history_event(&self, id: u64) -> Option<HistoryEvent> {
         let hub = self.lock();
         let (key, event) = hub.configs().event(id)?;
-        Some(HistoryEvent::new(key, event))
+        Some(HistoryEvent::new(hub.configs(), key, event))
     }
 
     fn history_event_before(&self, namespace: &str, group: &str, data_id: &str, id: u64) -> Option<HistoryEvent> {
         let key = ResourceKey::new((namespace, group, data_id));
         let hub = self.lock();
-        Some(HistoryEvent::new(&key, hub.configs().event_before(key.parts(), id)?))
+        Some(HistoryEvent::new(hub.configs(), &key, hub.configs().event_before(key.parts(), id)?))
     }
 
     fn events_before(&self, id: u64, count: usize) -> Vec<HistoryEvent> {
-        self.lock().configs().events_before(id, count).map(|(key, event)| HistoryEvent::new(key, event)).collect()
+        let hub = self.lock();
+        let configs = hub.configs();
+        configs.events_before(id, count).map(|(key, event)| HistoryEvent::new(configs, key, event)).collect()
+    }
+
+    fn skip_events(&self, last_id: u64, namespaces: &Bound<'_, PySet>, count_max: usize) -> PyResult<u64> {
+        let hub = self.lock();
+        let mut skipped = None;
+        for (count, (id, key)) in hub.configs().keys_before(last_id.saturating_add(1)).enumerate() {
+            if count >= count_max || (skipped != Some(key.namespace()) && !namespaces.contains(key.namespace())?) {
+                return Ok(id);
+            }
+            skipped = Some(key.namespace());
+        }
+        Ok(0)
+    }
+
+    fn make_history_last(&self) {
+        self.lock().configs_mut().make_history_last();
+    }
+
+    #[getter]
+    fn longest_history_count(&self) -> usize {
+        self.lock().configs().longest_history_count()
+    }
+
+    fn forget_events<'py>(&self, py: Python<'py>, ids: Vec<u64>) -> PyResult<Bound<'py, PyList>> {
+        let forgotten = self.lock().configs_mut().forget_events(&ids);
+        PyList::new(py, forgotten.iter().map(|((key, user), latest_ms)| (key.parts(), user, latest_ms)))
     }
 
     #[getter]

@@ -22,6 +22,7 @@ mod publications;
 mod pushes;
 mod quotas;
 mod reactor;
+mod retention;
 mod runs;
 mod search;
 mod simulated_disk;
@@ -63,6 +64,8 @@ mod _core {
         Appended, Conflict, DataKeys, Log, LogCorrupt, LogError, LogFailed, LogFull, LogKeyMissing, LogLocked,
         SnapshotFile, Synced, unpack,
     };
+    #[pymodule_export]
+    use super::retention::Past;
 
     #[pymodule_export]
     use super::access::check_grant;
@@ -100,6 +103,7 @@ mod _core {
         module.add("DELETE_TIMEOUT_MS_DEFAULT", limits::DELETE_TIMEOUT_MS_DEFAULT)?;
         module.add("DISTRO_NODES_COUNT", limits::DISTRO_NODES_COUNT)?;
         module.add("GRAYS_PER_CONFIG_COUNT_MAX", limits::GRAYS_PER_CONFIG_COUNT_MAX)?;
+        module.add("HISTORY_BYTES_MAX", limits::HISTORY_BYTES_MAX)?;
         module.add("HISTORY_EVENTS_PER_KEY_MAX", limits::HISTORY_EVENTS_PER_KEY_MAX)?;
         module.add("HISTORY_KEEP_COUNT", limits::HISTORY_KEEP_COUNT)
     }

@@ -11,6 +11,7 @@ import pytest
 
 from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, Accounts, log_in
 from support.node_process import NodeProcess
+from support.reviews import User
 from wire import phrases
 from wire.client import GrpcConnection, call_http
 from wire.payload import Payload
@@ -154,6 +155,24 @@ def test_any_member_shows_the_changes_of_all(cluster_of: Callable[..., ClusterPr
     others.do("POST", "user", username="via-last", password="x")
     for each in (accounts, others):
         assert [entry["object"] for entry in search(each)] == ["user via-last", "user via-first"]
+    page = accounts.do("GET", "audit/list")
+    assert (page["missingMembers"], page["completeSince"]) == ([], 0)
+    last.kill()
+    page = accounts.do("GET", "audit/list")
+    assert (page["missingMembers"], page["completeSince"], len(page["entries"])) == ([last.address], None, 1)
+    query = {"dataId": "a", "groupName": "G", "serviceName": "s", "accessToken": accounts.token}
+    for path in ("cs/config/listener", "ns/service/subscribers", "ns/client/list"):
+        answer = call_http(first.port, "GET", f"/nacos/v3/admin/{path}", query)
+        assert answer.headers["x-missing-members"] == last.address
+
+
+def test_publication_that_changes_nothing_is_only_counted(node: NodeProcess, accounts: Accounts) -> None:
+    user = User(node.port, accounts.add("repeater", prod="rw"))
+    for fields in ({}, {}, {"desc": "new"}, {"desc": "new"}, {}):
+        assert user.publish("same", **fields).status == 200
+    assert len(search(accounts, username="repeater")) == 2
+    metrics = User(node.port, accounts.token).ask("GET", "/nacos/actuator/prometheus").text
+    assert "nacos_core_unchanged_publications_total 3" in metrics
 
 
 def test_simultaneous_publications_have_their_own_digests(node: NodeProcess, accounts: Accounts) -> None:

@@ -34,6 +34,8 @@ export default function AuditView() {
     setOlder({ after: first.data, pages: [...pages.slice(1), await search({ before: next })] });
   };
   const entries = first.data && pages.flatMap((page) => page.entries);
+  const missing = [...new Set(pages.flatMap((page) => page.missingMembers))];
+  const completeSince = first.data?.completeSince ?? 0;
   const opened = entries?.find((each) => String(each.id) === queryValue("entry"));
   const rows = useLocalRows(entries, place, version);
   const filter = (name: string) => (value: string) => setQuery({ [name]: value, at: undefined });
@@ -49,6 +51,8 @@ export default function AuditView() {
         <SearchField label={t("user")} value={filters.username} onSearch={filter("user")} />
         <Choice label={t("action")} value={filters.action} options={actionOptions(filters.action)} onChange={filter("action")} />
       </Filters>
+      {missing.length > 0 && <p class="notice">{t("missingMembers", { members: missing.join(", ") })}</p>}
+      {completeSince > 0 && <p class="muted">{t("completeSince", { time: fullTime(completeSince) })}</p>}
       <Table
         label={t("title")}
         rows={{ ...rows, error: first.error, reload: first.reload }}

@@ -33,12 +33,14 @@ const UNAPPLIED: readonly Change["state"][] = ["draft", "open", "scheduled", "re
 export async function loadChanges(filters: Query<`${typeof CHANGE}/list`>, pagesCount: number, signal: AbortSignal) {
   const changes: Change[] = [];
   let cursor: string | null = "";
+  let shortenedAt: number | null = null;
   for (let left = pagesCount * REQUESTS_PER_PAGE_MAX; left && cursor !== null && changes.length < pagesCount * PAGE_SIZE; left--) {
     const page: Data<`${typeof CHANGE}/list`> = await api.get(`${CHANGE}/list`, { ...filters, pageSize: PAGE_SIZE, cursor }, signal);
     changes.push(...page.changes);
     cursor = page.next;
+    shortenedAt = page.isShortened ? page.completeSince : null;
   }
-  return { changes, hasMore: cursor !== null };
+  return { changes, hasMore: cursor !== null, shortenedAt };
 }
 
 export function isApplied({ state }: Change): boolean {

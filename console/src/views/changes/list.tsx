@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { ALL_NAMESPACES, address, href, namespace, queryValue } from "../../address";
 import { api } from "../../api/client";
 import { Empty, Show, useData } from "../../components/data";
+import { fullTime } from "../../components/time";
 import { CHANGE, type Change, loadChanges } from "./changes";
 import { ChangeFilters, readFilters } from "./filters";
 import { Removed } from "./removed";
@@ -34,8 +35,9 @@ function List() {
   const found = useData(load, [pagesCount], { refreshSeconds: REFRESH_SECONDS });
   return (
     <Show of={found}>
-      {({ changes, hasMore }) => (
+      {({ changes, hasMore, shortenedAt }) => (
         <>
+          {shortenedAt && <p class="muted">{t("completeSince", { time: fullTime(shortenedAt) })}</p>}
           <Rows title={t("open")} changes={changes.filter((each) => each.isOpen)} />
           <Rows title={t("latest")} changes={changes.filter((each) => !each.isOpen)} />
           {!changes.length && (

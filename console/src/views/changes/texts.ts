@@ -27,6 +27,7 @@ export const t = textsOf({
   clientsCount: ["{count} {client|clients}", "{count} 个客户端"],
   clone: ["Clone", "克隆"],
   comment: ["Comment", "备注"],
+  completeSince: ["Changes before {time} may be missing.", "{time} 之前的变更可能不完整。"],
   config: ["Configuration", "配置"],
   createdCount: ["{count} created", "创建 {count} 项"],
   denied: ["You do not have the rights to take it back.", "您没有撤销此变更的权限。"],

@@ -10,6 +10,7 @@ import { Charts } from "./charts";
 import "./cluster.css";
 import { Encryption, type EncryptionStatus } from "./encryption";
 import { problemsOfSites, Site, type Sites, StandbyLag } from "./sites";
+import { Storage } from "./storage";
 import { t } from "./texts";
 
 type Cluster = Data<"/nacos/v3/console/core/cluster/overview">;
@@ -66,6 +67,7 @@ export default function ClusterView() {
                   </Site>
                 ))
               : cardsOf(found, "")}
+            <Storage />
             <Charts address={found.members.find((each) => each.isThis)?.address ?? ""} />
           </>
         )}

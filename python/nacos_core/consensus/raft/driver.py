@@ -120,6 +120,7 @@ class RaftDriver:
         self._send_responses = send_responses
         self._stalls = stalls
         self._has_listeners = has_listeners
+        self.applying_seconds = 0.0
         self._now = trio.lowlevel.current_clock().current_time  # a third of the cost of trio.current_time
         self._supervisor = supervisor
         self._is_stopped = False
@@ -411,8 +412,9 @@ class RaftDriver:
         """Take a snapshot of the applied state and wait until it is durable; see ``Replica.take_snapshot``.
 
         Raises:
-            NotReady: a snapshot is already being taken or installed, or it could not be stored.
+            NotReady: a snapshot is being installed, or this one could not be stored.
         """
+        await self._jobs.wait_while_saving()
         if self.replica.take_snapshot(dropped_index):
             self._after_step()
             await self._jobs.wait_saved()
@@ -555,6 +557,7 @@ class RaftDriver:
             self._nursery.start_soon(self._supervisor.run, "snapshots", self._run_job, job)
         if replica.last_applied != before:
             now = self._now()
+            self.applying_seconds += now - self._applying_since
             self._note_applied(now)
             if not replica.machine.is_alone:  # a single voter commits its whole log when it starts
                 self._stores_commit_at = now + COMMIT_IDLE_SECONDS

@@ -61,6 +61,11 @@ class JobDriver:
             case BeginEra():
                 await self._begin_era(job)
 
+    async def wait_while_saving(self) -> None:
+        """Wait until no snapshot is being saved."""
+        while self._replica.is_saving:
+            await self._save_ended.wait()
+
     async def wait_saved(self) -> None:
         """Wait for the end of the next ``SaveSnapshot``. Raise NotReady if it has failed."""
         await self._save_ended.wait()

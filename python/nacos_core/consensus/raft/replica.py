@@ -398,6 +398,11 @@ class Replica(AppliedLog):
             return None
         return eras.find_divergence(self._log, own.takeovers, incoming.takeovers)
 
+    @property
+    def is_saving(self) -> bool:
+        """Whether a snapshot is being saved."""
+        return self._schedule.is_saving
+
     def take_snapshot(self, dropped_index: int | None = None) -> bool:
         """Take a snapshot of the applied state now. Return False if the latest snapshot already contains it.
 

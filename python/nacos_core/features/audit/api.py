@@ -8,6 +8,7 @@ from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery
 from nacos_core.features.audit.tasks import AuditLog
 from nacos_core.server.call import Call
+from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.numbers import PAGE_SIZE, integer
 from nacos_core.server.parameters import Parameters, text
@@ -16,16 +17,21 @@ AUDIT_PAGE_SIZE_MAX: Final = 500
 
 
 TOPIC: Final = "audit"
+REACH_TOPIC: Final = "audit-reach"
 _LAST_ID: Final = 2**63 - 1
 _decode: Final = msgspec.json.Decoder(AuditEntry).decode
 
 
-class AuditPage(msgspec.Struct):
+class AuditPage(msgspec.Struct, rename="camel"):
     """Entries of the audit log, the newest first."""
 
     entries: list[AuditEntry]
     next: int | None
     """``before`` for the next page; None at the end."""
+    missing_members: list[str]
+    """Addresses of the members that did not answer. Their entries are missing."""
+    complete_since: int | None
+    """No later entry was deleted; 0 if none was. Null: a member is silent, or too old to say."""
 
 
 class AuditSearch(Parameters):
@@ -41,9 +47,22 @@ async def search_audit_log(call: Call, asked: AuditSearch) -> AuditPage:
     """Return changes by authenticated users, the newest first, from all members that respond."""
     count = min(max(asked.page_size, 1), AUDIT_PAGE_SIZE_MAX)
     query = AuditQuery(asked.before, count + 1, asked.user, asked.action, asked.object)
-    rows = await call.context.cluster_query.gather(ClientQuery("clients", (TOPIC, msgspec.json.encode(query).decode())))
+    question = ClientQuery("clients", (TOPIC, msgspec.json.encode(query).decode()))
+    rows = await call.context.cluster_query.gather(question, call.note_answers)
+    complete_ms = None if call.missing_members else await _ask_reach(call)
     found = sorted((_decode(line) for (line,) in rows), key=lambda each: each.id, reverse=True)
-    return AuditPage(found[:count], found[count - 1].id if len(found) > count else None)
+    next_id = found[count - 1].id if len(found) > count else None
+    return AuditPage(found[:count], next_id, list(call.missing_members), complete_ms)
+
+
+async def _ask_reach(call: Call) -> int | None:
+    times_ms, missing = await ask_parts(call.context, REACH_TOPIC, None, int)
+    return None if missing else max(times_ms.values())
+
+
+async def tell_reach(log: AuditLog, query: str) -> list[Row]:
+    """Return the time since which the entries of this member are complete."""
+    return [(str(log.reach.lost_ms and log.reach.lost_ms + 1),)]
 
 
 async def find_own(log: AuditLog, query: str) -> list[Row]:

@@ -2,6 +2,7 @@
 secrets.
 """
 
+import re
 from functools import lru_cache
 
 import msgspec
@@ -40,6 +41,11 @@ class AuditQuery(msgspec.Struct, frozen=True):
     user: str = ""
     action: str = ""
     object: str = ""
+
+    def find_needle(self) -> bytes:
+        """Return bytes that the line of each match contains: the longest part that JSON does not escape."""
+        parts: list[str] = re.findall(r"[\w.:/@*-]+", f"{self.user} {self.action} {self.object}", re.ASCII)
+        return max(parts, key=len, default="{").encode()
 
     def matches(self, entry: AuditEntry) -> bool:
         """Return whether the search finds an entry."""

@@ -10,19 +10,23 @@ from nacos_core.features.audit.tasks import AuditLog
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Complete, Result
 from nacos_core.replication.state_machine import StateMachine
+from nacos_core.server.context import Context
 from nacos_core.server.feature import Basis, Feature, Host
+from nacos_core.server.metrics import Family, single
 from nacos_core.server.writes import PlainWrites, Request, Step, Write
 
 
 def _make_recorder(basis: Basis) -> Recorder:
-    storage, wall_clock = basis.storage, basis.wall_clock
-    log = basis.keep(AuditLog(storage=storage, wall_clock=wall_clock, run_in_thread=basis.run_in_thread))
+    storage, wall_clock, days = basis.storage, basis.wall_clock, basis.settings.config_history_days
+    log = basis.keep(AuditLog(storage=storage, wall_clock=wall_clock, run_in_thread=basis.run_in_thread, days=days))
     return basis.keep(Recorder(log, basis.state, wall_clock, has_digests=storage.keyring is None))
 
 
 def _open(host: Host) -> None:
     log = host.context.own(AuditLog)
     host.context.cluster_query.answer(api.TOPIC, partial(api.find_own, log))
+    host.context.cluster_query.answer(api.REACH_TOPIC, partial(api.tell_reach, log))
+    host.context.standing.sources.append(log.troubles)
     host.keep_running("audit log", log.run)
     host.resources.callback(log.close)
 
@@ -57,10 +61,16 @@ def _add_record(recorder: Recorder, request: Request | None, command: Command, c
     return finish
 
 
+def _metrics(context: Context) -> Iterator[Family]:
+    text = "Publications of authenticated users that changed nothing. The audit log has no entries for them."
+    yield single("unchanged_publications_total", "counter", text, context.own(Recorder).unchanged_count)
+
+
 FEATURE: Final = Feature(
     endpoints=[api],
     auditor=_make_recorder,
     open=_open,
     steps=_steps,
+    metrics=_metrics,
     abandon=lambda context: context.own(AuditLog).abandon(),
 )

@@ -4,11 +4,12 @@ from typing import TYPE_CHECKING, Protocol
 
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.audit.entries import AuditEntry
+from nacos_core.features.config.commands import PublishConfig
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from nacos_core._core import GrpcRequest, HttpRequest
+    from nacos_core._core import ConfigView, GrpcRequest, HttpRequest
     from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Result
     from nacos_core.replication.state_machine import StateMachine
@@ -39,6 +40,8 @@ class Recorder:
         self._entries = entries
         self._state = state
         self._wall_clock = wall_clock
+        self.unchanged_count = 0
+        """Publications that were not recorded, because they changed nothing."""
 
     def watch(self, request: "HttpRequest | GrpcRequest", command: "Command") -> "Callable[[Result], None] | None":
         """Return a function that records the command, to be called with its result. None: it is not recorded."""
@@ -48,8 +51,14 @@ class Recorder:
             return None
         now_ms = self._wall_clock()
         before = command.digest(self._state, now_ms) if self._has_digests else None
+        configs, also = self._state.hub.configs, None if outer is command else outer.describe()
+        old = configs.get(*command.key) if isinstance(command, PublishConfig) and also is None else None
+        last_id = configs.last_event_id
 
         def record(result: "Result") -> None:
+            if old is not None and result == old.md5 and not self._has_event_after(old, last_id):
+                self.unchanged_count += 1
+                return
             is_unconfirmed = isinstance(result, OutcomeUnknown)
             if is_unconfirmed or not isinstance(result, NacosCoreError):
                 after = None if is_unconfirmed or not self._has_digests else command.digest_after(self._state, now_ms)
@@ -61,10 +70,14 @@ class Recorder:
                     after,
                     is_unconfirmed,
                 )
-                if outer is not command and (also := outer.describe()) is not None:
+                if also is not None:
                     self.note(request, str(outer.__struct_config__.tag), *also, is_unconfirmed=is_unconfirmed)
 
         return record
+
+    def _has_event_after(self, config: "ConfigView", id: int) -> bool:
+        latest = self._state.hub.configs.history(config.namespace, config.group, config.data_id, 0, 1)[1]
+        return any(each.id > id for each in latest)
 
     def note(
         self,

@@ -1,6 +1,7 @@
 """The audit log of a node: JSON lines in files of limited size and number.
 
-Requests do not wait for the disk. A thread encodes and writes the entries of a short time together.
+Requests do not wait for the disk. A thread encodes and writes the entries of a short time together. When all files
+are full, the two oldest are merged into one.
 """
 
 import logging
@@ -13,9 +14,13 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
+from nacos_core import limits
 from nacos_core.common.printable import escape_json
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery, time_of
+from nacos_core.features.audit.thinning import AuditReach, thin
+from nacos_core.replication.retention import find_start
+from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
     from nacos_core.system.clock import WallClock
@@ -33,6 +38,7 @@ AUDIT_WAITING_COUNT_MAX: Final = 50_000
 
 
 AUDIT_FILE: Final = "audit.jsonl"
+REACH_FILE: Final = "reach-of-audit.json"
 
 _logger = logging.getLogger(__name__)
 _encode: Final = msgspec.json.Encoder().encode_lines
@@ -42,7 +48,15 @@ _decode: Final = msgspec.json.Decoder(AuditEntry).decode
 class AuditLog:
     """Audit log of one node."""
 
-    def __init__(self, *, storage: "Storage", wall_clock: "WallClock", run_in_thread: "ThreadRunner") -> None:
+    def __init__(
+        self,
+        *,
+        storage: "Storage",
+        wall_clock: "WallClock",
+        run_in_thread: "ThreadRunner",
+        days: int = limits.HISTORY_DAYS,
+    ) -> None:
+        self._days = days
         self._storage = storage
         self._wall_clock = wall_clock
         self._run_in_thread = run_in_thread
@@ -56,6 +70,17 @@ class AuditLog:
         self._last_id = 0
         self.lost_count = 0
         """Number of entries that were dropped because the disk did not take them."""
+        self.reach = self._read_reach()
+
+    def troubles(self) -> list[Trouble]:
+        """Return the warning, if the entries of the retention time nearly fill the files."""
+        if self.reach.crowded_ms <= find_start(self._wall_clock(), self._days):
+            return []
+        text = (
+            "the audit log is nearly full, and then the heaviest writers lose entries before the retention time ends: "
+            f"send {AUDIT_FILE} to a log collector, or lower --config-history-days"
+        )
+        return [Trouble("audit_short", text)]
 
     def next_id(self) -> int:
         """Return a number for an entry that is made now. It is higher than all earlier ones of this node."""
@@ -134,29 +159,45 @@ class AuditLog:
         self._size_bytes += len(lines)
 
     def _rotate(self) -> None:
-        """Rename each file to the next number. This replaces the oldest one."""
-        for number in reversed(range(AUDIT_FILES_COUNT - 1)):
+        """Rename each file to the next number. The oldest one takes in its neighbour."""
+        last = AUDIT_FILES_COUNT - 1
+        if oldest := self._read(last):
+            since_ms = find_start(self._wall_clock(), self._days)
+            kept, self.reach = thin((oldest, self._read(last - 1)), AUDIT_FILE_BYTES, since_ms, self.reach)
+            self._storage.replace(REACH_FILE, msgspec.json.encode(self.reach))
+            self._storage.replace(_name(last), kept)
+        for number in reversed(range(last - 1 if oldest else last)):
             with suppress(FileNotFoundError):
                 self._storage.rename(_name(number), _name(number + 1))
         self._size_bytes = 0
+
+    def _read_reach(self) -> AuditReach:
+        with suppress(OSError, *DECODING_ERRORS):
+            return msgspec.json.decode(self._storage.read(REACH_FILE), type=AuditReach)
+        with suppress(OSError, *DECODING_ERRORS):  # earlier versions have deleted whole files
+            return AuditReach(_decode(self._read(AUDIT_FILES_COUNT - 1).partition(b"\n")[0]).id // 1000)
+        return AuditReach()
 
     def _find(self, query: AuditQuery) -> list[AuditEntry]:
         with suppress(OSError):  # those that wait are missing then
             self._write()
         found: list[AuditEntry] = []
-        for entry in self._read_all():
+        for entry in self._read_all(query.find_needle()):
             if query.matches(entry):
                 found.append(entry)
                 if len(found) >= query.count:
                     break
         return found
 
-    def _read_all(self) -> Iterator[AuditEntry]:
-        """Yield all entries, the newest first."""
+    def _read_all(self, needle: bytes) -> Iterator[AuditEntry]:
+        """Yield the entries whose lines contain these bytes, the newest first."""
         for number in range(AUDIT_FILES_COUNT):
             with self._writing:  # so that no file is renamed before it is read
                 content = self._read(number)
-            for line in reversed(content.splitlines()):
+            end = len(content)
+            while (found := content.rfind(needle, 0, end)) >= 0:
+                end = content.rfind(b"\n", 0, found) + 1
+                line = content[end : content.find(b"\n", found) + 1 or None]
                 with suppress(*DECODING_ERRORS):  # an incomplete line
                     yield _decode(line)
 

@@ -42,6 +42,7 @@ from nacos_core.features.config.commands import (
     TrimHistory,
 )
 from nacos_core.features.locks.commands import DisconnectLocks, ExpireLocks, ProlongLocks
+from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.review.commands import ForgetRequests
 from nacos_core.features.values.filling import parse
@@ -56,7 +57,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 _UPKEEP: Final = (
-    *(ShiftTime, TrimHistory, SetQuotaDefaults, ForgetRequests),
+    *(ShiftTime, TrimHistory, SetQuotaDefaults, ForgetRequests, ForgetPast),
     *(ExpireLocks, ProlongLocks, DisconnectLocks),
     *(Advance, Announce, ReportServices),
 )

@@ -19,6 +19,7 @@ from nacos_core.features.change_log.records import (
     ValueItem,
 )
 from nacos_core.replication.era_ids import skip_to_era
+from nacos_core.replication.retention import LASTING_VERSION
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -26,7 +27,8 @@ if TYPE_CHECKING:
 
 RECORDS_COUNT_MAX: Final = 5000
 RECORDS_BYTES_MAX: Final = 8 * 1024 * 1024
-"""Beyond one of these limits, the oldest closed records go until a tenth is free. All members must use the same."""
+"""Before ``LASTING_VERSION``, the oldest closed records go beyond one of these limits, until a tenth is free.
+Afterwards, this number of records stays even after the retention time."""
 _NUMBER_CHARACTERS_MAX: Final = 18
 _COUNTED: Final = ("apply", "bulk", "instance", "rollout")
 """The counters that jump with an era. Rollouts count by themselves, so theirs is only a lower bound."""
@@ -178,6 +180,12 @@ class ChangeLog:
         if (record := self.find(name)) is not None and record.is_open:
             self._add(replace(record, state="withdrawn"))
 
+    def delete(self, names: Iterable[str]) -> list[Record]:
+        """Delete the closed records with these first names, and return them."""
+        found = [each for each in map(self._records.get, dict.fromkeys(names)) if each is not None and not each.is_open]
+        self._remove(found)
+        return found
+
     def restate(self, name: str, state: State, reason: str = "") -> None:
         """Set the state of a change outside an entry of the log."""
         if (record := self.find(name)) is not None:
@@ -231,7 +239,8 @@ class ChangeLog:
         # A new number is never that of one of its events, which would pass for the whole once the record is gone.
         number = record.number or draft.number or self._configs.reserve_id()
         self._add(replace(record, number=number, last_id=self._configs.last_event_id))
-        if len(self._records) > RECORDS_COUNT_MAX or self._bytes_count > RECORDS_BYTES_MAX:
+        is_over = len(self._records) > RECORDS_COUNT_MAX or self._bytes_count > RECORDS_BYTES_MAX
+        if is_over and self._versions.used < LASTING_VERSION:
             self._trim(record.names[0])
 
     def _find_earlier(self, draft: _Draft) -> Record | None:

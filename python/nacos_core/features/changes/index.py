@@ -1,11 +1,11 @@
 """All changes in one order: the records, and the events of the history that are changes by themselves."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from msgspec.structs import replace
 
-from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX
+from nacos_core import limits
 from nacos_core.common.names import Key
 from nacos_core.features.change_log.records import Record
 from nacos_core.features.change_log.state import ChangeLog, is_number, read_event_id
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
     from nacos_core.replication.state_machine import StateMachine
 
-_SKIPPED_COUNT_MIN: Final = 100
-"""Events are read in portions, so skipping fewer saves nothing."""
+_PASSED_COUNT_MAX: Final = 5000
+"""Events of unwanted namespaces that the core passes in one step."""
 _AFTER_REMOVAL_COUNT_MAX: Final = 32
 """Events in which a removal is searched. Only those of gray releases can follow it."""
 
@@ -101,30 +101,34 @@ class Index:
 
     def _find_removal(self, key: Key) -> "HistoryEvent | None":
         events = self._configs.history(*key, 0, _AFTER_REMOVAL_COUNT_MAX)[1]
-        return next((each for each in events if each.gray is None), None)
+        latest = next((each for each in events if each.gray is None), None)
+        return latest if latest is not None and latest.operation == "D" else None
 
-    def scan(self, cursor: Cursor, since_ms: int, key: Key | None) -> Iterator[tuple[Change | None, Cursor]]:
+    def scan(
+        self, cursor: Cursor, since_ms: int, key: Key | None, wants: Callable[[str], bool] = lambda namespace: True
+    ) -> Iterator[tuple[Change | None, Cursor]]:
         """Yield the changes after a cursor, each with the cursor after it. None is an event of another change.
 
         Open changes come first, however old they are. Others that are older than ``since_ms`` are left out. With a
-        key, many changes that do not concern this configuration are left out too.
+        key, many changes that do not concern this configuration are left out too, and so are single events in
+        namespaces that ``wants`` does not select.
         """
         event_id, rank = cursor
         if key is not None:
             yield from self._scan_config(key, rank, since_ms)
             return
         records = [it for it in self._ranked if it[0] < rank and (it[1].is_open or it[1].time_ms >= since_ms)]
-        for event in self._read_events(event_id, since_ms):
+        for event in self._read_events(event_id, since_ms, wants):
             while records and records[-1][0] >= (0, event.stamped_ms, event.id):
                 rank, record = records.pop()
                 yield self._read(record), Cursor(event_id, rank)
             event_id = event.id
-            is_own = self._find_owner(event) is None
+            is_own = wants(event.namespace) and self._find_owner(event) is None
             yield self._read(_record_event(event)) if is_own else None, Cursor(event_id, rank)
         yield from ((self._read(record), Cursor(0, rank)) for rank, record in reversed(records))
 
     def _scan_config(self, key: Key, rank: tuple[int, ...], since_ms: int) -> Iterator[tuple[Change, Cursor]]:
-        events = self._configs.history(*key, 0, HISTORY_EVENTS_PER_KEY_MAX)[1]
+        events = self._configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
         records = [self._find_owner(each) or _record_event(each) for each in events]
         records += [it for _, it in self._ranked if it.values or it.find_number("request") or it.is_open]
         for own_rank, record in sorted({rank_of(each): each for each in records}.items(), reverse=True):
@@ -168,20 +172,20 @@ class Index:
             undone_by=self._undone_by.get(record.id),
         )
 
-    def _read_events(self, before_id: int, since_ms: int) -> "Iterator[HistoryEvent]":
-        """Yield events, the newest first, but only the first of a long range that belongs to one record."""
-        last_id = before_id - 1
-        while last_id > 0:
-            for event in read_events(self._configs, 1, last_id):
-                if event.stamped_ms < since_ms:  # only those before a setback of the time can be younger
-                    last_id = max((id for id in self._state[Setbacks].event_ids if id < event.id), default=0)
-                    break
-                yield event
-                if (found := self._log.find_range(event.id)) and event.id - found[0] >= _SKIPPED_COUNT_MIN:
-                    last_id = found[0] - 1
-                    break
-            else:
-                return
+    def _read_events(self, before_id: int, since_ms: int, wants: Callable[[str], bool]) -> "Iterator[HistoryEvent]":
+        """Yield events, the newest first. Leave out most of one record's range, and of unwanted namespaces."""
+        last_id, unwanted = before_id - 1, set[str]()
+        while event := self._configs.history_event(
+            self._configs.skip_events(max(0, last_id), unwanted, _PASSED_COUNT_MAX)
+        ):
+            if event.stamped_ms < since_ms:  # only those before a setback of the time can be younger
+                last_id = max((id for id in self._state[Setbacks].event_ids if id < event.id), default=0)
+                continue
+            yield event
+            if not wants(event.namespace):
+                unwanted.add(event.namespace)
+            found = self._log.find_range(event.id)
+            last_id = (found[0] if found else event.id) - 1
 
 
 def _record_event(event: "HistoryEvent") -> Record:

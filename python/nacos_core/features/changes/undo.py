@@ -143,7 +143,8 @@ class Undo:
             return RemoveGray(*item.key, item.release, self._user, self._ip, self._message)
         # An event has the rule after its change.
         earlier = event if item.operation == "D" else self._configs.history_event_before(*item.key, event.id)
-        if earlier is None or earlier.gray is None:
+        is_adjacent = earlier is event or (earlier and revision_of(earlier.updated) == revision_of(event.config))
+        if earlier is None or earlier.gray is None or not is_adjacent:
             raise Obstacle("expired", change, "its history has expired")
         old, (name, priority, kind, rule) = event.config, earlier.gray
         return (PublishGrayTemplate if old.values else PublishGray)(

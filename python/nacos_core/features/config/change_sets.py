@@ -41,6 +41,7 @@ from nacos_core.replication.commands import (
     refuse_invalid,
     walk,
 )
+from nacos_core.replication.retention import LASTING_VERSION
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, Hub
@@ -283,6 +284,7 @@ class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
     """An apply that also changes named values, and fills in all templates that refer to them (reference/values.md)."""
 
     min_version = VALUES_VERSION
+    best_version = LASTING_VERSION
 
     values: list[ValueChange] = msgspec.field(default_factory=list)
 

@@ -33,7 +33,7 @@ from nacos_core.features.config.api import (
 from nacos_core.features.config.api.plain import take_plain_publications
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, FolderMarks
-from nacos_core.features.config.history import Retention, Setbacks, free_history
+from nacos_core.features.config.history import Retention, Setbacks
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.reports import ABILITY, ClientReports
 from nacos_core.features.config.service import ConfigCommands
@@ -150,5 +150,4 @@ FEATURE: Final = Feature(
     steps=_steps,
     start=_start,
     metrics=_measure,
-    free_surplus=lambda context, missing_bytes: free_history(context.hub.configs, missing_bytes),
 )

@@ -1,6 +1,6 @@
 """History of configurations: retention, and rollback to an event.
 
-The core limits the memory of all events (rust/core/src/configs/history.rs).
+When room is short, the feature ``memory`` deletes events before their time.
 """
 
 from collections.abc import Iterator
@@ -12,6 +12,7 @@ from nacos_core import limits
 from nacos_core._core import HISTORY_KEEP_COUNT
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RollbackConfig, TrimHistory
+from nacos_core.replication.retention import find_start
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView, HistoryEvent, Hub
@@ -23,7 +24,6 @@ SETBACKS_COUNT_MAX: Final = 16
 
 
 _READ_COUNT: Final = 100
-_DAY_MS = 24 * 60 * 60 * 1000
 _END_OF_TIME_MS: Final = 2**62
 
 
@@ -106,7 +106,7 @@ class Setbacks:
 def free_history(configs: "Configs", missing_bytes: int) -> Iterator[TrimHistory]:
     """Yield commands that delete the oldest events, until ``missing_bytes`` are free. Apply each before the next.
 
-    They delete only events that the size limit of the history may delete too.
+    They delete only events that the fixed limits of 0.4.0 may delete too.
     """
     wanted_bytes, after_id = configs.history_size()[1] - missing_bytes, 0
     while (size := configs.history_size())[1] > wanted_bytes and size[0]:
@@ -142,7 +142,7 @@ class Retention:
         if self._last_ms is not None and 0 <= now_ms - self._last_ms < HISTORY_TRIM_MS:
             return None
         self._last_ms = now_ms
-        return max(0, now_ms - self._days * _DAY_MS)
+        return find_start(now_ms, self._days)
 
     def trim(self, before_ms: int, after_id: int) -> TrimHistory:
         """Build the command that trims the next events after ``after_id``."""

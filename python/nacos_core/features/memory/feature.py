@@ -1,8 +1,10 @@
-"""The limit of stored data, which follows from the memory (docs/reference/limits.md)."""
+"""The limit of stored data (docs/reference/limits.md), and the past that gives way to it (reference/history.md)."""
 
 from collections.abc import Iterator
 from typing import Final
 
+from nacos_core.features.memory import api
+from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.memory.tasks.admission import MemoryAdmission
 from nacos_core.features.memory.tasks.limits import MemberLimits
 from nacos_core.server.context import Context
@@ -27,11 +29,13 @@ def _steps(host: Host) -> Iterator[Step]:
 def _metrics(context: Context) -> Iterator[Family]:
     admission = context.own(MemoryAdmission)
     text = "Estimated memory of the stored data, without old records that give way to new data."
-    yield single("stored_bytes", "gauge", text, admission.stored_bytes)
+    yield single("stored_bytes", "gauge", text, admission.usage.stored_bytes)
+    text = "Estimated memory of old versions, records of changes and closed requests."
+    yield single("history_bytes", "gauge", text, admission.usage.past_bytes)
     text = "Size of the stored data above which writes are refused. It follows from the smallest member."
     yield single("stored_bytes_limit", "gauge", text, admission.limits.room.limit_bytes)
     text = "Writes that this node has refused, because the memory for stored data was full."
     yield single("memory_refusals_total", "counter", text, admission.refusals_count)
 
 
-FEATURE: Final = Feature(open=_open, steps=_steps, metrics=_metrics)
+FEATURE: Final = Feature(commands=[ForgetPast], endpoints=[api], open=_open, steps=_steps, metrics=_metrics)

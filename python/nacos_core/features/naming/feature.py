@@ -93,6 +93,11 @@ async def _start(host: Host) -> None:
         host.keep_running("health checks", context.own(HealthChecks).run)
 
 
+def _drop_removed_services(context: Context) -> None:
+    """The log and the saved instances bring back services that have long been removed. They are empty."""
+    context.hub.naming.clean_empty_services(context.wall_clock(), 0)
+
+
 def _measure(context: Context) -> Iterator[Family]:
     if context.settings.health_check_networks:
         health = context.own(HealthChecks)
@@ -125,6 +130,7 @@ FEATURE: Final = Feature(
     ],
     open=_open,
     start=_start,
+    on_ready=_drop_removed_services,
     abandon=lambda context: context.own(HistoryKeeper).abandon(),
     allows_pushes=_allows_pushes,
     metrics=_measure,

@@ -2,6 +2,8 @@
 
 from typing import TYPE_CHECKING, ClassVar
 
+from nacos_core.features.change_log.reach import Reach
+from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION, RELEASES
 
@@ -10,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class FinishUpgrade(Command, frozen=True, tag="upgrade.finish"):
-    """Allow the commands of a version. It has no effect itself: its log entry raises the used version."""
+    """Allow the commands of a version. Its log entry raises the used version."""
 
     need = "nothing"
     min_version: ClassVar[int] = FIRST_EXPLICIT_VERSION
@@ -23,6 +25,10 @@ class FinishUpgrade(Command, frozen=True, tag="upgrade.finish"):
         return self.version
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        configs = state.hub.configs
+        has_gaps = configs.history_size()[0] + state[ChangeLog].count_reserved(0) < configs.last_event_id
+        if has_gaps and state[Reach].is_lasting:
+            state[Reach].note_upgrade(now_ms)
         return None
 
     def describe(self) -> tuple[str, str]:

@@ -1,10 +1,12 @@
 """The cluster version, and comparisons of the replicated state (reference/upgrading.md, reference/failures.md)."""
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
 from nacos_core.features.replicas import api
 from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.features.replicas.tasks.checkpoints import run_checkpoints
 from nacos_core.features.replicas.tasks.comparisons import Comparisons
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.server.context import Context
@@ -30,6 +32,10 @@ def _open(host: Host) -> None:
         host.keep_running("comparisons", comparisons.run)
 
 
+async def _start(host: Host) -> None:
+    host.keep_running("checkpoints", partial(run_checkpoints, host.raft))
+
+
 def _steps(host: Host) -> Iterator[Step]:
     versions = host.context.own(Versions)
     yield Step("version", versions.admit, passes_batch=versions.passes_batch)
@@ -48,4 +54,6 @@ def _metrics(context: Context) -> Iterator[Family]:
         yield single("repairs_total", "counter", text, comparisons.repairs_count)
 
 
-FEATURE: Final = Feature(commands=[FinishUpgrade], endpoints=[api], open=_open, steps=_steps, metrics=_metrics)
+FEATURE: Final = Feature(
+    commands=[FinishUpgrade], endpoints=[api], open=_open, steps=_steps, start=_start, metrics=_metrics
+)

@@ -10,7 +10,6 @@ from nacos_core.features.review.api.gate import ReviewGate
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
 from nacos_core.features.values.state import Values
-from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.writes import Step
 
@@ -31,20 +30,6 @@ async def _start(host: Host) -> None:
     )
 
 
-def _count_surplus(context: Context) -> int:
-    return sum(each.bytes_count for each in context.state[Reviews].closed())
-
-
-def _free_surplus(context: Context, missing_bytes: int) -> Iterator[commands.ForgetRequests]:
-    ids = []
-    for each in context.state[Reviews].closed():
-        if missing_bytes > 0:
-            ids.append(each.id)
-            missing_bytes -= each.bytes_count
-    if ids:
-        yield commands.ForgetRequests(ids)
-
-
 FEATURE: Final = Feature(
     state=[Reviews],
     commands=commands.COMMANDS,
@@ -52,6 +37,4 @@ FEATURE: Final = Feature(
     open=_open,
     steps=_steps,
     start=_start,
-    count_surplus=_count_surplus,
-    free_surplus=_free_surplus,
 )

@@ -10,7 +10,7 @@ import msgspec
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.change_log.records import ValueItem
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.values.state import VERSIONS_KEPT_COUNT, Value, Values, Version, reference_of
+from nacos_core.features.values.state import Value, Values, Version, reference_of
 
 VALUES_COUNT_MAX: Final = 10_000
 """Values of all namespaces."""
@@ -68,7 +68,7 @@ class ValueChange(msgspec.Struct, frozen=True, array_like=True, gc=False):
         version = Version(revision, self.text, self.shared_with, now_ms, user, message)
         # A plain value can take the name of a removed secret, whose texts must not appear in its history.
         earlier = () if old is None or (old.is_secret and not self.is_secret) else old.versions
-        return Value(self.namespace, self.name, self.is_secret, (version, *earlier[: VERSIONS_KEPT_COUNT - 1]))
+        return Value(self.namespace, self.name, self.is_secret, (version, *earlier[: values.versions_count_max - 1]))
 
 
 def build_reversal(values: Values, log: ChangeLog, item: ValueItem, revision: int) -> ValueChange:

@@ -5,15 +5,20 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
+from nacos_core.replication.retention import LASTING_VERSION
+
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command
+    from nacos_core.replication.versions import VersionState
 
 VALUES_VERSION: Final = 3
 """The first cluster version that has values and templates."""
+VERSIONS_COUNT_MAX: Final = 100
+"""Versions of one value, the current one included. Masking searches for each text of a secret."""
 VERSIONS_KEPT_COUNT: Final = 10
-"""Versions of one value, the current one included."""
 REMOVED_KEPT_COUNT: Final = 1000
-"""Removed values whose removal can be taken back."""
+"""Versions of one value, and removed values, that outlast the retention time. Before ``LASTING_VERSION``, no others
+are kept."""
 TRIED_KEPT_COUNT: Final = 100
 """Texts of secrets that rollouts have given to some clients."""
 
@@ -92,7 +97,8 @@ class Values:
 
     saved_type = SavedValues
 
-    def __init__(self) -> None:
+    def __init__(self, versions: "VersionState | None" = None) -> None:
+        self._versions = versions
         self._present: dict[str, Value] = {}
         self._removed: dict[str, Value] = {}
         self._tried: list[Value] = []
@@ -100,6 +106,15 @@ class Values:
         """A cache, by namespace."""
         self._observers: list[Observer] = []
         self._schedules: list[Schedule] = []
+
+    @property
+    def _is_lasting(self) -> bool:
+        return self._versions is not None and self._versions.used >= LASTING_VERSION
+
+    @property
+    def versions_count_max(self) -> int:
+        """How many versions a value may have."""
+        return VERSIONS_COUNT_MAX if self._is_lasting else VERSIONS_KEPT_COUNT
 
     def add_schedule(self, schedule: Schedule) -> None:
         """Register writes that will be applied without further checks. Changes of values must suit their templates."""
@@ -138,15 +153,26 @@ class Values:
         return self._present.get(reference) or self._removed.get(reference)
 
     def put(self, values: list[Value]) -> None:
-        """Store changed values, and forget those that were removed long ago."""
+        """Store changed values."""
         for value in values:
             self._present.pop(value.reference, None)
             self._removed.pop(value.reference, None)
             (self._removed if value.is_removed else self._present)[value.reference] = value
-        if len(self._removed) > REMOVED_KEPT_COUNT:
+        if len(self._removed) > REMOVED_KEPT_COUNT and not self._is_lasting:
             by_age = sorted(self._removed.values(), key=lambda each: (each.current.revision, each.reference))
             self._removed = {each.reference: each for each in by_age[-REMOVED_KEPT_COUNT:]}
         self._secret_texts = {}
+
+    def forget(self, reference: str, revision: int) -> Version | None:
+        """Delete an old version, or a value with the revision of its removal. Return the change that needed it."""
+        value = self.remembered(reference)
+        if value is None or (old := value.find_version(revision)) is None:
+            return None
+        if at := value.versions.index(old):
+            self.put([msgspec.structs.replace(value, versions=value.versions[:at] + value.versions[at + 1 :])])
+            return value.versions[at - 1]
+        self._secret_texts = {}
+        return old if self._removed.pop(reference, None) else None
 
     def note_tried(self, values: Iterable[Value]) -> None:
         """Remember secrets that a rollout begins to give out, so that they are masked even if it is taken back."""

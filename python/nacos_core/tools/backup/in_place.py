@@ -18,6 +18,7 @@ _UNMERGED: Final = "unmerged*"
 FILES_OF_NODE: Final = (
     *(LOG_FOLDER, "instances.log*", "fatal-entries.json", "digest.key", "clock.json", "audit*.jsonl", "reserve"),
     *(
+        "reach-of-audit.json",
         "instance-history.log*",
         "addresses.json",
         _UNMERGED,

@@ -13,6 +13,7 @@ from nacos_core.tools.changes import following, options, review, steps
 from nacos_core.tools.changes.following import id_of
 from nacos_core.tools.config import gray as config_gray
 from nacos_core.tools.config.gray import format_time
+from nacos_core.tools.config.timeline import describe_reach
 from nacos_core.tools.shared import remote, review_options
 from nacos_core.tools.shared.parser import Parser
 from nacos_core.tools.shared.remote import DONE, print_json, print_line, print_table
@@ -163,6 +164,8 @@ async def _list(admin: "Admin", args: argparse.Namespace) -> int:
         )
     if len(changes) > args.limit:
         remote.print_message("changes", f"there are more than these {args.limit}: raise --limit, or add a filter")
+    elif not args.open and (gap := describe_reach(page, args.since)):
+        remote.print_message("changes", gap)
     return DONE
 
 

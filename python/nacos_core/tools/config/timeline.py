@@ -1,17 +1,32 @@
-"""Finds the id of the change of one configuration, which the responses of the Nacos protocol cannot carry."""
+"""What the responses of the Nacos protocol cannot carry: the id of a change, and how far a history reaches."""
 
 import argparse
 import sys
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.tools.config.gray import key_of
+from nacos_core.tools.config.gray import format_time, key_of
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.review_options import CHANGE_PATH
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
+
+
+def describe_reach(page: dict[str, Any], since_ms: int | None = None) -> str:
+    """Return a warning if a list of changes does not reach back to ``since_ms``, or else for the retention time."""
+    complete_ms = page.get("completeSince")
+    if complete_ms is None or not (since_ms < complete_ms if since_ms else page["isShortened"]):
+        return ""
+    return f"changes before {format_time(complete_ms)} may be missing"
+
+
+async def warn_of_gaps(admin: "Admin", args: argparse.Namespace) -> None:
+    """Say so if the history of the configuration is shorter than the retention time."""
+    with suppress(NacosCoreError, AttributeError):  # Nacos has no such list
+        if gap := describe_reach(await admin.request("GET", f"{CHANGE_PATH}/list", key_of(args) | {"pageSize": "1"})):
+            remote.print_message("config history", gap)
 
 
 async def read_latest(admin: "Admin", args: argparse.Namespace) -> set[str] | None:

@@ -1,7 +1,10 @@
-//! History of each config, oldest event first. An event holds complete versions. They are shared with the store and
-//! with adjacent events: the new version of one update is the old version of the next.
+//! History of each config, oldest event first. The versions of an event are shared with the store and with adjacent
+//! events: the new version of one update is the old version of the next.
+//!
+//! A lasting history packs old versions, and loses events only by commands of the leader. Before that, it must agree
+//! with members of 0.4.0, so it has their fixed limits.
 
-use super::{ConfigKey, Configs, Entry, GraySpec, KeyParts, StoredConfig};
+use super::{ConfigKey, Configs, Entry, GraySpec, KeyParts, StoredConfig, packing};
 use crate::limits::{
     HISTORY_BYTES_MAX, HISTORY_EVENT_BYTES, HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT,
     HISTORY_SCANS_PER_EVENT_COUNT,
@@ -52,6 +55,9 @@ pub(super) type Events = Arc<VecDeque<Event>>;
 #[derive(Debug)]
 pub(super) struct History {
     pub last_id: u64,
+    pub is_lasting: bool,
+    /// The most events that a key has had after a change. It is not part of the replicated state.
+    pub longest_count: usize,
     /// Last event that the size limit has scanned.
     pub scanned_to_id: u64,
     /// Number of the entry of each event, by event id.
@@ -66,6 +72,8 @@ impl Default for History {
     fn default() -> Self {
         Self {
             last_id: 0,
+            is_lasting: false,
+            longest_count: 0,
             scanned_to_id: 0,
             index: BTreeMap::new(),
             bytes: 0,
@@ -121,14 +129,14 @@ impl Event {
         }
     }
 
-    /// Estimate the memory of the event. The content of an insertion is counted by the event that replaces or removes
-    /// it.
+    /// Estimate the memory of the event if it were not packed. The content of an insertion is counted by the event that
+    /// replaces or removes it.
     pub(super) fn estimated_bytes(&self) -> usize {
         let rule_bytes = self.gray.as_ref().map_or(0, |spec| spec.rule.text().len());
         let own_bytes = HISTORY_EVENT_BYTES + rule_bytes + self.message.as_ref().map_or(0, |message| message.len());
         match &self.change {
             Change::Inserted(_) => own_bytes,
-            Change::Updated(config, _) | Change::Removed(config, _) => own_bytes + config.content.len(),
+            Change::Updated(config, _) | Change::Removed(config, _) => own_bytes + config.content_length(),
         }
     }
 }
@@ -156,7 +164,7 @@ impl Configs {
         self.history.next_id()
     }
 
-    /// Record a change of the formal version or of a gray release. If the key has too many events, remove the oldest.
+    /// Record a change of the formal version or of a gray release.
     pub(super) fn record_of(&mut self, at: u32, change: Change, gray: Option<Arc<GraySpec>>) {
         self.note_new_change(at, &change, gray.is_some());
         let event = Event { id: self.history.next_id(), change, gray, message: None };
@@ -167,12 +175,31 @@ impl Configs {
         let events = self.entries[at].history.get_or_insert_with(|| Arc::new(VecDeque::with_capacity(1)));
         let events = Arc::make_mut(events);
         events.push_back(event);
-        if events.len() > HISTORY_EVENTS_PER_KEY_MAX {
+        self.history.longest_count = self.history.longest_count.max(events.len());
+        if self.history.is_lasting {
+            packing::pack(events, events.len() - 1);
+        } else if events.len() > HISTORY_EVENTS_PER_KEY_MAX {
             let oldest = events.pop_front().expect("one was just added");
             self.history.forget(&oldest);
         }
         self.update_old_entries(at);
         self.enforce_size_limit();
+    }
+
+    /// End the fixed limits of the history, and pack its old versions.
+    pub fn make_history_last(&mut self) {
+        if std::mem::replace(&mut self.history.is_lasting, true) {
+            return;
+        }
+        for events in self.entries.iter_mut().filter_map(|(_, entry)| entry.history.as_mut()) {
+            let events = Arc::make_mut(events);
+            (0..events.len()).for_each(|at| packing::pack(events, at));
+        }
+    }
+
+    /// Return the most events that a key has had after a change.
+    pub fn longest_history_count(&self) -> usize {
+        self.history.longest_count
     }
 
     /// Return an id that no event will get. Changes and events are numbered together.
@@ -214,7 +241,7 @@ impl Configs {
     /// the same protected events.
     fn enforce_size_limit(&mut self) {
         let mut scans_left = HISTORY_SCANS_PER_EVENT_COUNT;
-        while scans_left > 0 && self.history.bytes > self.history.bytes_max {
+        while !self.history.is_lasting && scans_left > 0 && self.history.bytes > self.history.bytes_max {
             let (entries, last_id) = (&self.entries, self.history.last_id);
             let has_old_events = self.history.old_entries_count > 0;
             let unscanned = self.history.index.range((Excluded(self.history.scanned_to_id), Unbounded));
@@ -224,7 +251,7 @@ impl Configs {
             });
             let found = scanned.find(|(id, at)| has_old_events && entries[**at].may_forget(**id, HISTORY_KEEP_COUNT));
             match found.map(|(id, at)| (*id, *at)) {
-                Some((id, at)) => self.remove_event(id, at),
+                Some(event) => self.remove_events(vec![event]),
                 None if scans_left > 0 => {
                     self.history.scanned_to_id = 0;
                     return;
@@ -252,6 +279,11 @@ impl Configs {
         self.history.index.range(..id).rev().take(count).filter_map(|(&id, _)| self.event(id))
     }
 
+    /// Return the id and the key of each event before the event `id`, the newest first.
+    pub fn keys_before(&self, id: u64) -> impl Iterator<Item = (u64, &ConfigKey)> {
+        self.history.index.range(..id).rev().map(|(&id, &at)| (id, &self.entries[at].key))
+    }
+
     /// Return the newest event before the event `id` that changed the same version: the formal one, or a gray release.
     /// If `id` is the id of the config itself, return the latest event of the formal version, because clients send
     /// either id (protocol/semantics.md section 4.3).
@@ -271,7 +303,7 @@ impl Configs {
         self.history.last_id
     }
 
-    /// Return the number of events, and their estimated memory in addition to the stored configs.
+    /// Return the number of events, and their estimated memory if they were not packed.
     pub fn history_size(&self) -> (usize, usize) {
         (self.history.index.len(), self.history.bytes)
     }
@@ -281,9 +313,7 @@ impl Configs {
     /// complete. Event times must never decrease.
     pub fn trim_history(&mut self, before_ms: u64, keep_count: usize, after_id: u64, scan_count: usize) -> u64 {
         let (old, last_id) = self.old_events(before_ms, keep_count, after_id, scan_count);
-        for (id, at) in old {
-            self.remove_event(id, at);
-        }
+        self.remove_events(old);
         last_id
     }
 
@@ -322,14 +352,29 @@ impl Configs {
         (old, if scanned_count < scan_count { 0 } else { last_id })
     }
 
-    fn remove_event(&mut self, id: u64, at: u32) {
+    /// Remove events, each given with its id and the number of its entry.
+    pub(super) fn remove_events(&mut self, mut removed: Vec<(u64, u32)>) {
+        removed.sort_unstable_by_key(|&(id, at)| (at, id));
+        removed.dedup();
+        for of_entry in removed.chunk_by(|a, b| a.1 == b.1) {
+            self.remove_events_of(of_entry[0].1, of_entry.iter().map(|(id, _)| *id));
+        }
+    }
+
+    fn remove_events_of(&mut self, at: u32, sorted_ids: impl Iterator<Item = u64>) {
         let entry = &mut self.entries[at];
         let Some(events) = &mut entry.history else { return };
         let events = Arc::make_mut(events);
-        let Some(event) = position(events, id).and_then(|position| events.remove(position)) else { return };
-        self.history.forget(&event);
+        let positions: Vec<_> = sorted_ids.filter_map(|id| position(events, id)).collect();
+        for run in positions.chunk_by(|a, b| a + 1 == *b).rev() {
+            let range = run[0]..run[0] + run.len();
+            packing::bypass(events, range.clone());
+            events.drain(range).for_each(|event| self.history.forget(&event));
+        }
         if events.is_empty() {
             entry.history = None;
+        } else if events.len() < events.capacity() / 4 {
+            events.shrink_to_fit();
         }
         self.update_old_entries(at);
         self.remove_if_unused(at);
@@ -351,7 +396,7 @@ pub(super) fn may_have_old_events(has_config: bool, history: Option<&Events>) ->
     history.is_some_and(|events| !has_config || events.len() > HISTORY_KEEP_COUNT)
 }
 
-fn position(events: &VecDeque<Event>, id: u64) -> Option<usize> {
+pub(super) fn position(events: &VecDeque<Event>, id: u64) -> Option<usize> {
     events.binary_search_by_key(&id, |event| event.id).ok()
 }
 

@@ -1,12 +1,15 @@
 //! The config store: contents with md5, history, gray releases, quotas and listeners.
 
 mod describe;
+mod eviction;
 mod finished;
 mod gray;
 mod history;
 mod listeners;
 mod model;
+mod packing;
 mod pages;
+mod patch;
 mod pattern;
 mod publish;
 mod quota;
@@ -20,11 +23,13 @@ mod watchers;
 mod withheld;
 
 pub use crate::registry::{KeyParts, SnapshotError};
+pub use eviction::Forgotten;
 pub use finished::{FilledTemplate, Filling, Finished};
 pub use gray::{Gray, GrayPublication, GrayRefused, GraySpec, SelectedConfig};
 pub use history::{Change, Event, Removal};
 pub use listeners::{Delivery, ListenerCount};
 pub use model::{ATTRIBUTES, Attribute, Config, Md5, StoredConfig};
+pub use packing::Chain;
 pub use pattern::Pattern;
 pub use publish::{DEFAULT_KIND, OMITTED_KIND, Publication, Published};
 pub use quota::{OverQuota, Quota, QuotaDefaults};

@@ -1,5 +1,6 @@
 //! A config and its md5.
 
+use super::patch::Patch;
 use crate::parallel;
 use bytes::Bytes;
 use std::fmt;
@@ -9,7 +10,7 @@ use std::sync::OnceLock;
 /// A published config. The content is opaque here; the caller checks that it is text.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Config {
-    /// Shared, so that responses need no copy.
+    /// Shared, so that responses need no copy. Read that of an event through its [`Chain`](super::Chain).
     pub content: Bytes,
     /// Name of the format (`text`, `yaml`, ...), not a MIME type.
     pub kind: Box<str>,
@@ -84,6 +85,11 @@ impl Md5 {
         Self(hex)
     }
 
+    /// Read the result of `as_str`.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        text.as_bytes().try_into().ok().map(Self)
+    }
+
     /// Return the text that clients compare.
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(&self.0).expect("hexadecimal digits are ASCII")
@@ -102,18 +108,57 @@ pub struct StoredConfig {
     config: Config,
     md5: OnceLock<Md5>,
     id: u64,
+    /// Replaces the content of a packed version.
+    patch: Option<Box<Patch>>,
 }
 
 impl PartialEq for StoredConfig {
     fn eq(&self, other: &Self) -> bool {
-        self.id == other.id && self.config == other.config
+        self.id == other.id && self.config == other.config && self.patch == other.patch
     }
 }
 
 impl StoredConfig {
     /// Create a version. Its md5 is computed by `hash_all` or at its first use, so a change holds the lock only briefly.
     pub(super) fn new(config: Config) -> Self {
-        Self { config, md5: OnceLock::new(), id: 0 }
+        Self { config, md5: OnceLock::new(), id: 0, patch: None }
+    }
+
+    /// Return this whole version with a patch instead of its content, if that saves memory.
+    pub(super) fn pack(&self, base: &[u8]) -> Option<Self> {
+        const SAVED_BYTES_MIN: usize = 128;
+        let bytes_max = self.content.len().checked_sub(SAVED_BYTES_MIN)?;
+        let patch = Patch::new(&self.content, base);
+        (patch.bytes.len() <= bytes_max).then(|| self.clone().with_patch(patch, self.digest()))
+    }
+
+    /// Replace the content, which has this md5, by a patch.
+    pub(super) fn with_patch(self, patch: Patch, md5: Md5) -> Self {
+        let config = Config { content: Bytes::new(), ..self.config };
+        Self { config, md5: md5.into(), id: self.id, patch: Some(Box::new(patch)) }
+    }
+
+    /// Return this packed version with its content.
+    pub(super) fn unpacked(&self, content: Bytes) -> Self {
+        Self { config: Config { content, ..self.config.clone() }, md5: self.md5.clone(), id: self.id, patch: None }
+    }
+
+    pub(super) fn patch(&self) -> Option<&Patch> {
+        self.patch.as_deref()
+    }
+
+    pub(super) fn is_packed(&self) -> bool {
+        self.patch.is_some()
+    }
+
+    /// Return the length of the content, also if it is packed.
+    pub fn content_length(&self) -> usize {
+        self.patch().map_or(self.content.len(), |patch| patch.length)
+    }
+
+    /// Return whether one version can stand for both. Equal patches may have different bases.
+    pub(super) fn is_same_as(&self, other: &Self) -> bool {
+        std::ptr::eq(self, other) || (!self.is_packed() && self == other)
     }
 
     /// Compute the md5 of each version now. Several threads share a large amount, as in a replay of the log.
@@ -145,9 +190,10 @@ impl StoredConfig {
         self
     }
 
+    /// Return whether both versions are whole, and have equal contents.
     pub(super) fn has_content_of(&self, other: &Self) -> bool {
         let may_be_equal = self.md5.get().zip(other.md5.get()).is_none_or(|(own, other)| own == other);
-        may_be_equal && self.config.content == other.config.content
+        may_be_equal && !self.is_packed() && !other.is_packed() && self.config.content == other.config.content
     }
 
     /// Return whether clients get the same content from both versions, as long as no value changes.

@@ -21,6 +21,8 @@ pub enum RollbackRefused {
     OtherKey(u64),
     #[error("event {0} belongs to a gray release; publish or remove the release instead")]
     Gray(u64),
+    #[error("the old content in event {0} is damaged")]
+    Damaged(u64),
     #[error(transparent)]
     OverQuota(#[from] OverQuota),
 }
@@ -48,6 +50,7 @@ impl Configs {
             return Ok(RolledBack::Removed { changed: self.remove(key, by).is_some() });
         };
         let config = Config {
+            content: self.chain(key, event).unpack(&before).ok_or(RollbackRefused::Damaged(id))?,
             create_user: by.source_user,
             create_ip: by.source_ip,
             created_ms: by.stamped_ms,

@@ -4,11 +4,11 @@ use super::finished::select_served;
 use super::gray::Grays;
 use super::history::{Events, History, may_have_old_events};
 use super::pages::Pages;
+use super::patch::Patch;
 use super::{
-    ATTRIBUTES, Change, Config, ConfigKey, Configs, Entry, Event, Filling, Finished, Gray, GraySpec, Removal, Rule,
-    SnapshotError, StoredConfig,
+    ATTRIBUTES, Change, Config, ConfigKey, Configs, Entry, Event, Filling, Finished, Gray, GraySpec, Md5, Removal,
+    Rule, SnapshotError, StoredConfig,
 };
-use crate::limits::HISTORY_KEEP_COUNT;
 use crate::registry::Content;
 use crate::registry::binary::Write;
 use crate::registry::binary_stream::{Counter, Pieces, StreamReader};
@@ -46,14 +46,16 @@ const GRAY_BYTES_MIN: usize = 3 * 4 + 4 + 1;
 const SAME_VERSION: u8 = 0;
 const SAME_CONTENT: u8 = 1;
 const NEW_VERSION: u8 = 2;
-/// Flag in one of the two kinds above. If the version is a current one, its finished content follows it.
+/// The md5, the length and the patch of a content follow.
+const PACKED_VERSION: u8 = 3;
+/// Flag in one of the three kinds above. If the version is a current one, its finished content follows it.
 const IS_TEMPLATE: u8 = 0x80;
 
 impl Configs {
     /// Return a copy of all configs and their history that can be encoded while the store changes.
     pub fn freeze(&self) -> FrozenConfigs {
-        let History { last_id, scanned_to_id, .. } = self.history;
-        FrozenConfigs { last_id, scanned_to_id, entries: self.entries.clone() }
+        let History { last_id, is_lasting, scanned_to_id, .. } = self.history;
+        FrozenConfigs { last_id, is_lasting, scanned_to_id, entries: self.entries.clone() }
     }
 
     /// Append all configs with their history in key order.
@@ -101,6 +103,8 @@ impl Configs {
         self.watches.forget_matches();
         self.history = History {
             last_id: configs.last_id,
+            is_lasting: configs.is_lasting,
+            longest_count: 0,
             scanned_to_id: configs.scanned_to_id,
             index: configs.events.into_iter().map(|(event_id, at)| (event_id, ids[at])).collect(),
             bytes: configs.history_bytes,
@@ -162,6 +166,7 @@ impl std::ops::AddAssign for Size {
 #[derive(Debug)]
 pub struct DecodedConfigs {
     last_id: u64,
+    is_lasting: bool,
     scanned_to_id: u64,
     entries: Vec<Entry>,
     /// The id of each event with the position of its entry, sorted by id.
@@ -173,6 +178,7 @@ pub struct DecodedConfigs {
 #[derive(Debug, Clone)]
 pub struct FrozenConfigs {
     last_id: u64,
+    is_lasting: bool,
     scanned_to_id: u64,
     entries: Pages<Entry>,
 }
@@ -188,7 +194,8 @@ impl FrozenConfigs {
         let mut kept: Vec<_> = self.entries.iter().filter(|(_, entry)| entry.has_data()).collect();
         kept.sort_unstable_by_key(|(_, entry)| entry.key.parts());
         let mut ids = kept.iter().map(|(id, _)| *id).collect::<Vec<_>>().into_iter();
-        let mut head = Content::Configs.header().to_vec();
+        let content = if self.is_lasting { Content::PackedConfigs } else { Content::Configs };
+        let mut head = content.header().to_vec();
         head.put_u64(self.last_id);
         head.put_u64(self.scanned_to_id);
         head.put_count(ids.len());
@@ -205,11 +212,12 @@ impl FrozenConfigs {
         std::iter::once(head.into()).chain(std::iter::from_fn(next_pieces).flatten())
     }
 
-    /// Return a digest of everything that `encode` writes, without sorting or copying it.
+    /// Return a digest of everything that `encode` writes, without sorting or copying it. How the versions are packed
+    /// has no effect on it.
     pub fn digest(&self) -> u128 {
         let of_entry = |entry| {
             let mut writer = DigestWriter::default();
-            encode_entry(&mut writer, entry, 0);
+            VersionWriter { out: &mut writer, last: None, has_only_md5s: self.is_lasting }.put_entry(entry, 0);
             writer.finish()
         };
         let mut writer = DigestWriter::default();
@@ -218,7 +226,7 @@ impl FrozenConfigs {
         self.kept().map(of_entry).fold(writer.finish(), u128::wrapping_add)
     }
 
-    /// Return the whole size, and the size without the events that the size limit of the history may remove.
+    /// Return the whole size, and the size without the events that may give way.
     pub fn measure(&self) -> (Size, Size) {
         let empty = Size { bytes: HEAD_BYTES, items_count: 0 };
         let (mut whole, mut lasting) = (empty, empty);
@@ -232,42 +240,46 @@ impl FrozenConfigs {
             };
             let size = measure(0);
             whole += size;
-            match entry.config {
-                Some(_) if events_count <= HISTORY_KEEP_COUNT => lasting += size,
-                Some(_) => lasting += measure(events_count - HISTORY_KEEP_COUNT),
-                None if grays_count > 0 => lasting += measure(events_count),
-                None => {}
+            match entry.count_evictable(self.is_lasting) {
+                _ if entry.config.is_none() && grays_count == 0 => {}
+                0 => lasting += size,
+                evictable_count => lasting += measure(evictable_count),
             }
         }
         (whole, lasting)
     }
 
-    fn kept(&self) -> impl Iterator<Item = &Entry> {
+    pub(super) fn kept(&self) -> impl Iterator<Item = &Entry> {
         self.entries.iter().map(|(_, entry)| entry).filter(|entry| entry.has_data())
     }
 }
 
 /// Write an entry without its first `skipped_count` events.
 fn encode_entry(out: &mut impl Write, entry: &Entry, skipped_count: usize) {
-    let Entry { key, history, config, finished, grays, .. } = entry;
-    for text in [key.namespace(), key.group(), key.name()] {
-        out.put_bytes(text.as_bytes());
-    }
-    let mut versions = VersionWriter { out, last: None };
-    versions.put_events(history.as_deref(), skipped_count);
-    let has_config = if config.is_some() { HAS_CONFIG } else { 0 };
-    versions.out.put_u8(has_config | if grays.is_some() { HAS_GRAYS } else { 0 });
-    config.iter().for_each(|config| versions.put_current(config, finished.as_deref()));
-    grays.iter().for_each(|grays| versions.put_grays(grays));
+    VersionWriter { out, last: None, has_only_md5s: false }.put_entry(entry, skipped_count);
 }
 
 /// Writes the versions of one config. A version equal to the previous one is written as a reference.
 struct VersionWriter<'a, W> {
     out: &'a mut W,
     last: Option<&'a StoredConfig>,
+    /// Whether the md5 stands for each content of the history, as in a digest.
+    has_only_md5s: bool,
 }
 
 impl<'a, W: Write> VersionWriter<'a, W> {
+    fn put_entry(mut self, entry: &'a Entry, skipped_count: usize) {
+        let Entry { key, history, config, finished, grays, .. } = entry;
+        for text in [key.namespace(), key.group(), key.name()] {
+            self.out.put_bytes(text.as_bytes());
+        }
+        self.put_events(history.as_deref(), skipped_count);
+        let has_config = if config.is_some() { HAS_CONFIG } else { 0 };
+        self.out.put_u8(has_config | if grays.is_some() { HAS_GRAYS } else { 0 });
+        config.iter().for_each(|config| self.put_current(config, finished.as_deref()));
+        grays.iter().for_each(|grays| self.put_grays(grays));
+    }
+
     fn put_events(&mut self, events: Option<&'a VecDeque<Event>>, skipped_count: usize) {
         self.out.put_count(events.map_or(0, VecDeque::len) - skipped_count);
         for Event { id, change, gray, message } in events.into_iter().flatten().skip(skipped_count) {
@@ -281,22 +293,23 @@ impl<'a, W: Write> VersionWriter<'a, W> {
             self.out.put_u8(kind | if message.is_some() { WITH_MESSAGE } else { 0 });
             message.iter().for_each(|message| self.out.put_bytes(message.as_bytes()));
             gray.iter().for_each(|spec| encode_spec(self.out, spec));
-            match change {
-                Change::Inserted(config) => {
-                    self.put(config);
-                }
-                Change::Updated(before, config) => {
-                    self.put(before);
-                    self.put(config);
-                }
-                Change::Removed(config, by) => {
-                    self.put(config);
-                    self.out.put_optional(by.source_user.as_deref());
-                    self.out.put_optional(by.source_ip.as_deref());
-                    self.out.put_u64(by.stamped_ms);
-                }
+            change.versions().for_each(|version| self.put_old(version));
+            if let Change::Removed(_, by) = change {
+                self.out.put_optional(by.source_user.as_deref());
+                self.out.put_optional(by.source_ip.as_deref());
+                self.out.put_u64(by.stamped_ms);
             }
         }
+    }
+
+    fn put_old(&mut self, config: &'a StoredConfig) {
+        if !self.has_only_md5s {
+            return self.put(config);
+        }
+        self.out.put_u8(config.is_template.into());
+        self.out.put_bytes(config.md5().as_bytes());
+        encode_attributes(self.out, config);
+        self.out.put_u64(config.id());
     }
 
     fn put_grays(&mut self, grays: &'a [Gray]) {
@@ -324,13 +337,19 @@ impl<'a, W: Write> VersionWriter<'a, W> {
     /// must write the same bytes.
     fn put(&mut self, config: &'a StoredConfig) {
         let kind = match self.last {
-            Some(last) if std::ptr::eq(last, config) || last == config => SAME_VERSION,
+            Some(last) if last.is_same_as(config) => SAME_VERSION,
             Some(last) if last.has_content_of(config) => SAME_CONTENT,
+            _ if config.is_packed() => PACKED_VERSION,
             _ => NEW_VERSION,
         };
         self.out.put_u8(kind | if config.is_template && kind != SAME_VERSION { IS_TEMPLATE } else { 0 });
         if kind == NEW_VERSION {
             self.out.put_shared(&config.content);
+        }
+        if let (PACKED_VERSION, Some(patch)) = (kind, config.patch()) {
+            self.out.put_bytes(config.md5().as_bytes());
+            self.out.put_count(patch.length);
+            self.out.put_bytes(&patch.bytes);
         }
         if kind != SAME_VERSION {
             encode_attributes(self.out, config);
@@ -365,7 +384,8 @@ impl DecodedConfigs {
     ///
     /// It also collects all data that the store needs about events. A second pass would miss the processor cache.
     pub(crate) fn decode(length: usize, source: &mut dyn Read) -> Result<Self, SnapshotError> {
-        let mut reader = StreamReader::new(source, length, Content::Configs)?;
+        let (mut reader, content) = StreamReader::new(source, length, &[Content::Configs, Content::PackedConfigs])?;
+        let is_lasting = content == Content::PackedConfigs;
         let (last_id, scanned_to_id) = (reader.u64()?, reader.u64()?);
         let (mut entries, mut events, mut history_bytes) = (Vec::<Entry>::new(), Vec::new(), 0);
         let (mut large, mut names) = (Vec::new(), [const { String::new() }; 3]);
@@ -390,7 +410,7 @@ impl DecodedConfigs {
         }
         reader.finish()?;
         StoredConfig::hash_all(large.iter().map(Arc::as_ref));
-        Ok(Self { last_id, scanned_to_id, entries, events, history_bytes })
+        Ok(Self { last_id, is_lasting, scanned_to_id, entries, events, history_bytes })
     }
 }
 
@@ -409,7 +429,7 @@ impl VersionReader<'_, '_> {
         if flags & !(HAS_CONFIG | HAS_GRAYS) != 0 {
             return Err(self.reader.invalid("flag"));
         }
-        let config = if flags & HAS_CONFIG != 0 { Some(self.next()?) } else { None };
+        let config = if flags & HAS_CONFIG != 0 { Some(self.current()?) } else { None };
         let finished = config.as_ref().map_or(Ok(None), |config| self.finished(config))?;
         let grays = if flags & HAS_GRAYS != 0 { Some(self.grays()?) } else { None };
         if flags == 0 && history.is_none() {
@@ -445,7 +465,7 @@ impl VersionReader<'_, '_> {
     fn grays(&mut self) -> Result<Grays, SnapshotError> {
         let mut grays = Vec::<Gray>::new();
         for _ in 0..self.reader.count(GRAY_BYTES_MIN)? {
-            let (spec, version) = (Arc::new(decode_spec(self.reader)?), self.next()?);
+            let (spec, version) = (Arc::new(decode_spec(self.reader)?), self.current()?);
             let gray = Gray { spec, finished: self.finished(&version)?, version };
             let is_behind = grays.last().is_none_or(|last| last.sort_key() < gray.sort_key());
             if !is_behind || grays.iter().any(|other| other.spec.name == gray.spec.name) {
@@ -471,16 +491,24 @@ impl VersionReader<'_, '_> {
         Ok(Some(finished))
     }
 
+    fn current(&mut self) -> Result<Arc<StoredConfig>, SnapshotError> {
+        Some(self.next()?).filter(|version| !version.is_packed()).ok_or_else(|| self.reader.invalid("version"))
+    }
+
     fn next(&mut self) -> Result<Arc<StoredConfig>, SnapshotError> {
         let kind = self.reader.u8()?;
         let is_template = kind & IS_TEMPLATE != 0;
-        let content = match (kind & !IS_TEMPLATE, &self.last) {
+        let (content, packed) = match (kind & !IS_TEMPLATE, &self.last) {
             (SAME_VERSION, Some(last)) if !is_template => return Ok(Arc::clone(last)),
-            (SAME_CONTENT, Some(last)) => last.content.clone(),
-            (NEW_VERSION, _) => self.reader.bytes()?,
+            (SAME_CONTENT, Some(last)) if !last.is_packed() => (last.content.clone(), None),
+            (NEW_VERSION, _) => (self.reader.bytes()?, None),
+            (PACKED_VERSION, _) => (Bytes::new(), Some(decode_patch(self.reader)?)),
             _ => return Err(self.reader.invalid("version")),
         };
-        let config = StoredConfig::new(Config { is_template, ..decode_attributes(self.reader, content)? });
+        let mut config = StoredConfig::new(Config { is_template, ..decode_attributes(self.reader, content)? });
+        if let Some((patch, md5)) = packed {
+            config = config.with_patch(patch, md5);
+        }
         let version = Arc::new(config.with_id(self.reader.u64()?));
         if version.content.len() > LAZY_MD5_BYTES_MAX {
             self.large.push(Arc::clone(&version));
@@ -488,6 +516,11 @@ impl VersionReader<'_, '_> {
         self.last = Some(Arc::clone(&version));
         Ok(version)
     }
+}
+
+fn decode_patch(reader: &mut StreamReader<'_>) -> Result<(Patch, Md5), SnapshotError> {
+    let md5 = Md5::parse(reader.text("md5")?).ok_or_else(|| reader.invalid("md5"))?;
+    Ok((Patch { length: reader.u32()? as usize, bytes: Vec::from(reader.bytes()?).into() }, md5))
 }
 
 fn decode_spec(reader: &mut StreamReader<'_>) -> Result<GraySpec, SnapshotError> {

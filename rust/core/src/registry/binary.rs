@@ -51,6 +51,8 @@ pub enum Content {
     PersistentInstances,
     /// Configurations with their history.
     Configs,
+    /// The same with a lasting history, whose old versions are packed.
+    PackedConfigs,
     Metadata,
     /// Publications of several nodes.
     Publications,
@@ -67,6 +69,7 @@ impl Content {
         match self {
             Self::PersistentInstances => *b"NPI\x01",
             Self::Configs => *b"NCF\x03",
+            Self::PackedConfigs => *b"NCF\x04",
             Self::Metadata => *b"NMD\x01",
             Self::Publications => *b"NPB\x01",
             Self::Versions => *b"NPV\x01",
@@ -80,7 +83,7 @@ impl std::fmt::Display for Content {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::PersistentInstances => "a snapshot of persistent instances",
-            Self::Configs => "a snapshot of configurations",
+            Self::Configs | Self::PackedConfigs => "a snapshot of configurations",
             Self::Metadata => "a snapshot of naming metadata",
             Self::Publications => "a batch of publications",
             Self::Versions => "versions of publications",

@@ -113,13 +113,19 @@ pub(crate) struct StreamReader<'a> {
 }
 
 impl<'a> StreamReader<'a> {
-    /// Check the header and start after it.
-    pub(crate) fn new(source: &'a mut dyn Read, length: usize, expected: Content) -> Result<Self, SnapshotError> {
+    /// Start after the header, and return which of the `accepted` contents it names.
+    pub(crate) fn new(
+        source: &'a mut dyn Read,
+        length: usize,
+        accepted: &[Content],
+    ) -> Result<(Self, Content), SnapshotError> {
+        let expected = accepted[0];
         let source = BufReader::with_capacity(PIECE_BYTES.min(length), Read::take(source, length as u64));
         let mut reader = Self { source, at: 0, length, text: Vec::new() };
         let mut found = vec![0; length.min(expected.header().len())];
         reader.fill(&mut found)?;
-        if found == expected.header() { Ok(reader) } else { Err(SnapshotError::Header { expected, found }) }
+        let content = accepted.iter().find(|content| found == content.header());
+        Ok((reader, *content.ok_or(SnapshotError::Header { expected, found })?))
     }
 
     pub(crate) fn u8(&mut self) -> Result<u8, SnapshotError> {

@@ -66,6 +66,11 @@ impl Frozen {
         (length, pieces.flat_map(split))
     }
 
+    /// Add the events of the history that may give way.
+    pub fn list_past(&self, records: &mut crate::retention::Records) {
+        self.configs.list_past(records);
+    }
+
     /// Return the size of each section by name. `lasting_configurations` lacks the history that may be removed.
     pub fn measure(&self) -> [(&'static str, Size); 4] {
         let (whole, lasting) = self.configs.measure();

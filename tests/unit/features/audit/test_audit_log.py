@@ -63,6 +63,22 @@ async def test_files_are_rotated_and_bounded(tmp_path: Path, monkeypatch: pytest
     assert [each.id for each in found] == list(range(newest, newest - len(found), -1)), "the oldest ones are gone"
 
 
+@pytest.mark.parametrize("objects_count", [1, 1000])
+async def test_program_does_not_push_out_a_person(tmp_path, monkeypatch, objects_count) -> None:
+    monkeypatch.setattr("nacos_core.features.audit.tasks.AUDIT_FILE_BYTES", 30_000)
+    monkeypatch.setattr("nacos_core.features.audit.tasks.AUDIT_FILES_COUNT", 3)
+    log = make_log(tmp_path)
+    own = add(log, object='a "quoted" 名字')
+    for number in range(2000):
+        add(log, user="program", object=str(number % objects_count))
+        if number % 100 == 0:
+            assert [each.id for each in await log.find(AuditQuery(LAST, 9, object='"quoted" 名'))] == [own]
+    again = make_log(tmp_path)
+    assert again.reach == log.reach
+    assert again.reach.lost_ms > own // 1000
+    assert [each.kind for each in again.troubles()] == ([] if objects_count == 1 else ["audit_short"])
+
+
 async def test_entries_survive_a_full_disk_and_an_incomplete_line(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

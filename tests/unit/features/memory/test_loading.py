@@ -77,6 +77,9 @@ async def test_snapshot_backup_and_start_hold_no_copy_of_the_data(tmp_path: Path
 async def test_too_large_folder_names_its_need_and_stays_whole(
     tmp_path: Path, has_snapshot: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # Each of these two would take a snapshot amid the publications.
+    monkeypatch.setattr("nacos_core.features.memory.tasks.transition.HISTORY_BYTES_MAX", 1024 * MIB)
+    monkeypatch.setattr("nacos_core.features.replicas.tasks.checkpoints.REPLAY_SECONDS", 3600)
     async with open_node(port=None, data=tmp_path) as node:
         await publish_all(node)
         if has_snapshot:

@@ -1,13 +1,16 @@
 """Endpoints that list changes, show one, and take one back (docs/reference/changes.md)."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import cache, partial
 from typing import Final
 
 import msgspec
 
+from nacos_core import limits
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import Denied
+from nacos_core.features.change_log.reach import Reach
 from nacos_core.features.changes.api.clients import count_clients
 from nacos_core.features.changes.api.rows import ChangeRow, Rights, RowBuilder
 from nacos_core.features.changes.api.undoing import Undoing, read_index
@@ -17,7 +20,9 @@ from nacos_core.features.changes.undo import Code, Obstacle
 from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.rollouts.state import Rollouts
-from nacos_core.server.authorization import ANY, REFUSED, author_of
+from nacos_core.replication.retention import LASTING_VERSION, find_start
+from nacos_core.replication.versions import VersionState
+from nacos_core.server.authorization import ANY, REFUSED, author_of, may_enter, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.numbers import integer, positive
@@ -83,8 +88,11 @@ class FindChanges(Parameters):
         """Return whether an item passes the other filters."""
         if self.data_id and (item.type, item.key) != ("config", self.key):
             return False
-        is_in_namespace = self.namespace in ("", ANY) or namespace_of(self.namespace) == item.key[0]
-        return is_in_namespace and self.name.casefold() in item.key[2].casefold()
+        return self.selects_namespace(item.key[0]) and self.name.casefold() in item.key[2].casefold()
+
+    def selects_namespace(self, namespace: str) -> bool:
+        """Return whether a namespace passes its filter."""
+        return self.namespace in ("", ANY) or namespace_of(self.namespace) == namespace
 
 
 class ChangePage(msgspec.Struct, rename="camel"):
@@ -93,17 +101,22 @@ class ChangePage(msgspec.Struct, rename="camel"):
     changes: list[ChangeRow]
     next: str | None
     """The cursor of the next page; null after the last. A page can be short or empty before that."""
+    complete_since: int | None
+    """No later change is missing from these pages. Null: unknown, because the upgrade is not finished."""
+    is_shortened: bool
+    """`completeSince` is later than the start of the retention time."""
 
 
 @endpoint(GET(*_paths("/list")), access="identity", response=ChangePage)
 async def list_all_changes(call: Call, asked: FindChanges) -> ChangePage:
     """Return the changes that the user may view. An apply, a request, a rollout or an import is one change."""
-    index, rights, page = await read_index(call), Rights(call), ChangePage([], None)
+    index, rights, wants = await read_index(call), Rights(call), cache(partial(_wants_namespace, call, asked))
+    page = ChangePage([], None, *_find_reach(call, asked, wants))
     found: list[tuple[ChangeRow, RowBuilder]] = []
 
     def scan() -> Iterator[None]:
         cursor, count = asked.cursor or index.start, 0
-        for change, after in index.scan(cursor, asked.since_ms, asked.key):
+        for change, after in index.scan(cursor, asked.since_ms, asked.key, wants):
             if asked.is_open and not (change and change.record.is_open):
                 return
             if len(found) >= min(asked.page_size, PAGE_SIZE_MAX) or count >= SCANS_COUNT_MAX:
@@ -124,6 +137,29 @@ async def list_all_changes(call: Call, asked: FindChanges) -> ChangePage:
         await count_clients(call, index, found)
     page.changes = [row for row, _ in found]
     return page
+
+
+def _wants_namespace(call: Call, asked: FindChanges, namespace: str) -> bool:
+    return asked.selects_namespace(namespace) and may_enter(call.context, call.request, namespace)
+
+
+def _find_reach(call: Call, asked: FindChanges, wants: Callable[[str], bool]) -> tuple[int | None, bool]:
+    """Return the time since which the list is complete, and whether that is within the retention time."""
+    context = call.context
+    if not context.state[VersionState].allows(LASTING_VERSION, context.cluster.founding_version):
+        return None, False
+
+    def concerns(key: Key, user: str) -> bool:
+        if asked.user.casefold() not in user.casefold() or (key[0] and not wants(key[0])):
+            return False
+        return not key[2] or (asked.selects_item(Item("config", key, "U")) and may_view(context, call.request, key))
+
+    lost_ms = context.state[Reach].find_latest(concerns)
+    if asked.key is not None and may_view(context, call.request, asked.key):  # a timeline reads one page of events
+        unread = context.hub.configs.history(*asked.key, limits.HISTORY_PAGE_SIZE_MAX, 1)[1]
+        lost_ms = max([lost_ms, *(each.stamped_ms for each in unread)])
+    start_ms = find_start(context.log_clock(), context.settings.config_history_days)
+    return max(start_ms, lost_ms + 1), lost_ms > start_ms
 
 
 class UndoObstacle(msgspec.Struct):

@@ -7,13 +7,22 @@ members, so concurrent writes cannot share the same room.
 
 import logging
 from collections import deque
+from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, NamedTuple
+from functools import partial
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 import trio
 
 from nacos_core.errors import DECODING_ERRORS, NacosCoreError, Overloaded
-from nacos_core.replication.commands import ITEM_BYTES, Command, Growth
+from nacos_core.features.change_log.reach import Reach
+from nacos_core.features.config.commands import RollbackConfig
+from nacos_core.features.memory.commands import ForgetPast
+from nacos_core.features.memory.past import Survey, free_as_released
+from nacos_core.features.memory.rules import Usage
+from nacos_core.features.memory.tasks.transition import Transition
+from nacos_core.replication.commands import ITEM_BYTES, Command, Growth, walk
+from nacos_core.replication.retention import find_start
 from nacos_core.system.memory import MIB
 
 if TYPE_CHECKING:
@@ -30,7 +39,13 @@ _LOG_WAIT_SECONDS: Final = 3.0
 _INLINE_BYTES: Final = MIB
 """A smaller state is measured without a thread."""
 _LOG_SECONDS: Final = 60.0
+_AGEING_SECONDS: Final = 600.0
+"""Records expire without any write, so the state is measured at least this often."""
+_SPARE_SHARE: Final = 16
+"""This part of the old records goes beyond the need, so that not every write waits for a deletion."""
 _NO_GROWTH: Final = Growth()
+
+T = TypeVar("T")
 
 _logger = logging.getLogger(__name__)
 
@@ -48,7 +63,8 @@ class MemoryAdmission:
         self._state = host.context.state
         self.limits = limits
         self.refusals_count = 0
-        self._measured_bytes = self._surplus_bytes = 0
+        self._reach, self._transition = self._state[Reach], Transition(host)
+        self.usage = Usage()
         self._measured_index = self._measured_applied_bytes = 0
         """``last_applied`` and ``applied_bytes`` of the replica at the last measurement."""
         self._reserved_bytes = 0
@@ -57,23 +73,20 @@ class MemoryAdmission:
         self._waiting_bytes = 0
         self._wake = trio.Event()
         self._is_stopped = False
-        self._rests_until = self._logs_at = float("-inf")
+        self._rests_until = self._logs_at = self._ages_at = float("-inf")
         self._freeing: Command | None = None
         """The command that makes room for the waiting writes, and so must pass them."""
 
-    @property
-    def stored_bytes(self) -> int:
-        """The memory of the stored data at the last measurement, without old records that give way to new data."""
-        return max(0, self._measured_bytes - self._surplus_bytes)
-
     def troubles(self) -> list["Trouble"]:
-        """Return the warning, if there is one."""
-        return self.limits.room.find_troubles(self.stored_bytes)
+        """Return the warnings."""
+        return self.limits.room.find_troubles(self.usage) + self._transition.troubles()
 
     def admit(self, write: "Write") -> bool:
         """Pass on a write that certainly fits. Others wait for a measurement, and later writes wait behind them."""
-        if write.command is self._freeing or self._is_stopped:
+        if write.command is self._freeing or type(write.command) is ForgetPast or self._is_stopped:
             return True
+        if write.origin != "forwarded":
+            self._prepare_history()
         try:
             growth = _NO_GROWTH if self.limits.does_leader_check() else write.command.growth(self._state)
         except (*DECODING_ERRORS, NacosCoreError):
@@ -92,6 +105,7 @@ class MemoryAdmission:
         """See ``Step.passes_batch``."""
         if self._waiting:
             return False
+        self._prepare_history()
         if self.limits.does_leader_check():
             return True
         growth = Growth(sum(map(len, batch.entries)) + 2 * ITEM_BYTES * len(batch.entries))  # version and history
@@ -114,36 +128,53 @@ class MemoryAdmission:
                 await self._decide()
                 self._host.process_events()
             is_starting = self._replica.has_to_apply and not self._host.context.is_serving()
-            if self._is_outdated() and trio.current_time() >= self._rests_until and not is_starting:
-                await self._settle_and_measure()
-                excess_bytes = min(self._measured_bytes - self.limits.room.limit_bytes, self._surplus_bytes)
-                if excess_bytes > 0 and self._replica.is_leader:
-                    await self._free(excess_bytes)
+            now = trio.current_time()
+            if (self._is_outdated() or now >= self._ages_at) and now >= self._rests_until and not is_starting:
+                await self._tidy()
             await self.limits.exchange()
             with trio.move_on_after(_STEP_SECONDS):
                 await self._wake.wait()
 
+    def _prepare_history(self) -> None:
+        if not self._reach.is_lasting:
+            self._transition.begin_if_needed(self._estimate(), self.limits.room.limit_bytes)
+
+    async def _tidy(self) -> None:
+        """Measure, and on the leader delete the old records that must go although no write waits."""
+        await self._settle_and_measure()
+        has_expired = False
+        if trio.current_time() >= self._ages_at:
+            self._ages_at = trio.current_time() + _AGEING_SECONDS
+            has_expired = self.usage.expiry_ms is not None and self.usage.expiry_ms < self._find_start()
+        excess_bytes = self.limits.room.find_excess(self.usage)
+        if (excess_bytes or has_expired) and self._replica.is_leader:
+            await self._free(excess_bytes)
+
     async def _measure(self) -> None:
         """Measure the applied state."""
-        replica, context = self._replica, self._host.context
-        had_troubles, began = bool(self.troubles()), trio.current_time()
-        index, applied_bytes, frozen = replica.last_applied, replica.applied_bytes, self._state.freeze()
-        surplus_bytes = sum(each.count_surplus(context) for each in self._host.features if each.count_surplus)
-        is_small = self._estimate() < _INLINE_BYTES
-        footprint = frozen.measure() if is_small else await self._host.run_in_thread(frozen.measure)
-        self._measured_bytes, self._surplus_bytes = footprint.bytes_count, footprint.surplus_bytes + surplus_bytes
+        known, began = self.troubles(), trio.current_time()
+        index, applied_bytes = self._replica.last_applied, self._replica.applied_bytes
+        self.usage = await self._compute(Survey(self._state, self._find_start()).measure)
         self._measured_index, self._measured_applied_bytes = index, applied_bytes
-        self._rests_until = trio.current_time() + _RESTS_COUNT * (trio.current_time() - began)
-        if not had_troubles:
-            for each in self.troubles():
-                _logger.warning("%s: bytes=%d limit=%d", each.text, self.stored_bytes, self.limits.room.limit_bytes)
+        rest_seconds = min(_RESTS_COUNT * (trio.current_time() - began), _AGEING_SECONDS)
+        self._rests_until = trio.current_time() + rest_seconds
+        for each in self.troubles():
+            if each not in known:
+                limit_bytes = self.limits.room.limit_bytes
+                _logger.warning("%s: bytes=%d limit=%d", each.text, self.usage.stored_bytes, limit_bytes)
+
+    async def _compute(self, work: Callable[[], T]) -> T:
+        return work() if self._estimate() < _INLINE_BYTES else await self._host.run_in_thread(work)
+
+    def _find_start(self) -> int:
+        return find_start(self._host.context.log_clock.deletion_ms(), self._host.settings.config_history_days)
 
     def _estimate(self) -> int:
         """Return the measured bytes plus an upper bound of later writes, including those of earlier leaders."""
         replica = self._replica
         entries_count = replica.last_log_index - self._measured_index
         log_bytes = 2 * (replica.applied_bytes - self._measured_applied_bytes) + ITEM_BYTES * entries_count
-        return self._measured_bytes + self._reserved_bytes + log_bytes
+        return self.usage.bytes_count + self._reserved_bytes + log_bytes
 
     def _certainly_fits(self, growth: Growth) -> bool:
         estimate, room = self._estimate(), self.limits.room
@@ -177,36 +208,48 @@ class MemoryAdmission:
         room, may_have_changed = self.limits.room, False
         for _ in range(count):
             growth = self._waiting[0].growth
-            missing_bytes = room.find_missing(self._measured_bytes + self._reserved_bytes, growth)
+            missing_bytes = room.find_missing(self.usage.bytes_count + self._reserved_bytes, growth)
             if not missing_bytes:
                 self._reserved_bytes += growth.bytes_count
                 self._answer(None)
                 may_have_changed = True
             elif not is_settled:
                 self._answer(_overloaded())
-            elif may_have_changed or (missing_bytes <= self._surplus_bytes and await self._free(missing_bytes)):
+            elif may_have_changed or (
+                missing_bytes <= self.usage.surplus_bytes and await self._free_for(missing_bytes)
+            ):
                 return
             else:
                 self._refuse(growth)
 
-    async def _free(self, missing_bytes: int) -> bool:
-        """Delete old records of the first feature that has some. Return False if nothing was deleted."""
-        has_freed = False
-        for free in filter(None, (each.free_surplus for each in self._host.features)):
-            with suppress(NacosCoreError):  # no majority, or the upgrade is not finished
-                for command in free(self._host.context, missing_bytes):
-                    self._freeing = command
-                    await self._host.proposer.apply(command)
-                    has_freed = True
-            if has_freed:
-                _logger.info(
-                    "deleted old records, because the memory for stored data is short: bytes=%d", missing_bytes
-                )
-                break
+    async def _free_for(self, missing_bytes: int) -> bool:
+        """Make room for a waiting write. Return False if nothing was deleted."""
+        spare_bytes = self.usage.surplus_bytes // _SPARE_SHARE if self._reach.is_lasting else 0
+        has_freed = await self._free(missing_bytes + spare_bytes)
+        if has_freed:
+            _logger.info("deleted old records, because the memory for stored data is short: bytes=%d", missing_bytes)
         return has_freed
 
+    async def _free(self, missing_bytes: int) -> bool:
+        has_freed = False
+        with suppress(NacosCoreError):  # no majority, or the upgrade is not finished
+            for command in await self._plan(missing_bytes):
+                self._freeing = command
+                await self._host.proposer.apply(command)
+                has_freed = True
+        return has_freed
+
+    async def _plan(self, missing_bytes: int) -> Iterable[Command]:
+        if not self._reach.is_lasting:
+            return free_as_released(self._state, missing_bytes)
+        growing = (each.write.command for each in self._waiting if each.growth.bytes_count)
+        rollbacks = [part for each in growing for part in walk(each, self._state) if isinstance(part, RollbackConfig)]
+        missing_bytes += sum(each.growth(self._state).bytes_count for each in rollbacks)  # their events must stay
+        survey = Survey(self._state, self._find_start())
+        return await self._compute(partial(survey.plan, missing_bytes, {each.event_id for each in rollbacks}))
+
     def _refuse(self, growth: Growth) -> None:
-        error = self.limits.room.refuse(self.stored_bytes, growth)
+        error = self.limits.room.refuse(self.usage, growth)
         self.refusals_count += 1
         if trio.current_time() >= self._logs_at:
             self._logs_at = trio.current_time() + _LOG_SECONDS
