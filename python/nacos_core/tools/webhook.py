@@ -39,6 +39,7 @@ def build_parser() -> Parser:
         each.add_argument("--format", choices=FORMATS, help="shape of the requests (standard)")
         each.add_argument("--events", metavar="LIST", help=f"types, separated by commas (all): {', '.join(TYPES)}")
         each.add_argument("--namespaces", metavar="LIST", help="namespace ids, separated by commas (all)")
+        each.add_argument("--groups", metavar="LIST", help="groups, separated by commas; '!dubbo' leaves one out (all)")
         each.add_argument(
             "--robot-secret",
             metavar="TEXT",
@@ -62,6 +63,9 @@ async def _run(admin: "Admin", args: argparse.Namespace) -> int:
         raise NotFound("this server has no webhooks: it is Nacos, or an older version", 404) from None
     if args.command == "list":
         return _list(found, args)
+    if getattr(args, "groups", None) and not await _knows_groups(admin):
+        remote.print_message(f"webhook {args.command}", "this server would ignore --groups: upgrade it")
+        return remote.REFUSED
     if args.command == "add":
         return await _add(admin, args)
     if all(each["name"] != args.name for each in found):
@@ -79,6 +83,15 @@ async def _run(admin: "Admin", args: argparse.Namespace) -> int:
     return accounts.report(args, "delivered", args.name, f"delivered to {args.name}")
 
 
+async def _knows_groups(admin: "Admin") -> bool:
+    """Return whether the server has a route of the version that has added this filter."""
+    try:
+        await admin.request("GET", "/nacos/v3/admin/core/storage", {})
+    except NotFound:
+        return False
+    return True
+
+
 def _list(found: list[dict[str, str]], args: argparse.Namespace) -> int:
     if args.json:
         remote.print_json(found)
@@ -86,7 +99,8 @@ def _list(found: list[dict[str, str]], args: argparse.Namespace) -> int:
     rows = [
         (
             *(each[name] for name in ("name", "address", "format")),
-            *(",".join(each[name]) or "all" for name in ("events", "namespaces")),
+            ",".join(each["events"]) or "all",
+            (",".join(each["namespaces"]) or "all") + (f"/{','.join(each['groups'])}" if each.get("groups") else ""),
             *(str(each[name]) for name in ("deliveredCount", "waitingCount", "droppedCount")),
             each["error"],
         )
@@ -111,7 +125,7 @@ async def _add(admin: "Admin", args: argparse.Namespace) -> int:
 
 
 def _form(args: argparse.Namespace) -> dict[str, str]:
-    form = {name: getattr(args, name) for name in ("name", "url", "format", "events", "namespaces")}
+    form = {name: getattr(args, name) for name in ("name", "url", "format", "events", "namespaces", "groups")}
     secret = args.robot_secret
     if secret is None and args.format in ("dingtalk", "feishu"):  # the variable may be meant for another webhook
         secret = os.environ.get(_ROBOT_VARIABLE)

@@ -19,6 +19,8 @@ export const t = textsOf({
   ],
   failing: ["failing", "失败"],
   format: ["Format", "格式"],
+  groups: ["Groups", "分组"],
+  groupsHelp: ["Separated by commas; !dubbo leaves that one out. Empty: all", "以逗号分隔；!dubbo 表示排除该分组；留空表示全部"],
   isAdded: ["{name} is added", "{name} 已添加"],
   name: ["Name", "名称"],
   namespaces: ["Namespaces", "命名空间"],

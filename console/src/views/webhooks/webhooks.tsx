@@ -95,6 +95,8 @@ function Card({ webhook, onEdit, onRemoved }: { webhook: Webhook; onEdit: () => 
         <dd>{webhook.events.join(", ") || t("all")}</dd>
         <dt>{t("namespaces")}</dt>
         <dd>{webhook.namespaces.join(", ") || t("all")}</dd>
+        <dt>{t("groups")}</dt>
+        <dd>{webhook.groups.join(", ") || t("all")}</dd>
         <dt>{t("state")}</dt>
         <dd>
           {t("counts", counts)}
@@ -106,12 +108,18 @@ function Card({ webhook, onEdit, onRemoved }: { webhook: Webhook; onEdit: () => 
 }
 
 function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => void }) {
-  const first = { format: old?.format ?? "standard", events: old?.events.join(",") ?? "", namespaces: old?.namespaces.join(",") ?? "" };
+  const first = {
+    format: old?.format ?? "standard",
+    events: old?.events.join(",") ?? "",
+    namespaces: old?.namespaces.join(",") ?? "",
+    groups: old?.groups.join(",") ?? "",
+  };
   const [name, setName] = useState(old?.name ?? "");
   const [url, setUrl] = useState("");
   const [format, setFormat] = useState(first.format);
   const [events, setEvents] = useState(first.events);
   const [namespaces, setNamespaces] = useState(first.namespaces);
+  const [groups, setGroups] = useState(first.groups);
   const [robotSecret, setRobotSecret] = useState("");
   const [secret, setSecret] = useState("");
   const hasRobot = format === "dingtalk" || format === "feishu";
@@ -122,6 +130,7 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
       ...(format !== first.format && { format }),
       ...(events !== first.events && { events }),
       ...(namespaces !== first.namespaces && { namespaces }),
+      ...(groups !== first.groups && { groups }),
       ...(hasRobot && robotSecret && { robotSecret }),
     };
     if (old) await api.put(PATH, form);
@@ -157,6 +166,7 @@ function Editor({ old, onClose }: { old: Webhook | undefined; onClose: () => voi
       {hasRobot && <TextField label={t("robotSecret")} {...unchanged} type="password" value={robotSecret} onInput={setRobotSecret} />}
       <TextField label={t("events")} help={t("eventsHelp")} value={events} onInput={setEvents} isCode />
       <TextField label={t("namespaces")} help={t("namespacesHelp")} value={namespaces} onInput={setNamespaces} isCode />
+      <TextField label={t("groups")} help={t("groupsHelp")} value={groups} onInput={setGroups} isCode />
     </Dialog>
   );
 }

@@ -7,9 +7,10 @@ argument ``known`` has the texts of named secrets, which are hidden wherever the
 import json
 import re
 from collections import Counter, defaultdict, deque
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
+from functools import lru_cache
 from itertools import repeat
-from typing import Final
+from typing import Final, TypeAlias
 
 from nacos_core.features.config.difference import unified
 from nacos_core.features.config.secret_values import REFERENCE, Secret, read_secrets
@@ -29,6 +30,13 @@ _REFERRED: Final = "1_____named_value"
 
 _mask = re.compile(r"\*{6}(?<!\*{7})(?!\*)(?: \((?:changed|new)\))?")
 
+Finder: TypeAlias = Callable[[str, str, str, Collection[str]], list[Secret]]
+
+
+def make_finder(kept_count: int) -> Finder:
+    """Return a search for secrets that remembers the last contents. Its known texts must be hashable."""
+    return lru_cache(kept_count)(_find)  # type: ignore[return-value]
+
 
 def hide(content: str, type: str, data_id: str, known: Collection[str] = ()) -> str:
     """Return the content with ``MASK`` instead of each secret."""
@@ -42,14 +50,21 @@ def hide_value(name: str, text: str, known: Collection[str] = ()) -> str:
 
 
 def hide_pair(
-    old: str, new: str, type: str, data_id: str, old_type: str = "", known: Collection[str] = ()
+    old: str,
+    new: str,
+    type: str,
+    data_id: str,
+    old_type: str = "",
+    known: Collection[str] = (),
+    find: Finder | None = None,
 ) -> tuple[str, str]:
     """Hide the secrets of two versions. In the new one, each mask says whether its secret is the same as before.
 
     Args:
         old_type: the type of the old version, if it is another one.
     """
-    old_secrets, new_secrets = _find(old, old_type or type, data_id, known), _find(new, type, data_id, known)
+    find = find or _find
+    old_secrets, new_secrets = find(old, old_type or type, data_id, known), find(new, type, data_id, known)
     by_place: dict[int, deque[Secret]] = defaultdict(deque)
     for each in old_secrets:
         by_place[each.place].append(each)
@@ -72,9 +87,10 @@ def hidden_difference(
     new_name: str,
     old_type: str = "",
     known: Collection[str] = (),
+    find: Finder | None = None,
 ) -> str:
     """Return the differences as ``diff -u`` prints them, without secrets; empty if the contents are equal."""
-    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known), old_name, new_name)
+    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known, find), old_name, new_name)
 
 
 def locate(content: str, type: str, data_id: str, known: Collection[str] = ()) -> list[tuple[int, int]]:

@@ -36,6 +36,8 @@ class ListedWebhook(msgspec.Struct, rename="camel"):
     """Empty: all."""
     namespaces: list[str]
     """Empty: all."""
+    groups: list[str]
+    """Empty: all. With `!`: all but these."""
     waiting_count: int
     """Events that were not checked against its filters or not delivered yet."""
     delivered_count: int
@@ -76,6 +78,7 @@ def list_webhooks(call: Call) -> list[ListedWebhook]:
                 format=target.format,
                 events=list(target.types),
                 namespaces=list(target.namespaces),
+                groups=list(webhooks.groups.get(name, ())),
                 waiting_count=sum(min(each, QUEUE_COUNT_MAX) for each in counts),
                 delivered_count=progress.delivered_count,
                 dropped_count=progress.dropped_count,
@@ -94,6 +97,7 @@ class DescribedWebhook(OneWebhook):
     format: str | None = optional_text(Input("format", "standard (default), slack, dingtalk, feishu or wecom."))
     events: str | None = optional_text(Input("events", "Types of events, separated by commas (default: all)."))
     namespaces: str | None = optional_text(Input("namespaces", "Namespace ids, separated by commas (default: all)."))
+    groups: str | None = optional_text(Input("groups", "Groups, separated by commas; `!dubbo` leaves that one out."))
     robot_secret: str | None = optional_text(Input("robotSecret", "Secret for the signature of DingTalk or Feishu."))
 
 
@@ -102,7 +106,7 @@ async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
     """Add a webhook and return its secret. It gets the events from now on."""
     secret = call.context.own(rules.Secrets).make()
     target = await _read(call, params, Target(params.name, "", "standard", secret))
-    await call.context.writes.apply(AddTarget(target), call.request)
+    await call.context.writes.apply(AddTarget(target, rules.read_groups(params.groups or "")), call.request)
     return AddedWebhook(params.name, secret)
 
 
@@ -110,7 +114,9 @@ async def add_webhook(call: Call, params: DescribedWebhook) -> AddedWebhook:
 async def change_webhook(call: Call, params: DescribedWebhook) -> bool:
     """Change a webhook. Omitted parameters, its secret and its waiting events stay."""
     target = await _read(call, params, _find(call, params.name))
-    await call.context.writes.apply(ChangeTarget(target), call.request)
+    kept = call.context.state[Webhooks].groups.get(params.name, ())
+    groups = kept if params.groups is None else rules.read_groups(params.groups)
+    await call.context.writes.apply(ChangeTarget(target, groups), call.request)
     return True
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.config.hiding import hidden_difference
+from nacos_core.features.config.hiding import Finder, hidden_difference
 from nacos_core.features.config.releases import STEP
 from nacos_core.features.webhooks.events import Event
 
@@ -41,13 +41,15 @@ def describe(change: "HistoryEvent") -> Event:
     return Event("config.changed", change.stamped_ms, change.namespace, summary, details)
 
 
-def compare(change: "HistoryEvent", known: Collection[str] = ()) -> str:
+def compare(change: "HistoryEvent", known: Collection[str] = (), find: Finder | None = None) -> str:
     """Return the difference with its secrets hidden; empty for large contents. This can take a second."""
     old, new = None if change.operation == "I" else change.config, change.updated
     if any(each is not None and len(each.content) > COMPARED_BYTES_MAX for each in (old, new)):
         return ""
     type = (new or change.config).type
-    text = hidden_difference(_text(old), _text(new), type, change.data_id, "before", "after", change.config.type, known)
+    text = hidden_difference(
+        _text(old), _text(new), type, change.data_id, "before", "after", change.config.type, known, find
+    )
     return text if len(text) <= DIFFERENCE_CHARACTERS_MAX else text[:DIFFERENCE_CHARACTERS_MAX] + "…"
 
 

@@ -19,6 +19,7 @@ TARGETS_COUNT_MAX: Final = 32
 
 REASONS_VERSION: Final = 4
 """From this version of the cluster on, all members add the reasons to ``service.down``."""
+GROUPS_VERSION: Final = 5
 
 
 class _OfWebhooks(Command, frozen=True):
@@ -28,10 +29,16 @@ class _OfWebhooks(Command, frozen=True):
         return (ResourceKey("webhook"),)
 
 
-class AddTarget(_OfWebhooks, frozen=True, tag="webhook.add"):
-    """Add a target."""
-
+class _OfTarget(_OfWebhooks, frozen=True):
     target: Target
+    groups: tuple[str, ...] = ()
+
+    def needed_version(self) -> int:
+        return GROUPS_VERSION if self.groups else self.min_version
+
+
+class AddTarget(_OfTarget, frozen=True, tag="webhook.add"):
+    """Add a target."""
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         webhooks = state[Webhooks]
@@ -39,6 +46,7 @@ class AddTarget(_OfWebhooks, frozen=True, tag="webhook.add"):
             raise CommandRefused(f"there already is a webhook {self.target.name}: change it, or choose another name")
         if len(webhooks.targets) >= TARGETS_COUNT_MAX:
             raise CommandRefused(f"there are {TARGETS_COUNT_MAX} webhooks, which is the limit: remove one")
+        webhooks.set_groups(self.target.name, self.groups)
         webhooks.add(self.target, index, state.hub.configs.last_event_id)
         return None
 
@@ -46,17 +54,16 @@ class AddTarget(_OfWebhooks, frozen=True, tag="webhook.add"):
         return _describe(self.target)
 
 
-class ChangeTarget(_OfWebhooks, frozen=True, tag="webhook.change"):
+class ChangeTarget(_OfTarget, frozen=True, tag="webhook.change"):
     """Change a target, but not its secret. Its waiting events stay."""
 
     need = "reserve"
-
-    target: Target
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         old = state[Webhooks].targets.get(self.target.name)
         if old is None:
             raise CommandRefused(f"there is no webhook {self.target.name}")
+        state[Webhooks].set_groups(self.target.name, self.groups)
         state[Webhooks].replace(
             msgspec.structs.replace(self.target, secret=old.secret), state.hub.configs.last_event_id
         )

@@ -35,6 +35,11 @@ class Event(msgspec.Struct, frozen=True, array_like=True):
     details: dict[str, str | int] = {}
     """The same for programs, by names in camel case."""
 
+    @property
+    def group(self) -> str:
+        """The group of its configuration or its service; empty if it has none."""
+        return str(self.details.get("groupName", ""))
+
 
 def describe_value(value: Value, namespace: str, users_count: int) -> Event:
     """Return the event of a changed value for a namespace that has or uses it. It has no text, not even a plain one."""

@@ -17,6 +17,7 @@ SECRET_PREFIX: Final = "whsec_"
 _SECRET_BYTES: Final = 32
 URL_CHARACTERS_MAX: Final = 2048
 NAMESPACES_COUNT_MAX: Final = 100
+GROUPS_COUNT_MAX: Final = 100
 _ROBOT_SECRET_CHARACTERS_MAX: Final = 256
 
 
@@ -49,6 +50,19 @@ def read_types(text: str) -> tuple[str, ...]:
             raise InvalidParameter(f"unknown event {name[:64]!r}{guess} (known: {', '.join(TYPES)})")
         chosen |= found
     return tuple(each for each in TYPES if each in chosen)
+
+
+def read_groups(text: str) -> tuple[str, ...]:
+    """Return a filter by group: the wanted groups, or the unwanted ones with ``!``."""
+    groups = read_list(text)
+    if len(groups) > GROUPS_COUNT_MAX:
+        raise InvalidParameter(f"a webhook names at most {GROUPS_COUNT_MAX} groups")
+    for each in groups:
+        if not re.fullmatch(r"!?[^\s!*]{1,128}", each):
+            raise InvalidParameter(f"{each[:128]!r} is no group: give whole names, separated by commas")
+    if len({each.startswith("!") for each in groups}) > 1:
+        raise InvalidParameter("name either the wanted groups, or the unwanted ones with !, but not both")
+    return groups
 
 
 def read_list(text: str) -> tuple[str, ...]:

@@ -66,6 +66,7 @@ class SavedWebhooks(msgspec.Struct):
     """The pieces of a snapshot."""
 
     webhook_targets: list[tuple[Target, Progress]] = []
+    webhook_groups: dict[str, tuple[str, ...]] = {}
     webhook_events: list[Event] = []
     webhook_last_number: int = 0
     webhook_down_services: list[tuple[Key, int]] = []
@@ -78,6 +79,8 @@ class Webhooks:
 
     def __init__(self) -> None:
         self.targets: dict[str, Target] = {}
+        self.groups: dict[str, tuple[str, ...]] = {}
+        """The filters of the targets that have one. ``Target`` must keep the form that 0.4.0 compares."""
         self.progress: dict[str, Progress] = {}
         self.last_number = 0
         """Number of the newest event of the queue."""
@@ -99,9 +102,21 @@ class Webhooks:
         """Return whether any target gets events of one of these types."""
         return any(target.takes(each) for target in self.targets.values() for each in types)
 
+    def wants(self, target: Target, type: str, namespace: str, group: str) -> bool:
+        """Return whether a target gets an event. One without a group passes that filter."""
+        groups = self.groups.get(target.name, ()) if group else ()
+        is_included = group in groups or all(each.startswith("!") for each in groups)
+        return is_included and f"!{group}" not in groups and target.wants(type, namespace)
+
+    def set_groups(self, name: str, groups: tuple[str, ...]) -> None:
+        """Give a target only the events of these groups, or of all but those with ``!``."""
+        self.groups.pop(name, None)
+        if groups:
+            self.groups[name] = groups
+
     def announce(self, event: Event) -> None:
         """Queue an event, if a target wants it."""
-        if any(each.wants(event.type, event.namespace) for each in self.targets.values()):
+        if any(self.wants(each, event.type, event.namespace, event.group) for each in self.targets.values()):
             self._events.append(event)
             self.last_number += 1
 
@@ -128,6 +143,7 @@ class Webhooks:
         if self.targets.pop(name, None) is None:
             return False
         del self.progress[name]
+        self.set_groups(name, ())
         self._trim()
         if not self.is_taken("service.down", "service.recovered"):
             self.down_services.clear()
@@ -144,12 +160,15 @@ class Webhooks:
     def save(self) -> SavedWebhooks:
         """Return the state for a snapshot."""
         targets = [(each, self.progress[name]) for name, each in self.targets.items()]
-        return SavedWebhooks(targets, list(self._events), self.last_number, list(self.down_services.items()))
+        return SavedWebhooks(
+            targets, dict(self.groups), list(self._events), self.last_number, list(self.down_services.items())
+        )
 
     def restore(self, saved: SavedWebhooks) -> None:
         """Replace the state by that of a snapshot."""
         self.targets = {target.name: target for target, _ in saved.webhook_targets}
         self.progress = {target.name: progress for target, progress in saved.webhook_targets}
+        self.groups = dict(saved.webhook_groups)
         self._events = deque(saved.webhook_events, maxlen=QUEUE_COUNT_MAX)
         self.last_number = saved.webhook_last_number
         self.down_services = dict(saved.webhook_down_services)

@@ -27,6 +27,8 @@ from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.git_ignore import Ignored
 from nacos_core.tools.shared.remote import DONE, REFUSED, administer, print_json, print_line
 
+_SUSPECTS_COUNT = 20
+"""The search for secrets is slow, and the warning names only a few files. So it ends when it has found this many."""
 _NAME = "config export"
 _WINDOWS_PATH_CHARACTERS_MAX = 247
 """Without a setting of the system, Windows creates no folder with a longer path. Git has a similar limit."""
@@ -84,15 +86,16 @@ async def export(args: argparse.Namespace) -> int:
             if namespace in values:
                 _write_values(folder, namespace, values[namespace], prunes=args.prune)
         count += len(configs)
-        with_secrets.update(
-            key for key, it in configs.items() if hiding.hide(it.content, it.type, it.data_id) != it.content
-        )
+        for key, it in configs.items():
+            if len(with_secrets) < _SUSPECTS_COUNT and hiding.hide(it.content, it.type, it.data_id) != it.content:
+                with_secrets.add(key)
     for base in common:
         is_complete &= _write_common(server, folder, base, found, prunes=args.prune)
     if with_secrets:
         remedy = "check the lines that `nacos-core value extract --dry-run` names" if values else "check them"
         names = name_some(sorted(map("/".join, with_secrets)))
-        finding = f"{len(with_secrets)} of the files have secrets, or settings that look like secrets"
+        more = " or more" if len(with_secrets) >= _SUSPECTS_COUNT else ""
+        finding = f"{len(with_secrets)}{more} of the files have secrets, or settings that look like secrets"
         remote.print_message(_NAME, f"{finding}: {remedy} before you commit {names}")
     done = {"folder": str(root), "namespaces": list(found), "count": count}
     print_json(done) if args.json else print_line(f"{root}: {count} configurations of {', '.join(found)}")

@@ -99,6 +99,18 @@ def test_changes_arrive_in_order_signed_and_without_secrets(start, receiver, cap
     assert not any(each in f"{shown} {caplog.text}" for each in ("t0ken", "pa55", secret))
 
 
+def test_groups_are_selected_or_left_out(start, receiver) -> None:
+    with start(1) as cluster:
+        add(cluster, receiver.url, events="config", groups="!dubbo")
+        assert [call(cluster, "PUT", name="a", groups=each).status for each in ("!dubbo,G", "G*", "!")] == [400] * 3
+        for count, fields in ((2, {"format": "standard"}), (3, {"groups": "H"}), (6, {"groups": ""})):
+            assert call(cluster, "PUT", name="a", **fields).status == 200
+            for group in ("dubbo", "G", "H"):
+                cluster[0].config.publish("a", str(count), group=group)
+            pass_time(cluster, lambda count=count: listed(cluster)["deliveredCount"] >= count)
+    assert [each["groupName"] for each in receiver.accepted("config.changed")] == ["G", "H", "H", "dubbo", "G", "H"]
+
+
 def test_numbers_of_changes_are_neither_waiting_nor_dropped_events(start, receiver) -> None:
     with start(1) as cluster:
         add(cluster, receiver.url, events="config")
@@ -191,6 +203,27 @@ def test_service_is_reported_once_as_down_and_then_as_recovered(start, receiver)
     for type in ("service.down", "service.recovered"):
         assert [each["serviceName"] for each in receiver.accepted(type)] == ["orders"]
     assert receiver.accepted("service.down")[0]["reasons"] == "set by its client (1)"
+
+
+def test_restart_brings_back_no_removed_service(start, receiver) -> None:
+    def list_services() -> list[str]:
+        return call_http(port, "GET", "/nacos/v1/ns/service/list", {"pageNo": 1, "pageSize": 9}).json["doms"]
+
+    with start(1) as cluster:
+        port = int(cluster[0].address.rpartition(":")[2])
+        for name, is_ephemeral in (("job", True), ("database", False)):
+            cluster[0].naming.register(name, "10.0.0.1", 80, ephemeral=is_ephemeral)
+            cluster.advance(seconds=1)
+            cluster[0].naming.deregister(name, "10.0.0.1", 80, ephemeral=is_ephemeral)
+        pass_time(cluster, lambda: not list_services(), step_s=30)
+        call_http(port, "POST", "/nacos/v3/admin/ns/service", {"serviceName": "created", "ephemeral": "true"})
+        cluster[0].naming.register("created", "10.0.0.1", 80)
+        add(cluster, receiver.url, events="service")
+        cluster.kill(0)
+        cluster.restart(0)
+        assert list_services() == ["created"]
+        pass_time(cluster, lambda: receiver.received)
+    assert [each["serviceName"] for each in receiver.accepted("service.down")] == ["created"]
 
 
 def test_service_that_is_down_names_the_reasons(start, receiver) -> None:

@@ -35,7 +35,7 @@ RETRY_SECONDS: Final = (1.0, 2.0, 5.0, 10.0, 20.0, 30.0, 60.0)
 OBJECTION_SECONDS: Final = 3600.0
 """A receiver may object to one request for this long. Then its events are dropped, so that later ones get through."""
 FILTERED_CHANGES_COUNT_MAX: Final = 1_000_000
-"""Changes in all namespaces that a target for some namespaces may be behind. They take no memory here."""
+"""Changes in all namespaces that a target for some namespaces or groups may be behind. They take no memory here."""
 _CHAT_PAUSE_SECONDS: Final = 3.1
 """DingTalk and WeCom take 20 messages per minute."""
 _ALARM_SECONDS: Final = 2.0
@@ -131,7 +131,7 @@ class Delivery:
         self._drop(queue.drop_before(webhooks.first_number) + unseen_count, "the queue was full")
         for number in range(queue.last_number + unseen_count + 1, webhooks.last_number + 1):
             event = webhooks.event(number)
-            if self.target.wants(event.type, event.namespace):
+            if webhooks.wants(self.target, event.type, event.namespace, event.group):
                 queue.add(number, event)
         queue.last_number = max(queue.last_number, webhooks.last_number)
         self._progress = replace(self._progress, event_number=queue.done_number)
@@ -183,7 +183,8 @@ class Delivery:
         configs = self._host.hub.configs
         found: list[HistoryEvent] = []
         done_id, last_id = self._host.state[ChangeLog].find_next_ids(self._progress.change_id)
-        count_max = FILTERED_CHANGES_COUNT_MAX if self.target.namespaces else QUEUE_COUNT_MAX
+        is_filtered = self.target.namespaces or self.target.name in self._webhooks.groups
+        count_max = FILTERED_CHANGES_COUNT_MAX if is_filtered else QUEUE_COUNT_MAX
         first_id = id = max(done_id, last_id - count_max)
         lost_count = id - done_id
         while id < min(last_id, first_id + _SCAN_COUNT) and (self._is_chat or not found):
@@ -196,11 +197,15 @@ class Delivery:
             id += 1
             if change is None:
                 lost_count += 1
-            elif self.target.wants("config.changed", change.namespace) and changes.is_announced(change):
+            elif self._wants_change(change):
                 found.append(change)
         self._drop(lost_count, "they have left the history of configurations, or the queue was full")
         self._progress = replace(self._progress, change_id=found[0].id - 1 if found else id)
         return found, id
+
+    def _wants_change(self, change: "HistoryEvent") -> bool:
+        is_wanted = self._webhooks.wants(self.target, "config.changed", change.namespace, change.group)
+        return is_wanted and changes.is_announced(change)
 
     async def _try(self, source: str, message: _Message) -> bool:
         """Make one attempt with the first message of a source. Return whether it has arrived or is given up."""

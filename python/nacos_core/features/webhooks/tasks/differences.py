@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
+from nacos_core.features.config.hiding import make_finder
 from nacos_core.features.webhooks import changes
 
 if TYPE_CHECKING:
@@ -14,6 +15,8 @@ if TYPE_CHECKING:
 
 KEPT_COUNT_MAX: Final = 256
 """A target that is further behind the others has its differences computed again."""
+SEARCHED_COUNT_MAX: Final = 16
+"""Contents whose secrets are remembered: the new version of one change is the old version of the next."""
 
 _logger = logging.getLogger(__name__)
 
@@ -26,6 +29,7 @@ class Differences:
         self._background = background
         self._kept: dict[tuple[int, int], str] = {}
         """By id and time of the change: a repair may give an id to another change."""
+        self._find_secrets = make_finder(SEARCHED_COUNT_MAX)
         self._turn = trio.Lock()
 
     async def find(self, change: "HistoryEvent") -> str:
@@ -42,7 +46,7 @@ class Differences:
         size = sum(len(each.content) for each in (change.config, change.updated) if each is not None)
         known = self._values.secret_texts(change.namespace)
         try:
-            return await self._background.compute(size, changes.compare, change, known)
+            return await self._background.compute(size, changes.compare, change, known, self._find_secrets)
         except Exception as error:  # a restart would meet this change again; the text may quote its content
             _logger.error("cannot compare the contents of history event %d: %s", change.id, type(error).__name__)
             return ""
