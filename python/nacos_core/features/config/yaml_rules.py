@@ -6,11 +6,13 @@ Spring first builds maps and lists from the nodes, and then flattens them into p
 import base64
 import re
 from collections.abc import Callable, Hashable, Iterator
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 import yaml
 from yaml.constructor import SafeConstructor
 
+from nacos_core.features.config import yaml_native
 from nacos_core.features.config.parse_errors import Malformed, explain_repeated
 from nacos_core.features.config.yaml_syntax import TAG_PREFIX, compose
 
@@ -63,7 +65,13 @@ def read(text: str) -> list[yaml.Node]:
     Raises:
         Malformed: Spring Boot does not load the text.
     """
-    roots = compose(text)
+    if (roots := yaml_native.compose(text)) is not None:
+        with suppress(Malformed):  # libyaml gives empty values other places
+            return _check(roots)
+    return _check(compose(text))
+
+
+def _check(roots: list[yaml.Node]) -> list[yaml.Node]:
     for root in roots:
         document = _Document()
         document.build(root)

@@ -1,7 +1,7 @@
 """Parses YAML into nodes, and accepts the same texts as SnakeYAML 2.4, the parser of Spring Boot 3.5.
 
 SnakeYAML is a port of the Python code of PyYAML, so the classes here only state where the two have diverged. libyaml
-would be faster, but differs in far more: it accepts tabs almost everywhere.
+is faster, but differs in far more, so ``yaml_native`` gives it only ordinary texts.
 """
 
 # The stubs of PyYAML have no types for the methods that subclasses use.
@@ -53,6 +53,14 @@ def compose(text: str, adapt: Callable[[Any], Any] = lambda loader: loader) -> l
         raise Malformed(f"a control character is not allowed, at {describe_place(text[: error.position])}") from None
     except yaml.MarkedYAMLError as error:
         raise explain_yaml(error) from None
+
+
+def resolve_tag(kind: type, value: str, implicit: Any) -> str:
+    """Return the tag of a node that has none."""
+    if kind is not yaml.ScalarNode:
+        return f"{TAG_PREFIX}{'seq' if kind is yaml.SequenceNode else 'map'}"
+    found = _IMPLICIT_TYPES.fullmatch(value) if implicit[0] and len(value) <= _IMPLICIT_CHARACTERS_MAX else None
+    return f"{TAG_PREFIX}{found.lastgroup if found else 'str'}"
 
 
 class _Scanner(yaml.BaseLoader):
@@ -129,10 +137,8 @@ class _Composer(_Parser):
         """The number of values in each complete node."""
 
     def resolve(self, kind: type, value: str, implicit: Any) -> Any:
-        """Return the tag of a node that has none."""
-        is_plain = kind is yaml.ScalarNode and implicit[0] and len(value) <= _IMPLICIT_CHARACTERS_MAX
-        found = _IMPLICIT_TYPES.fullmatch(value) if is_plain else None
-        return f"{TAG_PREFIX}{found.lastgroup}" if found else super().resolve(kind, value, implicit)
+        """See ``resolve_tag``."""
+        return resolve_tag(kind, value, implicit)
 
     def compose_node(self, parent: yaml.Node | None, index: Any) -> yaml.Node:
         """Limit nesting and aliases, and allow an anchor to be defined again."""
