@@ -12,6 +12,7 @@ import client
 import cluster
 import cluster_report
 import compare
+import deployed
 import site_report
 import site_runs
 import two_sites
@@ -153,6 +154,10 @@ def measure_client(programs: Programs, _folder: Path) -> Tables:
     return {"client": client.measure_table(clients, rounds_count=5)}
 
 
+def measure_deployed(_programs: Programs, _folder: Path) -> Tables:
+    return {"deployed": deployed.measure_table({"nacos-core": sys.executable})}
+
+
 def measure_core(_programs: Programs, folder: Path) -> Tables:
     raw = folder / "core.json"
     options = ["--benchmark-enable", "--benchmark-only", "--benchmark-quiet", f"--benchmark-json={raw}"]
@@ -170,6 +175,7 @@ def measure_core(_programs: Programs, folder: Path) -> Tables:
 
 SECTIONS: dict[str, Callable[[Programs, Path], Tables]] = {
     "core": measure_core,
+    "deployed": measure_deployed,
     "client": measure_client,
     "two sites": measure_two_sites,
     "etcd": measure_etcd,

@@ -14,8 +14,9 @@ from reference.metrics import list_metrics
 from nacos_core.features.accounts.commands import BindRole, PermitRole
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, Transaction
 from nacos_core.features.locks.commands import ReleaseLock
-from nacos_core.features.webhooks.commands import Announce
+from nacos_core.features.webhooks.commands import AddTarget, Announce
 from nacos_core.features.webhooks.events import Event
+from nacos_core.features.webhooks.state import Target
 from nacos_core.node.features import FEATURES, ROUTES
 from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION, RELEASES
 from nacos_core.settings import OPTIONS
@@ -67,6 +68,7 @@ NEWER_COMMANDS = {
         "review.schedule review.due.checked"
     ),
     "a minimum for [nearest first](sites-discovery.md#nearest-first)": "nearest.set",
+    "a [history that lasts](history.md) for the retention time": "history.forget",
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
 
@@ -88,6 +90,7 @@ NEWER_FIELDS: dict[str, list[Command]] = {
     "a permission to override a protection (`o`)": [PermitRole("dev", "*", "o")],
     "freeing a `REENTRANT` or `NON_REENTRANT` lock as an administrator": [ReleaseLock("a", kind="REENTRANT")],
     "the webhook event [`client.rejected`](delivery.md)": [Announce(Event("client.rejected", 0, "", ""))],
+    "the `--groups` of a [webhook](webhooks.md)": [AddTarget(Target("a", "", "standard", ""), ("G",))],
 }
 """The same for fields, with examples. Each definition of ``needed_version`` is here."""
 
@@ -134,6 +137,7 @@ TABLES = {
     "cli.md": list_commands,
     "settings.md": list_options,
     "limits.md": list_limits,
+    "history.md": lambda: list_limits("history.md.in"),
     "metrics.md": list_metrics,
     "troubles.md": list_troubles,
     "routes.md": list_routes,

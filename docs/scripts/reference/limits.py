@@ -49,7 +49,7 @@ def show(name: str, value: float) -> str:
     return f"{value:,.0f}"
 
 
-def list_limits() -> Iterator[str]:
-    template = Path(__file__).with_name("limits.md.in").read_text("utf-8")
+def list_limits(name: str = "limits.md.in") -> Iterator[str]:
+    template = Path(__file__).with_name(name).read_text("utf-8")
     text = re.sub(r"\{\{([\w./]+):([\w.]+)}}", lambda found: show(found[2], read_constant(*found.groups())), template)
     yield from ("", *text.splitlines())

@@ -1,0 +1,163 @@
+"""Measure what the features of a deployed site cost, in processor time of the node and its helper processes.
+
+Each set-up is a new node that gets the same one-line edits of YAML of 5 KB over HTTP. Needs Linux.
+"""
+
+from __future__ import annotations
+
+import argparse
+import random
+import resource
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+from urllib.parse import urlencode
+
+from compare_report import table
+from scale_clients import Http
+
+sys.path.append(str(Path(__file__).parents[1] / "tests"))
+
+from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
+from support.changes import CHANGE, list_changes
+from support.node_process import COMMAND, NodeProcess, read_cpu_seconds
+from support.ordinary_site import edit_one_line, make_yaml
+from support.reviews import User
+from support.webhook_receiver import Receiver
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+WRITERS_COUNT = 8
+PUBLICATIONS_COUNT = 1000
+LINES_COUNT = 112
+FORM = "application/x-www-form-urlencoded"
+
+
+class Bench:
+    """The measurements of one version."""
+
+    def __init__(self, python: str, folder: Path) -> None:
+        self._command, self._folder = [python, *COMMAND[1:]], folder
+        subprocess.run([*self._command, "key", "new", str(folder / "key")], check=True, capture_output=True)
+        self._secured = ["--auth", "on", "--data-key-file", str(folder / "key")]
+
+    def measure(self) -> dict[str, float]:
+        """Return seconds by the title of each row."""
+        return {
+            "publication, bare node": self._publish(),
+            "with a restricted user, audit and encryption": self._publish(*self._secured),
+            "the same with validation": self._publish(*self._secured, "--config-validation", "error"),
+            "the same with a webhook instead": self._publish(*self._secured, "--webhook-networks", "127.0.0.0/8"),
+            **self._list_changes(),
+            **self._export("1,000 files, a password in every third", 3),
+            **self._export("1,000 files, one password", 1000),
+        }
+
+    def _node(self, *options: str) -> NodeProcess:
+        folder = Path(tempfile.mkdtemp(dir=self._folder))
+        environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD} if options else {}
+        return NodeProcess(folder, "--host", "127.0.0.1", *options, environment=environment, command=self._command)
+
+    def _publish(self, *options: str) -> float:
+        chance, has_webhook = random.Random(1), "--webhook-networks" in options
+        contents = [make_yaml(chance, LINES_COUNT) for _ in range(WRITERS_COUNT)]
+        for _ in range(PUBLICATIONS_COUNT):
+            contents.append(edit_one_line(chance, contents[-WRITERS_COUNT]))
+        # 0.4.0 would drop events for the webhook beyond 100 of one configuration.
+        forms = [{"dataId": f"{at // 600}-{at % WRITERS_COUNT}", "content": each} for at, each in enumerate(contents)]
+        with self._node(*options) as node, Receiver() as receiver:
+            token = Accounts(node.port).add("team", public="rw") if options else ""
+            publish_all(node, token, forms[:WRITERS_COUNT])
+            if has_webhook:
+                admin = User(node.port, Accounts(node.port).token)
+                admin.do("POST", "/nacos/v3/admin/core/webhook", name="bench", url=receiver.url)
+            before = read_tree_seconds(node)
+            publish_all(node, token, forms[WRITERS_COUNT:])
+            for count in range(PUBLICATIONS_COUNT if has_webhook else 0):
+                receiver.wait(count + 1)
+            time.sleep(0.3)  # for the audit log
+            return (read_tree_seconds(node) - before) / PUBLICATIONS_COUNT
+
+    def _list_changes(self) -> dict[str, float]:
+        """The restricted user has the oldest of 500 namespaces, so that each list passes all the others."""
+        with self._node(*self._secured) as node:
+            accounts = Accounts(node.port)
+            forms = [{"tenant": f"n{(at + 50) // 100}", "dataId": str(at), "content": "a: 1"} for at in range(50_000)]
+            publish_all(node, accounts.token, forms)
+            admin, team = User(node.port, accounts.token), User(node.port, accounts.add("team", n0="r"))
+            return {
+                "50 changes of 50,000, administrator": repeat(node, partial(admin.do, "GET", f"{CHANGE}/list")),
+                "50 changes of 50,000, restricted user": repeat(node, partial(list_changes, team)),
+            }
+
+    def _export(self, title: str, secret_interval: int) -> dict[str, float]:
+        """These rows have the time of the command."""
+        chance, folder = random.Random(1), tempfile.mkdtemp(dir=self._folder)
+        secrets = ["" if at % secret_interval else "password: hunter2\n" for at in range(1000)]
+        forms = [
+            {"dataId": f"{at}.yaml", "content": make_yaml(chance, LINES_COUNT) + it} for at, it in enumerate(secrets)
+        ]
+        with self._node() as source, self._node() as target:
+            publish_all(source, "", forms)
+            return {
+                f"export of {title}": self._time_command(source, "export", "--folder", folder),
+                f"apply of {title}": self._time_command(target, "apply", folder, "--yes"),
+            }
+
+    def _time_command(self, node: NodeProcess, *words: str) -> float:
+        before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+        subprocess.run([*self._command, "config", *words, "--server", node.address], check=True, capture_output=True)
+        return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
+
+
+def publish_all(node: NodeProcess, token: str, forms: list[dict[str, str]]) -> None:
+    def write(number: int) -> None:
+        with closing(Http(node.port)) as http:
+            for form in forms[number::WRITERS_COUNT]:
+                body = urlencode(form | {"group": "G", "type": "yaml", "accessToken": token}).encode()
+                http.ask("POST", "/nacos/v1/cs/configs", None, body, FORM)
+
+    with ThreadPoolExecutor(WRITERS_COUNT) as pool:
+        list(pool.map(write, range(WRITERS_COUNT)))
+
+
+def read_tree_seconds(node: NodeProcess) -> float:
+    children = subprocess.run(["pgrep", "-P", str(node.process.pid)], capture_output=True, check=False).stdout.split()
+    return sum(map(read_cpu_seconds, [node.process.pid, *map(int, children)]))
+
+
+def repeat(node: NodeProcess, request: Callable[[], object]) -> float:
+    """Return the seconds of one request, from as many as fit into two seconds."""
+    before, end, count = read_tree_seconds(node), time.monotonic() + 2, 0
+    while time.monotonic() < end:
+        request()
+        count += 1
+    return (read_tree_seconds(node) - before) / count
+
+
+def measure_table(pythons: dict[str, str]) -> str:
+    """Return a column for each interpreter."""
+    columns = []
+    for python in pythons.values():
+        with tempfile.TemporaryDirectory() as folder:
+            columns.append(Bench(python, Path(folder)).measure())
+    rows = [[title, *(f"{each[title] * 1000:,.2f}" for each in columns)] for title in columns[0]]
+    return table(["Milliseconds of processor time", *pythons], rows)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--beside", metavar="PYTHON", help="also measure the version that this interpreter has")
+    beside = parser.parse_args().beside
+    print(measure_table({"nacos-core": sys.executable} | ({"beside": beside} if beside else {})))
+
+
+if __name__ == "__main__":
+    main()
