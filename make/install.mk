@@ -60,14 +60,19 @@ optimized: build # its name in version 0.1
 	|| { echo "make: pip could not download packages: check the network and the proxy settings" >&2; exit 1; }
 	@touch $@
 
-.venv/.test-tools: .venv/.created requirements-dev.txt
+.venv/.plain-tools: .venv/.created requirements-dev.txt
 	@echo "Installing the test tools: the first time takes half a minute"
 	@$(BIN)/python -m pip install --quiet $$(grep ^pip= requirements-dev.txt) # reads the package index much faster
+	@sed '/^$$/q' requirements-dev.txt >$@.txt
+	@$(BIN)/python -m pip install --quiet --no-compile --requirement $@.txt
+	@touch $@
+
+.venv/.test-tools: .venv/.plain-tools
 	@$(BIN)/python -m pip install --quiet --no-compile --requirement requirements-dev.txt
 	@touch $@
 
 # Compiles changed tests once, because each worker would compile all of them.
-.venv/.tests: .venv/.test-tools $(shell find tests -name '.venv*' -prune -o -name node_modules -prune -o -name '*.py' -print)
+.venv/.tests: .venv/.plain-tools $(shell find tests -name '.venv*' -prune -o -name node_modules -prune -o -name '*.py' -print)
 	@$(BIN)/python -m pytest --collect-only --quiet $(PLAIN) >.venv/collect.log || { tail -n 50 .venv/collect.log; exit 1; }
 	@touch $@
 

@@ -20,11 +20,11 @@ test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & ru
 	exit $$status
 
 ## test-ci: `test` with whole sweeps, `test-external` and `test-upgrade` in one run, which keeps all workers busy
-test-ci: previous-version
+test-ci: previous-version .venv/.test-tools
 	$(OTHER_MAKE) test SWEEPS=whole TESTS='-m "not slow"'
 
 ## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run` installs them
-test-external: test-build .venv/.tests
+test-external: test-build .venv/.test-tools .venv/.tests
 	$(PYTEST) -m "external and not slow"
 
 ## test-nacos: the client, the commands and `migrate` against a throw-away Nacos, as in NACOS=127.0.0.1:8848
@@ -62,7 +62,7 @@ $(TARGET)/release-%/installed:
 	@touch $@
 
 ## test-upgrade: upgrade clusters of the releases member by member, and go back; needs the git history
-test-upgrade: test-build .venv/.tests previous-version
+test-upgrade: test-build .venv/.test-tools .venv/.tests previous-version
 	$(PYTEST) -m "upgrade and not slow"
 
 ## test-all: linters and all tests; the slow ones cover old SDKs and releases, frameworks, packages, mutants, the whole API

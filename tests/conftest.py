@@ -23,6 +23,7 @@ _GUARD = str(Path(__file__).parent / "support" / "offline")
 if _GUARD not in os.environ.get("PYTHONPATH", "").split(os.pathsep):
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [_GUARD, os.environ.get("PYTHONPATH")]))
 
+gc.set_threshold(20_000)  # imports, simulations and requests create many objects, but few cycles
 use_quick_hashes()
 settings.register_profile(
     "project",
@@ -74,4 +75,3 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 def pytest_collection_finish() -> None:
     """Exclude the thousands of collected tests from garbage collections, which would scan them again and again."""
     gc.freeze()
-    gc.set_threshold(20_000)  # simulations and requests create many objects, but few cycles

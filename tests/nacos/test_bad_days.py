@@ -64,6 +64,7 @@ def test_clients_repair_everything_after_a_restart(nacos: Nacos, caplog: pytest.
 
 
 @pytest.mark.with_login
+@pytest.mark.thorough
 def test_settings_are_stale_without_the_permission(
     nacos: Nacos, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch, client_clock: ClientClock
 ) -> None:

@@ -178,6 +178,7 @@ def test_doctor_finds_no_problem(nacos: Nacos) -> None:
 
 
 @pytest.mark.live
+@pytest.mark.thorough
 def test_web_application_is_registered_and_called_by_name(nacos: Nacos, client: Any) -> None:
     application = FastAPI()
     application.get("/")(lambda: "hello")
@@ -200,6 +201,7 @@ def test_web_application_is_registered_and_called_by_name(nacos: Nacos, client: 
 
 
 @pytest.mark.live
+@pytest.mark.thorough
 def test_holders_of_a_lock_take_turns(nacos: Nacos) -> None:
     inside: list[int] = []
 

@@ -47,6 +47,7 @@ def test_set_get_and_remove(nacos: Nacos, transport: str) -> None:
     assert (absent.code, "is not there" in absent.err) == (1, True)
 
 
+@pytest.mark.thorough
 @both_transports
 def test_set_keeps_omitted_attributes(nacos: Nacos, transport: str) -> None:
     given = ("--type", "yaml", "--description", "订单", "--application", "shop", "--tags", "a")
@@ -70,6 +71,7 @@ def test_set_with_a_condition_replaces_nothing_else(nacos: Nacos, transport: str
     assert details(nacos, "a")["content"] == "3"
 
 
+@pytest.mark.thorough
 def test_list_applies_each_filter(nacos: Nacos, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Admin, "identify", AsyncMock(return_value="Nacos"))  # other recordings have its requests
     config(nacos, "set", "app.yaml", "password: x", "--tags", "t", "--application", "shop")

@@ -260,6 +260,7 @@ def test_skill_is_refused_by_nacos(move: Move) -> None:
     assert named(move.run("back", code=1), "refused") == {"AI resources": [f"{move.id}/skill/pdf"]}
 
 
+@pytest.mark.thorough
 def test_namespace_that_nacos_does_not_list_is_copied(move: Move) -> None:
     move.old.publish("a")
     try:
@@ -278,6 +279,7 @@ def test_every_form_of_the_address_is_accepted(move: Move, path: str) -> None:
     assert run(move.old, move.new, "--namespace", move.id)["namespaces"]["new"] == 1
 
 
+@pytest.mark.thorough
 def test_follower_copies_changes_and_removals(move: Move) -> None:
     old, new = move.old, move.new
     old.create_namespace()

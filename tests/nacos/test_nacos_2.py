@@ -123,6 +123,7 @@ async def test_copy_never_replaces_a_concurrent_publication(nacos: Nacos, namesp
     assert read_all(nacos, namespace) == {"a": "theirs"}
 
 
+@pytest.mark.thorough
 def test_folder_is_applied_one_by_one(
     nacos: Nacos, namespace: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -35,6 +35,7 @@ def test_persistent_instance_is_registered_and_removed(nacos: Nacos, transport: 
     assert (absent.code, "there is no service other" in absent.err) == (1, True)
 
 
+@pytest.mark.thorough
 def test_list_shows_all_clusters_with_their_real_state(nacos: Nacos) -> None:
     """There is no cluster DEFAULT, clients see nothing of B, and the threshold makes all instances look healthy."""
     service = {"namespaceId": nacos.namespace, "serviceName": "db", "ephemeral": "false"}

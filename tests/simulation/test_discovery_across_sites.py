@@ -104,6 +104,7 @@ def test_nearest_first_follows_the_minimum_and_the_instances() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_cut_link_hides_the_other_site_until_it_returns() -> None:
     async def story(nodes: Nodes) -> None:
         await nodes["s2"].naming.register("orders", "10.0.0.5", 80)

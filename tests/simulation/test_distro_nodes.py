@@ -83,6 +83,7 @@ def test_subscribers_on_other_members_wait_for_no_heartbeat() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_instances_of_killed_node_expire_after_grace_period() -> None:
     async def story(nodes: Nodes) -> None:
         async with trio.open_nursery() as nursery:

@@ -268,6 +268,7 @@ async def test_doubtful_list_replaces_nobody(site: Site, down: str, listed: str)
     assert site.voters("d") == "abcd"
 
 
+@pytest.mark.thorough
 @simulated
 async def test_majority_without_data_is_reported(site: Site) -> None:
     await site.form("abc")
@@ -458,6 +459,7 @@ async def test_unused_cluster_yields_to_a_node_with_data(site: Site) -> None:
     assert [site.read(host) for host in "abc"] == ["first"] * 3
 
 
+@pytest.mark.thorough
 def test_mutant_that_ignores_data_is_detected(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(rivals, "_compare_data", lambda own, other, found: 0)
     with pytest.RaisesGroup(pytest.RaisesExc(AssertionError, match="has yielded")):
@@ -528,6 +530,7 @@ async def test_any_write_of_a_user_outranks_an_unused_node(site: Site, kind: str
     assert [*site.errors] == ["a"]
 
 
+@pytest.mark.thorough
 @simulated
 async def test_member_that_founds_its_own_cluster_reports_both_sides(site: Site) -> None:
     await site.form("abc")
@@ -548,6 +551,7 @@ async def test_member_that_founds_its_own_cluster_reports_both_sides(site: Site)
 
 
 @pytest.mark.parametrize("asked", [slow("leader"), "follower"])
+@pytest.mark.thorough
 @simulated
 async def test_removal_that_ends_the_majority_is_refused(site: Site, asked: str) -> None:
     await site.form("abc")
@@ -574,6 +578,7 @@ async def test_newcomer_keeps_an_unlisted_member_that_others_reach(site: Site) -
     assert site.voters("d") == "abcd"
 
 
+@pytest.mark.thorough
 @simulated
 async def test_join_with_the_address_of_a_running_member_is_refused(site: Site) -> None:
     await site.form("abc")

@@ -52,6 +52,7 @@ def test_same_seed_gives_same_trace() -> None:
     assert len(digests) == 1
 
 
+@pytest.mark.thorough
 def test_paused_node_runs_no_task_until_it_resumes() -> None:
     async def story(nodes: Nodes) -> None:
         await nodes["n1"].config.publish("key", "before")

@@ -56,6 +56,7 @@ def test_this_run_uses_the_plugin(pytestconfig: pytest.Config) -> None:
 
 
 @pytest.mark.sweep(1)
+@pytest.mark.thorough
 @WORKERS
 def test_run_ends_with_the_skipped_groups(tmp_path: Path, options: tuple[str, ...]) -> None:
     done = run(tmp_path, options, ci="")
@@ -72,6 +73,7 @@ def test_run_ends_with_the_skipped_groups(tmp_path: Path, options: tuple[str, ..
 
 
 @pytest.mark.sweep(1)
+@pytest.mark.thorough
 @WORKERS
 def test_every_skip_fails_in_ci(tmp_path: Path, options: tuple[str, ...]) -> None:
     done = run(tmp_path, options, ci="true")

@@ -265,6 +265,7 @@ def test_token_survives_a_restart_but_is_invalid_elsewhere(start_thread) -> None
 
 
 @pytest.mark.parametrize(("method", "path", "fields"), GUARDED, ids=lambda value: str(value)[:40])
+@pytest.mark.thorough
 def test_http_request_without_identity_is_refused(
     guarded: NodeThread, method: str, path: str, fields: Mapping[str, str]
 ) -> None:

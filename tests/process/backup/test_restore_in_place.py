@@ -81,6 +81,7 @@ def test_member_that_returned_with_a_new_volume_is_no_survivor(tmp_path: Path) -
     assert (refused.returncode, "has never received data" in refused.stderr) == (1, True)
 
 
+@pytest.mark.thorough
 def test_set_aside_leaves_no_file_of_the_node(node: NodeProcess) -> None:
     node.stop()
     before = files(node.data)

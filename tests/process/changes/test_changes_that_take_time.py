@@ -123,6 +123,7 @@ def test_wrong_secret_reaches_one_application_and_apply_all(tmp_path):
         ("changes undo event-{event}", "config get app", "b=second", "a=second"),
     ],
 )
+@pytest.mark.thorough
 def test_write_in_steps_takes_effect_at_its_end(server, admin, words, question, before, after):
     event = admin.run("config", "history", "app", "--json").json()[0]["id"]
     revision = admin.run("value", "history", "pw", "--json").json()[1]["revision"]
@@ -192,6 +193,7 @@ def test_rollback_in_steps_asks_before_it_drops_a_reference(server, admin):
     assert admin.ok("config", "get", "db") == "pw=retired"
 
 
+@pytest.mark.thorough
 def test_user_who_may_only_write_a_value_follows_its_steps(server, team, admin, meanwhile):
     team.add("rotator")
     admin.ok("permission", "add", "role-rotator", "public:*:value/pw", "w")
@@ -257,6 +259,7 @@ def test_wait_ends_with_the_decision(team, meanwhile, decision, code, state):
     assert (printed.code, json.loads(printed.out.splitlines()[-1])["change"]["state"]) == (code, state)
 
 
+@pytest.mark.thorough
 def test_time_needs_no_login_without_authentication():
     with stopped.server(seeds={"configs": {"a": "1"}}) as server:
         commands = Commands(server.url)

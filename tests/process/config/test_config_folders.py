@@ -98,6 +98,7 @@ def before_writing(monkeypatch: pytest.MonkeyPatch, act: Callable[[], object]) -
     monkeypatch.setattr(config_apply, "_confirm", confirm)
 
 
+@pytest.mark.thorough
 def test_folder_is_planned_applied_and_taken_back(server: nacos_core.testing.Server, folder: Folder) -> None:
     before = read_all(server.url)
     folder.write({"configs/a.yaml": "port: 2\npassword: new-secret\n", "namespaces/dev/configs/g/n.json": "{}"})
@@ -164,6 +165,7 @@ def test_prune_asks_in_a_terminal(
         {"data_id": "unknown.txt", "content": "would escape the pruning"},
     ],
 )
+@pytest.mark.thorough
 def test_any_change_since_the_read_refuses_the_whole_apply(
     server: nacos_core.testing.Server, folder: Folder, monkeypatch: pytest.MonkeyPatch, change: dict[str, str]
 ) -> None:
@@ -326,6 +328,7 @@ def test_links_stay_within_the_repository(server: nacos_core.testing.Server, fol
     assert (folder.run("plan"), folder.output) == (2, "")
 
 
+@pytest.mark.thorough
 def test_prune_keeps_the_ai_registry(server: nacos_core.testing.Server, folder: Folder) -> None:
     assert folder.run("export") == 0
     server.config.publish("1-1.0-mcp-server.json", "{}", group="mcp-server")
@@ -395,6 +398,7 @@ def test_export_has_no_differences_and_copies_everything(server: nacos_core.test
         assert read_all(seeded.url) == read_all(empty.url) == before
 
 
+@pytest.mark.thorough
 def test_export_updates_a_folder_and_deletes_only_on_request(server: nacos_core.testing.Server, folder: Folder) -> None:
     folder.write({"configs/DEFAULT_GROUP/a.yaml": "port: 0", "configs/local.txt": "local", "README.md": "text"})
     assert (folder.run("export", "--namespace", "public"), "local.txt is only in the folder" in folder.errors) == (
@@ -434,6 +438,7 @@ def test_apply_on_a_follower_is_taken_back_after_a_change_of_leader(folder: Fold
         ({"remove": [{"dataId": "a.yaml", "revision": ""}]}, 409),
     ],
 )
+@pytest.mark.thorough
 def test_invalid_set_is_refused(server: nacos_core.testing.Server, body: dict[str, Any], status: int) -> None:
     before = read_all(server.url)
     assert (send(server.url, "POST", APPLY, {}, body).status, read_all(server.url)) == (status, before)

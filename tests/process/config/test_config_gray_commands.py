@@ -121,6 +121,7 @@ def test_undo_names_the_releases_of_its_configurations(commands: Commands, tmp_p
     "rule",
     [("--percent", ""), ("--ips", ""), ("--percent", "101"), ("--tag", "t", "--name", "n"), ("--labels", "a in")],
 )
+@pytest.mark.thorough
 def test_start_with_a_wrong_rule_publishes_nothing(commands: Commands, rule: tuple[str, ...]) -> None:
     assert commands.run("gray", "start", "a.yaml", "v: 2", *rule)[0] == 2
     assert len(commands.json("history", "a.yaml")) == 1

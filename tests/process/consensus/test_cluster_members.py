@@ -114,6 +114,7 @@ def test_different_member_lists_are_reported(cluster_of: MakeCluster) -> None:
     wait_role(cluster.nodes[0], third, "voter")
 
 
+@pytest.mark.thorough
 def test_joining_node_gets_a_vote(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()

@@ -20,5 +20,5 @@ def test_people_take_back_their_changes_after_a_year(tmp_path):
         site.take_back_one()
         assert {place: admin.content(**place._asdict()) for place in site.contents} == site.contents
         with site.run_services():
-            for name, count in {"workers": 1, **{f"service-of-{size}": size for size in SERVICE_SIZES}}.items():
+            for name, count in {"workers": 4, **{f"service-of-{size}": size for size in SERVICE_SIZES}}.items():
                 assert len(admin.do("GET", f"{INSTANCE}/list", namespaceId="prod", serviceName=name)) == count

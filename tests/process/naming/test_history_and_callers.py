@@ -163,6 +163,7 @@ def test_callers_are_named_and_outlast_their_clients_and_a_restart(tmp_path, con
         assert story(node, "10.0.0.1") == ["arrived registered"], "the stop of the node is no departure"
 
 
+@pytest.mark.thorough
 def test_configurations_of_a_service_are_known_after_its_instances_have_died(tmp_path, connect):
     with NodeProcess(tmp_path) as node:
         provider = connect(node, ip="10.1.0.1").register("orders", "10.0.0.1").listen("same-connection")
@@ -177,6 +178,7 @@ def test_configurations_of_a_service_are_known_after_its_instances_have_died(tmp
         assert [each["dataId"] for each in ask(node, "service/configs")["configs"]] == expected
 
 
+@pytest.mark.thorough
 def test_attention_goes_to_services_that_are_down_or_flap_but_not_to_retired_ones(tmp_path, connect):
     with NodeProcess(tmp_path) as node:
         application = connect(node).subscribe("needed")

@@ -78,6 +78,7 @@ def final_lists(node: NodeProcess) -> dict[str, list[tuple[str, float]]]:
     return lists
 
 
+@pytest.mark.thorough
 def test_one_and_four_threads_give_the_same_lists(start_node: StartNode) -> None:
     one, four = (final_lists(start_node("--threads", count, name=count)) for count in ("1", "4"))
     assert one == four

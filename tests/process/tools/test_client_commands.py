@@ -123,6 +123,7 @@ def test_config_set_reads_arguments_files_and_stdin(tool: Tool) -> None:
     assert "c of group DEFAULT_GROUP is not there" in gone.stderr
 
 
+@pytest.mark.thorough
 def test_config_set_stores_and_enforces_a_schema(start_thread, tmp_path: Path) -> None:
     tool = Tool(start_thread("--config-validation", "error"), tmp_path)
     (tmp_path / "schema.json").write_text('{"properties": {"port": {"type": "integer"}}}')
@@ -157,6 +158,7 @@ def test_create_only_refuses_an_existing_config(tool: Tool) -> None:
     assert tool.run_ok("config", "get", "a") == "1"
 
 
+@pytest.mark.thorough
 def test_config_list_history_diff_and_rollback(tool: Tool) -> None:
     for name, group in (("app-1", "DEFAULT_GROUP"), ("app-2", "G"), ("other", "G")):
         tool.run_ok("config", "set", name, f"password={name}", "--group", group)
@@ -201,6 +203,7 @@ def test_quota_errors_contain_the_limit(start_thread, tmp_path: Path) -> None:
     tool.run_ok("config", "set", "app-1", "2", "--group", "G")
 
 
+@pytest.mark.thorough
 def test_exported_configs_can_be_imported(tool: Tool) -> None:
     for number in range(3):
         tool.run_ok("config", "set", f"app-{number}", f"content {number}")
@@ -467,6 +470,7 @@ def test_commands_need_valid_credentials(start_thread, tmp_path: Path) -> None:
             assert "{" not in run_ok.stderr, "the error contains only the message, not the JSON"
 
 
+@pytest.mark.thorough
 def test_node_imports_neither_the_client_nor_slow_modules() -> None:
     unwanted = ("anyio", "httpx", "yaml", "nacos_core.client")
     program = f"import sys, nacos_core.node; print([name for name in sys.modules if name in {unwanted}])"

@@ -103,6 +103,7 @@ def test_serve_is_the_default_command(start_node: StartNode) -> None:
     assert call_http(node.port, "GET", READINESS[0]).status == 200
 
 
+@pytest.mark.thorough
 def test_nodes_with_port_0_use_different_ports(start_node: StartNode) -> None:
     nodes = [start_node(name=f"node-{number}") for number in range(3)]
     assert len({node.port for node in nodes}) == 3
@@ -274,6 +275,7 @@ def test_invalid_option_is_named(tmp_path: Path, arguments: list[str], environme
     assert named in refusal(run(*arguments, folder=tmp_path, **environment))
 
 
+@pytest.mark.thorough
 def test_public_address_needs_authentication_or_insecure(tmp_path: Path, start_node: StartNode) -> None:
     message = refusal(run("--host", "0.0.0.0", "--port", "0", folder=tmp_path))
     assert "--auth on" in message
@@ -283,6 +285,7 @@ def test_public_address_needs_authentication_or_insecure(tmp_path: Path, start_n
         assert call_http(node.port, "GET", READINESS[0]).status == 200
 
 
+@pytest.mark.thorough
 def test_data_folder_is_locked_by_its_node(tmp_path: Path, start_node: StartNode) -> None:
     node = start_node()
     message = refusal(run("--port", "0", "--data", str(node.data), folder=tmp_path))

@@ -91,6 +91,7 @@ def test_corrections_and_mistakes_are_explained(start_thread, tmp_path: Path) ->
         assert (refused.returncode, why in refused.stderr) == (1, True), refused.stderr
 
 
+@pytest.mark.thorough
 def test_import_lists_only_the_first_ten_skipped_configs(start_thread, tmp_path: Path) -> None:
     tool = Tool(start_thread(), tmp_path)
     for number in range(12):

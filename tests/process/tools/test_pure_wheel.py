@@ -117,6 +117,7 @@ def test_wheel_is_reproducible(wheel: Path, tmp_path: Path) -> None:
     ("name", "old", "new", "difference"),
     [("METADATA", b"h2>=", b"h3>=", "Requires-Dist"), ("LICENSE", b"Apache", b"Other", "LICENSE")],
 )
+@pytest.mark.thorough
 def test_release_refuses_wheels_that_differ(
     wheel: Path, tmp_path: Path, name: str, old: bytes, new: bytes, difference: str
 ) -> None:
@@ -308,6 +309,7 @@ def test_import_of_a_node_names_the_remedy(pure: Pure, name: str) -> None:
     assert err.count("Traceback") == 1
 
 
+@pytest.mark.thorough
 def test_plugin_fails_only_tests_that_use_a_node(pure: Pure) -> None:
     fixtures = ("tmp_path", "nacos_server", "nacos_client", "nacos_cluster")
     pure.write("test_it.py", "".join(f"def test_{name}({name}): pass\n" for name in fixtures))

@@ -75,6 +75,7 @@ def test_secrets_leave_git_while_clients_get_the_same_bytes(
     assert nacos.ok(*EXTRACT, "--yes") == "0 secrets to move, 0 left, 0 skipped.\n"
 
 
+@pytest.mark.thorough
 def test_rotation_reaches_all_places(nacos: Commands) -> None:
     nacos.ok(*EXTRACT, "--yes")
     nacos.ok("value", "set", NAME, "--secret", stdin=b'a": #@/')
@@ -118,6 +119,7 @@ def test_terminal_confirms_the_plan(
         (("DEFAULT_GROUP/o*", "--skip", "DEFAULT_GROUP/orders.yaml:5"), {NAME: 1}),
     ],
 )
+@pytest.mark.thorough
 def test_options_choose_and_rename(nacos: Commands, options: tuple[str, ...], expected: dict[str, int]) -> None:
     nacos.ok(*EXTRACT, "--yes", *options)
     assert (list_values(nacos), served(nacos)) == (expected, CONFIGS)
@@ -141,6 +143,7 @@ def test_wrong_option_changes_nothing(nacos: Commands, options: tuple[str, ...],
     assert list_values(nacos) == {"host": 0}
 
 
+@pytest.mark.thorough
 def test_existing_secret_is_reused_and_taken_name_avoided(nacos: Commands) -> None:
     nacos.ok("value", "set", "db", "--secret", "--namespace", "platform", stdin=SECRET.encode())
     nacos.ok("value", "share", "db", "public", "--namespace", "platform")

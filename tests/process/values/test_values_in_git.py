@@ -105,6 +105,7 @@ def test_one_file_serves_namespaces_once_their_secrets_exist(new: Team) -> None:
 
 @pytest.mark.sweep(1)
 @pytest.mark.parametrize("options", [(), ("--one-by-one",)])
+@pytest.mark.thorough
 def test_values_and_templates_change_together(team: Team, options: tuple[str, ...]) -> None:
     team.write(
         {
@@ -256,6 +257,7 @@ def test_export_keeps_the_common_files(team: Team) -> None:
     assert team.files() == files
 
 
+@pytest.mark.thorough
 def test_export_has_exact_values_and_no_secret(team: Team, tmp_path_factory: pytest.TempPathFactory) -> None:
     texts = ["010", "1.10", "", "null", "~", "no", "a: #b", "{a}", "一\r\n😀\u2028\x85 ", "${{ x }}"]
     for number, text in enumerate(texts):

@@ -4,6 +4,7 @@ import json
 import ssl
 import subprocess
 
+import pytest
 from standardwebhooks import Webhook
 
 from nacos_core import cli
@@ -90,6 +91,7 @@ def test_review_and_rollout_reach_a_receiver_with_a_private_certificate(start_no
     assert not [each for each in ("hunter", "t0ken", secret, "Traceback") if each in f"{events} {node.errors}"]
 
 
+@pytest.mark.thorough
 def test_waiting_events_survive_a_restore(start_node, tmp_path, capsys) -> None:
     options = ("--webhook-networks", "127.0.0.1/32")
     node = start_node(*options)

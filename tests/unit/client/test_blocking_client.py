@@ -147,6 +147,7 @@ def test_closed_client_refuses_calls(client: nacos_core.BlockingClient) -> None:
 # --- threads
 
 
+@pytest.mark.thorough
 def test_threads_use_one_client_at_the_same_time(client: nacos_core.BlockingClient) -> None:
     def work(number: int) -> str:
         for _ in range(20):
@@ -270,6 +271,7 @@ def test_forked_process_opens_its_own_connection(node: NodeThread) -> None:
     assert others == ["1", "0"]
 
 
+@pytest.mark.thorough
 def test_close_ends_connection_that_forked_process_shares(node: NodeThread) -> None:
     program = f"""
         import socket

@@ -123,6 +123,7 @@ def test_publish_stores_all_attributes(node: NodeThread) -> None:
     run("trio", work)
 
 
+@pytest.mark.thorough
 def test_watch_reports_each_change(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with (
@@ -161,6 +162,7 @@ def test_two_watches_of_one_config_get_each_change(node: NodeThread) -> None:
 # --- naming
 
 
+@pytest.mark.thorough
 def test_instances_are_listed_until_client_closes(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as watcher:
@@ -196,6 +198,7 @@ def test_register_batch_registers_all_instances(node: NodeThread) -> None:
     run("trio", work)
 
 
+@pytest.mark.thorough
 def test_persistent_instance_stays_after_client_closes(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with open_client(node.url) as client:
@@ -209,6 +212,7 @@ def test_persistent_instance_stays_after_client_closes(backend: str, node: NodeT
     run(backend, work)
 
 
+@pytest.mark.thorough
 def test_subscription_reports_each_change(backend: str, node: NodeThread) -> None:
     async def work() -> None:
         async with (
@@ -272,6 +276,7 @@ def test_select_one_uses_weights_of_usable_instances(node: NodeThread) -> None:
 
 
 @pytest.mark.sweep(1)
+@pytest.mark.thorough
 def test_cache_is_used_while_no_server_answers(backend: str, node: NodeThread, tmp_path: Path) -> None:
     cache = tmp_path / "cache"
 
@@ -345,6 +350,7 @@ def test_damaged_cache_is_ignored(node: NodeThread, tmp_path: Path) -> None:
 # --- login
 
 
+@pytest.mark.thorough
 def test_client_logs_in_again_after_refused_token(backend: str, tmp_path: Path) -> None:
     async def work(node: NodeThread) -> None:
         async with open_client(

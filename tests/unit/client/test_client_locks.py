@@ -101,6 +101,7 @@ def test_lock_and_token_survive_the_loss_of_the_member() -> None:
         assert cluster[cluster.leader()].locks.holder("job") is None
 
 
+@pytest.mark.thorough
 def test_server_without_renewal_never_gets_a_late_release(client, monkeypatch) -> None:
     """Nacos before 3.3 would free the lock of the next holder."""
     sent = []

@@ -105,6 +105,7 @@ def test_only_the_invalid_layer_is_rejected(server, client) -> None:
     wait_for(server, "applied", name="base.yaml")
 
 
+@pytest.mark.thorough
 def test_application_that_dies_at_its_start_has_reported(server) -> None:
     server.config.publish(NAME, "pool: [")
     program = (

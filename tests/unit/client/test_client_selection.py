@@ -105,6 +105,7 @@ def test_select_one_survives_an_outage_without_a_cache(backend: str, node: NodeT
     ],
     ids=["select_one", "select_one of a cluster", "healthy list", "list of a cluster"],
 )
+@pytest.mark.thorough
 def test_any_call_fills_the_cache_for_all_others(server: Server, tmp_path: Path, first_call: Callable) -> None:
     with nacos_core.connect(server.url, cache=tmp_path, request_timeout_seconds=PATIENCE_S) as client:
         first_call(client.naming)
@@ -182,6 +183,7 @@ def test_refused_subscription_falls_back_to_a_query(server: Server, client: Bloc
         assert selected_port(client) == 1
 
 
+@pytest.mark.thorough
 def test_selection_ends_when_the_permission_is_taken_away(client_clock) -> None:
     with stopped.server(seeds=SEEDS, auth=True) as server:
         login = json.loads(call(server, "POST", "/nacos/v1/auth/login", username="nacos", password="nacos"))

@@ -72,6 +72,7 @@ def test_client_uses_next_server_after_failure(backend: str, node: NodeThread, t
         run(backend, work, other)
 
 
+@pytest.mark.thorough
 def test_unreachable_server_is_reported(backend: str) -> None:
     with socket.socket() as unused:
         unused.bind(("127.0.0.1", 0))
@@ -177,6 +178,7 @@ def test_client_moves_when_server_rebalances(backend: str, node: NodeThread, tmp
         run(backend, work, other)
 
 
+@pytest.mark.thorough
 def test_change_after_move_reaches_both_servers(backend: str, node: NodeThread, tmp_path: Path) -> None:
     async def work(other: NodeThread) -> None:
         async with AsyncExitStack() as stack:
@@ -194,6 +196,7 @@ def test_change_after_move_reaches_both_servers(backend: str, node: NodeThread, 
         run(backend, work, other)
 
 
+@pytest.mark.thorough
 def test_client_stays_if_other_server_refuses_its_instances(backend: str, node: NodeThread, tmp_path: Path) -> None:
     async def work(other: NodeThread) -> None:
         async with open_client(other.url) as owner:
@@ -209,6 +212,7 @@ def test_client_stays_if_other_server_refuses_its_instances(backend: str, node: 
         run(backend, work, other)
 
 
+@pytest.mark.thorough
 def test_client_follows_redirect_to_named_server(backend: str, tmp_path: Path) -> None:
     async def work(nodes: dict[str, NodeThread]) -> None:
         async with open_client(list(nodes)) as client, httpx.AsyncClient(timeout=PATIENCE_S) as http:

@@ -64,6 +64,7 @@ def test_watch_catches_up_after_server_restart(tmp_path: Path) -> None:
         run("trio", work, started)
 
 
+@pytest.mark.thorough
 def test_client_polls_services_above_watch_limit(client_clock, nacos_server, nacos_client) -> None:
     def has_count(count: int) -> bool:
         with suppress(TimeoutError):

@@ -259,6 +259,7 @@ def test_callback_may_use_the_client_and_may_fail(server, client, caplog) -> Non
 
 
 @pytest.mark.filterwarnings("ignore:.*fork.*:DeprecationWarning")
+@pytest.mark.thorough
 def test_forked_worker_reloads_without_calling_the_client(server, client) -> None:
     events = Events()
     server.config.publish("a.yaml", "fee: 1")
@@ -276,6 +277,7 @@ def test_forked_worker_reloads_without_calling_the_client(server, client) -> Non
 
 
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
+@pytest.mark.thorough
 def test_asynchronous_client_awaits_its_callback(server, backend) -> None:
     async def main() -> int:
         changed = anyio.Event()
@@ -431,6 +433,7 @@ def test_commas_in_properties_separate_items_where_the_class_has_a_list(server, 
         assert (value.open_ports, value.title) == ((80, 443), "a,b")
 
 
+@pytest.mark.thorough
 def test_start_from_the_cache_warns_and_survives_a_change_of_folder(tmp_path, monkeypatch, caplog) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / "other").mkdir()

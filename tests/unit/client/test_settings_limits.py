@@ -105,6 +105,7 @@ def test_huge_content_is_refused_before_it_is_parsed(name) -> None:
 
 @pytest.mark.sweep(2)
 @pytest.mark.parametrize("line", ["free.a=1\nfree.a.b={0}", "free.k{0}.a=1", "tags[{0}]=a", "name={0}\n#---", "k{0}=1"])
+@pytest.mark.thorough
 def test_work_grows_linearly(line) -> None:
     content = "\n".join(line.format(number) for number in range(500))
     assert isinstance(within_steps(625_000, lambda: build({"a.properties": content}, Shop, spring=True)), Shop)

@@ -104,6 +104,7 @@ def test_client_without_watches_only_raises_errors(log: Log) -> None:
     assert log.warnings == []
 
 
+@pytest.mark.thorough
 def test_change_to_another_member_is_no_outage(log: Log, until) -> None:
     with stopped.cluster() as cluster, connect(cluster.address) as client:
         settings = client.config.live("a.yaml", dict, optional=True)
@@ -141,6 +142,7 @@ def test_silent_server_makes_settings_stale(server, log: Log, monkeypatch, clien
         log.check_one_outage("no response")
 
 
+@pytest.mark.thorough
 def test_settings_from_the_cache_are_stale_until_they_have_the_current_value(
     node, log: Log, tmp_path: Path, until
 ) -> None:
@@ -237,6 +239,7 @@ def holds_in_fork(check) -> bool:
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs fork")
+@pytest.mark.thorough
 def test_forked_process_knows_whether_its_settings_reload(server, log: Log, until) -> None:
     async def fork_beside_asynchronous_client() -> None:
         async with nacos_core.open_client(server.address) as client:

@@ -142,6 +142,7 @@ def test_repair_succeeds_during_further_changes() -> None:
     assert not shrunk
 
 
+@pytest.mark.thorough
 def test_repair_restarts_after_lost_messages() -> None:
     cluster = full_cluster(100)
     cluster.drop = lambda sender, to, message: isinstance(message, Changes | Versions) and to == "b"

@@ -90,6 +90,7 @@ async def until(condition: Callable[[], object]) -> None:
             await trio.sleep(0.005)
 
 
+@pytest.mark.thorough
 async def test_declared_messages_reach_only_members_that_know_envelopes(monkeypatch: pytest.MonkeyPatch) -> None:
     async with nacos_core.open_cluster(2) as cluster:
         sender, receiver, node_id = cluster[0].cluster, cluster[1].cluster, cluster[1].identity.node_id

@@ -179,6 +179,7 @@ def test_connection_serves_only_the_checked_name(site: Site, scheme: str, monkey
 
 
 @pytest.mark.parametrize("service", ["order_service", "orders-", "8080"])
+@pytest.mark.thorough
 def test_name_that_servers_refuse_is_not_sent_as_host(site: Site, service: str) -> None:
     provider = site.add(service, None)
     site.post(f"http://{service}/")

@@ -155,6 +155,7 @@ def test_migrate_copies_everything_that_nacos_tells(
     assert instance["ephemeral"] is False
 
 
+@pytest.mark.thorough
 def test_copies_of_followed_instances_become_lasting(node: Node, old: Side, new: Side) -> None:
     old.create_namespace()
     old.instance("POST", 1, metadata="v=1")
@@ -216,6 +217,7 @@ def test_migrate_copies_back_to_nacos(
     assert counts(node.migrate(old.url))["configurations"] == (0, 0, 4, 0)
 
 
+@pytest.mark.thorough
 def test_migrate_copies_history_of_new_configurations(node: Node, capsys: pytest.CaptureFixture[str]) -> None:
     with nacos_core.testing.server() as other:
         old = Node(f"http://{other.address}", capsys)

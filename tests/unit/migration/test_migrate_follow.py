@@ -167,6 +167,7 @@ def test_follower_removes_only_unchanged_copies(pair: Pair) -> None:
     assert [pair.text(name) for name in ("own", "edited", "tried")] == [(None, "1"), (None, "2"), (None, "1")]
 
 
+@pytest.mark.thorough
 def test_many_lost_configurations_stay_on_the_other_server(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(follow, "_LOSS_COUNT_MIN", 3)
     for name in "abcde":
@@ -332,6 +333,7 @@ def test_emptied_server_keeps_its_persistent_copies(
     assert pair.ports("db") == ([], list(range(1, count + 1)))
 
 
+@pytest.mark.thorough
 def test_weights_of_persistent_instances_follow(pair: Pair) -> None:
     copy_instances(pair, 3)
     with pair.follow() as bridge:
@@ -341,6 +343,7 @@ def test_weights_of_persistent_instances_follow(pair: Pair) -> None:
     assert (pair.old.weights(), pair.new.weights()) == ({1: 2, 2: 3, 3: 4}, {1: 2, 2: 3, 3: 5})
 
 
+@pytest.mark.thorough
 def test_plain_run_after_the_follower_knows_its_copies(pair: Pair) -> None:
     pair.old.publish("a")
     for side, ports in ((pair.old, (1, 2)), (pair.new, (3, 4))):
@@ -355,6 +358,7 @@ def test_plain_run_after_the_follower_knows_its_copies(pair: Pair) -> None:
     assert {port: each["metadata"] for port, each in pair.new.instances().items()} == {2: {}, 3: {}, 4: {}}
 
 
+@pytest.mark.thorough
 def test_new_follower_reports_a_weight_of_an_operator_once(pair: Pair) -> None:
     pair.old.instance("POST", 1, "web")
     with pair.follow() as bridge:

@@ -182,6 +182,7 @@ def test_quotas_arrive(move: Move, direction: str) -> None:
 
 
 @pytest.mark.sweep(1)
+@pytest.mark.thorough
 @both_directions
 def test_history_arrives_without_gray_contents(move: Move, direction: str) -> None:
     source, target = move.sides(direction)
@@ -229,6 +230,7 @@ def test_services_arrive_with_their_kind_and_settings(move: Move, direction: str
     target.instance("POST", "empty", 3, ephemeral="false")
 
 
+@pytest.mark.thorough
 async def test_follower_copies_changes_and_removals(move: Move) -> None:
     nacos, node = sides = move.nacos, move.node
     nacos.create_namespace()
@@ -271,6 +273,7 @@ async def test_follower_copies_changes_and_removals(move: Move) -> None:
 
 
 @pytest.mark.sweep(1)
+@pytest.mark.thorough
 @both_directions
 def test_users_can_read_the_default_namespace(move: Move, direction: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """This test is the last one, because users belong to all namespaces."""

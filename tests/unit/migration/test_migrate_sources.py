@@ -238,12 +238,14 @@ def test_namespace_that_nacos_does_not_list_is_copied(
     assert contents(node, "dev") == {"a": "text"}, "a run that does not see the namespace removes nothing in it"
 
 
+@pytest.mark.thorough
 def test_unlisted_configurations_of_a_node_fail_the_run(node: Node, old: Side) -> None:
     node.post("cs/config", namespaceId="dev", groupName="G", dataId="a", content="text")
     node.post("cs/config", groupName="G", dataId="a", content="text")
     assert list(refused(node.migrate(node.url, server=old.url, code=1), "namespaces")) == ["1 configurations"]
 
 
+@pytest.mark.thorough
 def test_check_port_of_nacos_1_arrives(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
     """Nacos 1 has the port only in `defCkport`, and leaves `defaultCheckPort` at 80."""
     request = Admin.request
@@ -317,6 +319,7 @@ def test_state_of_version_0_1_is_taken_over(node: Node, tmp_path: Path) -> None:
         assert counts(node.migrate(path, *more))["configurations"] == (0, 1, 0, 0)
 
 
+@pytest.mark.thorough
 def test_addresses_with_a_path_reach_both_servers(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -63,6 +63,7 @@ async def test_damage_that_loses_nothing_does_not_stop_the_node(
 
 @pytest.mark.sweep(5)
 @pytest.mark.parametrize("kind", [name for name, each in DAMAGES.items() if each.is_loss])
+@pytest.mark.thorough
 @on_machine
 async def test_loss_stops_the_node_at_every_start(
     machine: Machine, tmp_path: Path, options: dict[str, Path], kind: str
@@ -111,6 +112,7 @@ async def test_operator_goes_on_after_a_loss_as_the_message_says(machine: Machin
         "node.json, deleted",
     ],
 )
+@pytest.mark.thorough
 @on_machine
 async def test_running_node_finds_damage_and_writes_the_data_again(
     machine: Machine, tmp_path: Path, options: dict[str, Path], kind: str, caplog: pytest.LogCaptureFixture
@@ -131,6 +133,7 @@ async def test_running_node_finds_damage_and_writes_the_data_again(
     assert "check the disk" not in caplog.text
 
 
+@pytest.mark.thorough
 @on_machine
 async def test_repeated_damage_blames_the_disk_for_a_week(machine: Machine, tmp_path: Path) -> None:
     async with machine.run(tmp_path) as node:

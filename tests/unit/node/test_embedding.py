@@ -79,6 +79,7 @@ def test_open_node_outside_trio_says_what_to_do() -> None:
             asyncio.run(opening())
 
 
+@pytest.mark.thorough
 def test_public_names_are_listed() -> None:
     assert set(nacos_core.__all__) <= set(dir(nacos_core))
     assert "open_client" in pydoc.plain(pydoc.render_doc(nacos_core))

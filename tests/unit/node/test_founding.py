@@ -43,6 +43,7 @@ async def test_older_identity_file_takes_writes(machine: Machine, tmp_path: Path
 
 
 @pytest.mark.parametrize("starts_count", [1, 3])
+@pytest.mark.thorough
 @on_machine
 async def test_older_identity_file_is_corrected_if_the_clock_does_not_help(
     machine: Machine, tmp_path: Path, starts_count: int

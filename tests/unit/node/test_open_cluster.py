@@ -115,6 +115,7 @@ async def test_log_names_the_address_of_the_leader(caplog: pytest.LogCaptureFixt
                 await trio.sleep(0.01)
 
 
+@pytest.mark.thorough
 async def test_linearizable_read_sees_acknowledged_writes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
@@ -148,6 +149,7 @@ async def test_compare_and_set_succeeds_at_only_one_node() -> None:
                 await content_at(node, "a", f"by {won[0]}".encode())
 
 
+@pytest.mark.thorough
 async def test_cluster_survives_the_loss_of_its_leader() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
@@ -194,6 +196,7 @@ async def test_data_survives_a_restart_of_all_nodes() -> None:
             await cluster.nodes[2].config.publish("a", "2")
 
 
+@pytest.mark.thorough
 async def test_listener_on_a_follower_receives_changes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:
@@ -207,6 +210,7 @@ async def test_listener_on_a_follower_receives_changes() -> None:
                 assert state.content == b"1"
 
 
+@pytest.mark.thorough
 async def test_persistent_instances_are_on_all_nodes() -> None:
     with trio.fail_after(PATIENCE_S):
         async with nacos_core.open_cluster(3) as cluster:

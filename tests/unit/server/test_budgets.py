@@ -127,6 +127,7 @@ async def test_grpc_requests_wait_while_their_answers_are_not_read(autojump_cloc
     assert [len(client.answers[call]["content"]) for call in calls] == [3 * MIB] * 30
 
 
+@pytest.mark.thorough
 async def test_http_requests_wait_while_their_answers_are_not_read(autojump_clock) -> None:
     world = World()
     world.publish(b"x" * 2 * MIB)

@@ -176,6 +176,7 @@ async def test_closed_connection_leaves_nothing_open(autojump_clock) -> None:
         assert (world.pushes.unacknowledged_services_count, world.hub.connections.output_bytes()) == (0, 0)
 
 
+@pytest.mark.thorough
 async def test_config_change_is_repeated_until_the_connection_is_closed(autojump_clock) -> None:
     async with open_world() as world:
         client = listener(world)
@@ -235,6 +236,7 @@ async def test_late_acknowledgement_releases_the_newest_list(autojump_clock) -> 
         assert (client.times, client.lists) == ([0.0, 5.5], [[1], [2]])
 
 
+@pytest.mark.thorough
 async def test_lists_for_many_cluster_filters_wait_for_the_budget(autojump_clock) -> None:
     async with open_world(output=600_000) as world:
         clients = [world.connect() for _ in range(20)]

@@ -104,6 +104,7 @@ async def test_half_closed_connection_gets_its_responses() -> None:
         await wait_until_released(node)
 
 
+@pytest.mark.thorough
 async def test_request_after_a_write_is_read_without_a_new_event() -> None:
     async with connected() as (node, _):
         assert node.http_port is not None
@@ -116,6 +117,7 @@ async def test_request_after_a_write_is_read_without_a_new_event() -> None:
             assert answers.count(b"HTTP/1.1 200") == 2, answers
 
 
+@pytest.mark.thorough
 def test_client_that_does_not_read_is_disconnected() -> None:
     """Both clients have a long response waiting. One reads a part of it every 3 s, which keeps its connection."""
     clock, content_bytes = MovableClock(), 10_000_000

@@ -114,6 +114,7 @@ def test_only_open_routes_need_no_security() -> None:
     assert DOCUMENT["security"] == [{"basic": []}, {"bearer": []}, {"header": []}, {"parameter": []}]
 
 
+@pytest.mark.thorough
 def test_version_omits_the_patch_release() -> None:
     assert document(ROUTES.operations, "1.2.3")["info"]["version"] == "1.2"
 

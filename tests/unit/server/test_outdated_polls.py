@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from nacos_core.server.push.long_poll import LongPolls
 from nacos_core.server.push.outdated_polls import COUNT_MAX, OutdatedPolls
 
@@ -38,6 +40,7 @@ def test_neighbour_at_the_same_address_does_not_hide_a_stuck_client() -> None:
     assert list(polls.outdated.find(3.0)) == [BEHIND]
 
 
+@pytest.mark.thorough
 def test_oldest_polls_are_forgotten_at_the_limit() -> None:
     polls = OutdatedPolls()
     for number in range(COUNT_MAX + 1):

@@ -57,6 +57,7 @@ async def health(node: Node) -> tuple[int, Any]:
 
 @pytest.mark.sweep(2)
 @pytest.mark.parametrize("fault", ["follower isolated", "leader isolated", "one way", "link to leader", "removed"])
+@pytest.mark.thorough
 def test_client_leaves_a_member_that_cannot_serve_it(fault: str) -> None:
     async def story(nodes: Nodes) -> None:
         leader, other, bad = await by_role(nodes)

@@ -102,6 +102,7 @@ def test_repr_lists_running_members(cluster) -> None:
     assert repr(cluster) == f"<nacos_core.testing.Cluster running={{0: {first}, 2: {last}}}>"
 
 
+@pytest.mark.thorough
 def test_cluster_starts_on_other_ports_if_one_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
     module = sys.modules["nacos_core.testing.cluster"]
     settings = [cluster_settings(3, election_timeout_ms=1000) for _ in range(2)]
@@ -112,6 +113,7 @@ def test_cluster_starts_on_other_ports_if_one_is_taken(monkeypatch: pytest.Monke
     assert settings == []
 
 
+@pytest.mark.thorough
 def test_other_clusters_leave_the_ports_of_a_killed_member(cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster.kill(0)
     monkeypatch.setattr(limits, "CLUSTER_PORTS", [int(cluster.addresses[0].split(":")[1])])
@@ -127,6 +129,7 @@ def test_nodes_on_free_ports_cannot_overlap() -> None:
     assert max(used) < min(limits.FREE_PORTS)
 
 
+@pytest.mark.thorough
 def test_member_whose_port_is_taken_does_not_start(cluster) -> None:
     cluster.kill(0)
     host, port = cluster.addresses[0].split(":")
@@ -140,6 +143,7 @@ def test_member_whose_port_is_taken_does_not_start(cluster) -> None:
     assert cluster.running == [0, 1, 2]
 
 
+@pytest.mark.thorough
 def test_cluster_with_authentication_accepts_the_first_login() -> None:
     with nacos_core.testing.cluster(3, auth=True) as cluster:
         for address in cluster.addresses:

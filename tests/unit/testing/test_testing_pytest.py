@@ -158,6 +158,7 @@ def test_each_worker_has_a_server_and_each_test_a_namespace(tmp_path: Path) -> N
     assert len({(address, namespace) for _, address, namespace in used}) == 200
 
 
+@pytest.mark.thorough
 def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
     program = (
         "import sys, pytest; before = set(sys.modules); import nacos_core.pytest_plugin; "

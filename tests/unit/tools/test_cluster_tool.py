@@ -109,6 +109,7 @@ async def test_list_prints_table(cluster: EmbeddedCluster, capsys: pytest.Captur
         assert names_leader == (number != leader)
 
 
+@pytest.mark.thorough
 async def test_transfer_makes_named_member_leader(cluster: EmbeddedCluster) -> None:
     leader = cluster.number_of(await cluster.leader())
     target, receiver = (leader + 1) % 3, (leader + 2) % 3
@@ -162,6 +163,7 @@ async def test_impossible_change_is_refused_with_reason(
     assert await run_tool("list", "--server", f"ftp://{cluster.addresses[0]}") == remote.USAGE
 
 
+@pytest.mark.thorough
 async def test_adding_a_voter_succeeds_only_if_it_answers(
     cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -160,6 +160,7 @@ def test_read_and_write_permissions_are_separate(node: NodeThread, accounts: Acc
             assert (answer.status != 403) == is_for_users, (method, path, answer)
 
 
+@pytest.mark.thorough
 def test_reader_role_reads_everything_and_changes_nothing(node: NodeThread, accounts: Accounts) -> None:
     accounts.do("POST", "user", username="support", password="password of support")
     accounts.do("POST", "role", role="ROLE_READ_ALL", username="support")

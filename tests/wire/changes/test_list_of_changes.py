@@ -103,6 +103,7 @@ def test_filters_select_whole_rows(story):
         assert next(iter(wrong)) in refusal(ann.ask("GET", f"{CHANGE}/list", **wrong))
 
 
+@pytest.mark.thorough
 def test_pages_have_each_change_once_and_scan_little(story, monkeypatch):
     whole = list_changes(story.ann)
     assert list_changes(story.ann, pageSize=1) == list_changes(story.ann, pageSize=2) == whole

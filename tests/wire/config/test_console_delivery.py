@@ -116,6 +116,7 @@ def test_gray_release_names_a_later_change_of_the_formal_content(
     assert (release["formalChange"] and release["formalChange"]["user"]) == author
 
 
+@pytest.mark.thorough
 async def test_delivery_counts_members_that_do_not_respond() -> None:
     async def count_silent(node: nacos_core.Node) -> list[Any]:
         ask = partial(call_http, int(node.address.rpartition(":")[2]), "GET", query=new_key())

@@ -99,6 +99,7 @@ def test_preview_shows_each_refusal(user):
 
 @pytest.mark.parametrize("write", [import_all, clone_all, remove_all])
 @pytest.mark.parametrize("error", [NotReady("no leader"), MemoryFull("no room"), OutcomeUnknown("leader lost")])
+@pytest.mark.thorough
 def test_write_that_stops_in_the_middle_names_each_outcome(user, fail, write, error):
     fail(None, None, error)
     answer, is_unknown = write(user), isinstance(error, OutcomeUnknown)

@@ -85,6 +85,7 @@ def test_node_renews_over_a_later_connection() -> None:
             wait_for(lambda: any(each["expires"] - each["since"] >= LOCK_MS_MAX for each in listed(cluster[0])))
 
 
+@pytest.mark.thorough
 def test_holder_that_moves_after_its_member_has_recovered_keeps_its_lock() -> None:
     with stopped.cluster(3) as cluster:
         with Owner(cluster[0], "a") as a:
@@ -124,6 +125,7 @@ def test_node_does_not_renew_a_lock_that_its_holder_has_tried_to_release() -> No
 
 
 @pytest.mark.parametrize("auth", [False, True])
+@pytest.mark.thorough
 def test_our_client_resumes_its_lock_after_its_lease(auth: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     login = {"username": "nacos", "password": "a password for tests"} if auth else {}
     with (

@@ -152,6 +152,7 @@ def test_lock_survives_a_crash(tmp_path: Path) -> None:
             wait_until(lambda: acquire(connection, "short") > token, PATIENCE_S, lambda: "the lock does not expire")
 
 
+@pytest.mark.thorough
 def test_lock_is_held_at_every_node_and_after_leader_change() -> None:
     def acquire_at(number: int, key: str, held_ms: int = HELD_MS) -> int:
         with connect(cluster[number]) as connection:

@@ -127,6 +127,7 @@ def test_snapshot_is_taken_on_request(own: NodeThread) -> None:
     }
 
 
+@pytest.mark.thorough
 def test_snapshot_and_later_entries_survive_a_crash(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> None:

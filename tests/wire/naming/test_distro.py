@@ -98,6 +98,7 @@ async def test_registration_is_pushed_by_another_node_at_once(cluster: nacos_cor
     assert await in_thread(run_clients) == ["10.0.0.1"]
 
 
+@pytest.mark.thorough
 async def test_fuzzy_watch_reports_services_of_other_nodes(cluster: nacos_core.EmbeddedCluster) -> None:
     here, there = (node.grpc_port or 0 for node in cluster.nodes[:2])
     key = "public@@DEFAULT_GROUP@@orders"
@@ -258,6 +259,7 @@ async def test_loading_node_is_not_ready_and_does_not_push(
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.thorough
 async def test_discovery_works_without_leader_and_majority(cluster: nacos_core.EmbeddedCluster) -> None:
     await cluster[0].naming.register("orders", "10.0.0.1", 80)
     left = cluster[2]
@@ -284,6 +286,7 @@ async def test_discovery_works_without_leader_and_majority(cluster: nacos_core.E
     assert left.is_ready
 
 
+@pytest.mark.thorough
 async def test_consistency_endpoint_shows_members_and_owners(cluster: nacos_core.EmbeddedCluster) -> None:
     await cluster[0].naming.register("orders", "10.0.0.1", 80)
     await until(lambda: listed(cluster[1]) == ["10.0.0.1:80"])

@@ -95,6 +95,7 @@ async def test_request_at_the_wrong_node_is_forwarded(cluster: nacos_core.Embedd
     assert (answer.status, len(forwarded)) == (400, len(steps)), "the first node refuses invalid parameters itself"
 
 
+@pytest.mark.thorough
 async def test_responses_are_identical_at_both_nodes(cluster: nacos_core.EmbeddedCluster) -> None:
     wrong, right = cluster.nodes
     port = next(ports_of(wrong, right))
@@ -116,6 +117,7 @@ async def test_responses_are_identical_at_both_nodes(cluster: nacos_core.Embedde
     assert len(forwarded) == len(cases)
 
 
+@pytest.mark.thorough
 async def test_request_is_handled_locally_if_the_owner_is_down(cluster: nacos_core.EmbeddedCluster) -> None:
     left, gone = cluster.nodes
     ports = ports_of(left, gone)
@@ -151,6 +153,7 @@ async def test_unresponsive_owner_delays_a_request_by_one_second(cluster: nacos_
     assert ports_at(left) == [port]
 
 
+@pytest.mark.thorough
 async def test_forwarded_registration_notifies_subscribers(
     cluster: nacos_core.EmbeddedCluster,
 ) -> None:

@@ -117,6 +117,7 @@ def test_each_change_of_a_public_prompt_needs_a_review(team: Team, name: str) ->
 
 
 @pytest.mark.parametrize("name", NAMES)
+@pytest.mark.thorough
 def test_request_for_a_prompt_is_shown_rejected_outdated_and_approved(team: Team, name: str) -> None:
     prompt = make_public_prompt(team, name)
 
@@ -187,6 +188,7 @@ def test_exemptions_hold_for_prompts_of_any_name(team: Team, name: str) -> None:
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.thorough
 def test_option_protects_each_kind_but_not_its_drafts(team: Team, kind: str) -> None:
     subject = Subject(team.ann, kind, "thing")
     assert subject.add("1.0.0", "first", "draft").status == subject.put(scope="PRIVATE").status == 200
@@ -210,6 +212,7 @@ def test_option_protects_each_kind_but_not_its_drafts(team: Team, kind: str) -> 
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.thorough
 def test_new_resource_is_reviewed_by_a_user_with_a_grant(team: Team, kind: str) -> None:
     team.protect(aiRegistry="true")
     subject = Subject(team.ann, kind, "thing")

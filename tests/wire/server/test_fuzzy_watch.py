@@ -285,6 +285,7 @@ def test_connection_watches_at_most_twenty_patterns(connection: GrpcConnection, 
     assert watcher.ask(patterns[20])["errorCode"] == 0
 
 
+@pytest.mark.thorough
 def test_watch_with_too_many_matches_fails_but_continues(tmp_path: Path) -> None:
     with NodeThread(tmp_path) as node, GrpcConnection(node.grpc_port) as connection:
         connection.set_up()

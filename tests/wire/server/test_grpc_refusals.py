@@ -72,6 +72,7 @@ def test_batch_of_another_type_is_refused(connection: GrpcConnection) -> None:
     assert hosts(connection, name) == []
 
 
+@pytest.mark.thorough
 def test_requests_with_more_than_ten_thousand_items_are_refused(connection: GrpcConnection) -> None:
     name = phrases.unique("most")
     instances = [phrases.instance(number + 1) for number in range(10_001)]

@@ -193,6 +193,7 @@ def test_chunked_body_after_100_continue_is_read(node: NodeThread) -> None:
     assert got.text == "a b"
 
 
+@pytest.mark.thorough
 def test_unfinished_request_does_not_delay_others(node: NodeThread) -> None:
     with socket.create_connection(("127.0.0.1", node.port), AT_ONCE_S) as unfinished:
         unfinished.sendall(b"POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: a\r\nContent-Length: 1000000\r\n\r\nhalf")

@@ -104,6 +104,7 @@ def test_old_route_without_audience_is_an_error() -> None:
 
 
 @pytest.mark.parametrize(("method", "query"), CONSOLE_VARIANTS)
+@pytest.mark.thorough
 def test_console_variants_follow_the_console_switch(
     disabled_api: DisabledApi, method: str, query: dict[str, str]
 ) -> None:

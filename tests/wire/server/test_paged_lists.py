@@ -104,6 +104,7 @@ def test_v2_lists_twenty_services_by_default(node: NodeThread) -> None:
     assert (shown["count"], len(shown["services"])) == (21, 20)
 
 
+@pytest.mark.thorough
 def test_v1_lists_all_subscribers(node: NodeThread) -> None:
     asked = subscribers(node, phrases.unique("page"), SIZE + 1)
     shown = call_http(node.port, "GET", "/nacos/v1/ns/service/subscribers", asked).json

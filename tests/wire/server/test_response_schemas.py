@@ -96,6 +96,7 @@ def event_id(node: NodeThread) -> str:
 
 
 @pytest.mark.parametrize(("method", "path"), [each for each in ROUTES if each not in REVIEWS])
+@pytest.mark.thorough
 def test_response_has_the_described_schema(node: NodeThread, event_id: str, method: str, path: str) -> None:
     values = VALUES | dict.fromkeys(("nid", "id", "from"), event_id)
     values |= AI | {"resourceType": "prompt"} if "/ai/" in path else {}

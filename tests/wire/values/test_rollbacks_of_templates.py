@@ -40,6 +40,7 @@ def test_plain_version_needs_a_confirmation(admin, path, number, is_removed):
 @pytest.mark.parametrize(
     ("line", "status"), [(PLAIN, 400), ("odd: Retired-1\n", 400), ("other: ${{ host }}\n", 200), ("", 200)]
 )
+@pytest.mark.thorough
 def test_earlier_template_needs_one_only_if_it_has_a_secret_of_its_own(admin, line, status):
     done(set_value(admin, "host", "db1"))
     done(publish_template(admin, "host: ${{ host }}\n" + line))

@@ -52,6 +52,7 @@ def test_change_that_one_user_cannot_take_changes_nothing(admin):
     assert served(admin) == "password: first-secret\n"
 
 
+@pytest.mark.thorough
 def test_change_may_not_break_a_schema_even_if_validation_is_off(admin):
     schema = json.dumps({"properties": {"password": {"minLength": 12}}})
     done(publish_template(admin, TEMPLATE, schema=schema))

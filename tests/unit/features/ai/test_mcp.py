@@ -97,6 +97,7 @@ def test_concurrent_creations_with_one_name_create_one_server(registry: Registry
     assert registry.detail("a")["description"] == msgspec.Raw(b'"first"')
 
 
+@pytest.mark.thorough
 async def test_nodes_that_create_one_name_concurrently_create_one_server() -> None:
     path, answers = "/nacos/v3/admin/ai/mcp", list[HttpAnswer]()
     form = {"serverSpecification": '{"name":"a","protocol":"stdio","version":"1"}'}

@@ -67,6 +67,7 @@ def test_empty_and_large_states_are_readable(tmp_path: Path) -> None:
             assert file_format.read(file) == (description, state)
 
 
+@pytest.mark.thorough
 def test_every_damaged_byte_is_detected(path: Path) -> None:
     whole = path.read_bytes()
     for at in range(len(whole)):

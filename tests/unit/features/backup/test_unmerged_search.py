@@ -98,6 +98,7 @@ def test_every_command_is_kept_and_listed(is_compacted: bool) -> None:
     assert seen == {each for feature in FEATURES for each in feature.commands}
 
 
+@pytest.mark.thorough
 def test_later_commands_hide_no_earlier_change() -> None:
     site, befores, alone = Site(), [], []
     for command in tell_story(site.state):

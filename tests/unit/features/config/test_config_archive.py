@@ -226,6 +226,7 @@ def test_files_with_byte_order_marks_are_decoded() -> None:
     assert refused.why.startswith("it is not UTF-8: byte 0xfc in line 2.")
 
 
+@pytest.mark.thorough
 def test_longest_content_is_imported() -> None:
     content = "\N{CJK UNIFIED IDEOGRAPH-4E2D}" * (limits.CONTENT_CHARACTERS_MAX // 2)
     whole = archive.unpack(zipped(("a:b/c", content.encode())))

@@ -174,6 +174,7 @@ def test_encrypted_and_very_long_contents_are_hidden_whole():
     assert hide_pair("a", "b", "text", "cipher-a") == (MASK, CHANGED_MASK)
 
 
+@pytest.mark.thorough
 def test_words_are_searched_in_windows_and_found_at_their_borders(monkeypatch):
     """One search of a long content would keep the main thread of a node from running."""
     pattern, lengths = secret_patterns._inline_key, []
@@ -225,6 +226,7 @@ def test_copied_mask_is_noticed(type, old, new, is_lost):
 
 
 @pytest.mark.parametrize(("type", "content"), [each[:2] for each in EXAMPLES if "S3C" in each[1]])
+@pytest.mark.thorough
 def test_hidden_view_is_noticed_as_a_copy(type, content):
     assert writes_mask(content, hide(content, type, "a"), type, "a")
 
@@ -350,6 +352,7 @@ def test_different_contents_never_look_equal(contents):
         "\npwd=`a` b",
     ],
 )
+@pytest.mark.thorough
 def test_long_repetition_takes_linear_time(piece):
     """With quadratic time, these would exceed the timeout of the test."""
     content = f"secret: *a\n</a>{piece * (300_000 // len(piece))}"
@@ -397,6 +400,7 @@ def test_nesting_and_aliases_take_linear_work(type, content):
         ("xml", "<a b='1'/>"),
     ],
 )
+@pytest.mark.thorough
 def test_content_that_takes_too_many_steps_is_hidden_whole(type, piece, monkeypatch):
     monkeypatch.setattr(effort, "STEPS_COUNT_MAX", 20_000)
     assert hide(piece * 10, type, "a") != MASK

@@ -138,6 +138,7 @@ async def a_node(strictness: Strictness, **runtime: Any) -> AsyncIterator[Node]:
         yield node
 
 
+@pytest.mark.thorough
 async def test_strict_node_refuses_invalid_content_and_keeps_the_old_one() -> None:
     async with a_node(Strictness.ERROR) as node:
         await node.config.publish("a.json", "{}", type="json")

@@ -83,6 +83,7 @@ async def test_cluster_encrypts_on_all_members(tmp_path: Path) -> None:
             assert [bool(each.files) for each in (await cluster[number].encryption_status()).keys] == [True, False]
 
 
+@pytest.mark.thorough
 async def test_repaired_member_stores_no_plain_text(tmp_path: Path) -> None:
     file = tmp_path / "key"
     file.write_bytes(format_secrets([b"k" * 32]))

@@ -97,6 +97,7 @@ def test_backup_with_changed_parts_and_a_new_checksum_is_refused(tmp_path: Path)
             read(tmp_path / "backup", OLD)
 
 
+@pytest.mark.thorough
 def test_scheduled_backups_are_rewritten_except_foreign_and_damaged_ones(tmp_path: Path) -> None:
     def save(day: int, keys: DataKeys | None, cluster_id: str = "00ff") -> Path:
         parts = list(file_format.pack(DESCRIPTION, STATE, keys))

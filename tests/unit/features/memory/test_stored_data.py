@@ -231,6 +231,7 @@ def test_trouble_comes_before_the_refusal_and_ends_with_removals() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_concurrent_writes_at_all_members_do_not_overshoot() -> None:
     async def story(nodes: Nodes) -> None:
         accepted = []

@@ -282,6 +282,7 @@ def test_change_is_proposed_again_until_there_is_a_leader(monkeypatch: pytest.Mo
     run(main)
 
 
+@pytest.mark.thorough
 def test_number_of_parallel_checks_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.features.naming.tasks.health.HEALTH_CHECKS_COUNT_MAX", 5)
 

@@ -173,6 +173,7 @@ def test_dispute_overwrites_nothing_until_the_absent_member_decides_it() -> None
     play(story)
 
 
+@pytest.mark.thorough
 def test_data_that_changes_without_an_entry_decides_between_two_members(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(distro_nodes, "NAMES", NAMES[:2])
 

@@ -115,6 +115,7 @@ async def test_step_lasts_and_passes_protected_namespaces(old_folder: Path) -> N
 
 
 @pytest.mark.parametrize("command", [RemoveTarget("unknown"), Unprotect("dev")], ids=["webhook", "protection"])
+@pytest.mark.thorough
 async def test_removal_that_finds_nothing_leaves_the_way_back(old_folder: Path, command: Command) -> None:
     async with open_node(port=None, data=old_folder) as node:
         assert (await apply(node, command), versions(node)) == (False, (0, 0))

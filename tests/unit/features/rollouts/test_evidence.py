@@ -205,6 +205,7 @@ async def test_check_that_was_bad_before_neither_fails_nor_passes(fleet: Fleet, 
     assert held["reason"].endswith("it had not passed before the change either")
 
 
+@pytest.mark.thorough
 @with_networks
 async def test_good_check_without_clients_is_no_pass(fleet: Fleet, answer: Callable) -> None:
     answer(lambda host: 200)

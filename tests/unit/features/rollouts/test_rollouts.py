@@ -70,6 +70,7 @@ async def test_failing_first_step_is_taken_back(fleet: Fleet, content: str, poll
     assert await fleet.versions() == (OLD, [])
 
 
+@pytest.mark.thorough
 @story
 async def test_client_that_reports_only_when_notified_passes(fleet: Fleet) -> None:
     await fleet.add(3, polls=False)
@@ -92,6 +93,7 @@ async def test_one_failure_in_the_last_step_is_taken_back(fleet: Fleet) -> None:
     assert all(each.seen[-1] == OLD for each in fleet.applications)
 
 
+@pytest.mark.thorough
 @story
 async def test_instance_that_fails_for_a_while_takes_it_back(fleet: Fleet) -> None:
     naming = fleet.nodes["n3"].naming
@@ -304,6 +306,7 @@ async def test_paused_rollout_stays_and_still_guards(fleet: Fleet) -> None:
         ("POST", "cs/config", {"content": "x", "betaIps": "10.0.0.1,10.0.0.2"}, "finished", ("new", ["beta"])),
     ],
 )
+@pytest.mark.thorough
 @story
 async def test_change_by_another_person_is_kept(
     fleet: Fleet, method: str, path: str, form: dict, state: str, versions: tuple

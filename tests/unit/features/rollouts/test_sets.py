@@ -112,6 +112,7 @@ async def test_change_by_somebody_else_ends_the_whole_rollout(fleet, method, pat
     assert await read_all(fleet, fleet.having_seen("new")[0].ip) == served
 
 
+@pytest.mark.thorough
 @story
 async def test_parts_of_a_rollout_are_not_promoted_or_rolled_out_alone(fleet):
     await prepare(fleet)

@@ -115,6 +115,7 @@ def metrics_in(expression: str) -> set[str]:
 
 
 @pytest.mark.parametrize("file", ["dashboard.json", "alerts.yaml"])
+@pytest.mark.thorough
 def test_dashboard_and_rules_query_exported_metrics(file: str, names: set[str]) -> None:
     queried = expressions(yaml.safe_load((MONITORING / file).read_text()))
     assert len(queried) > 10

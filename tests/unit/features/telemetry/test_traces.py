@@ -137,6 +137,7 @@ def test_variables_of_opentelemetry_name_the_service(
     assert collector.resource["service.name"] == name
 
 
+@pytest.mark.thorough
 def test_grpc_requests_continue_the_trace_of_their_client(collector: Collector, tmp_path: Path) -> None:
     """The context is in the metadata of Nacos' message, or in the headers of HTTP/2."""
 
@@ -165,6 +166,7 @@ def test_changes_of_a_batch_are_traced(collector: Collector, tmp_path: Path) -> 
     assert collector.find("log").parent_span_id == request.span_id
 
 
+@pytest.mark.thorough
 async def test_publication_at_a_follower_is_traced_to_its_push(collector: Collector, tmp_path: Path) -> None:
     endpoint = f"http://127.0.0.1:{collector.server_port}"
     settings = [
@@ -181,6 +183,7 @@ async def test_publication_at_a_follower_is_traced_to_its_push(collector: Collec
     assert {collector.find(name).parent_span_id for name in ("log", "replication", "push")} == {request.span_id}
 
 
+@pytest.mark.thorough
 def test_bulk_removal_ends_the_gray_releases_as_without_traces(collector: Collector, tmp_path: Path) -> None:
     path, key = "/nacos/v3/admin/cs/config", {"dataId": "a", "groupName": phrases.GROUP}
 

@@ -189,6 +189,7 @@ def test_event_that_the_receiver_rejects_blocks_only_for_a_while(start, receiver
     assert [each["dataId"] for each in receiver.accepted("config.changed")] == ["small"]
 
 
+@pytest.mark.thorough
 def test_service_is_reported_once_as_down_and_then_as_recovered(start, receiver) -> None:
     with start(3) as cluster:
         add(cluster, receiver.url, events="service")
@@ -226,6 +227,7 @@ def test_restart_brings_back_no_removed_service(start, receiver) -> None:
     assert [each["serviceName"] for each in receiver.accepted("service.down")] == ["created"]
 
 
+@pytest.mark.thorough
 def test_service_that_is_down_names_the_reasons(start, receiver) -> None:
     with start(3) as cluster:
         add(cluster, receiver.url, events="service")
@@ -475,6 +477,7 @@ def test_gone_receiver_gets_nothing_until_the_webhook_is_changed(start, receiver
 
 
 @pytest.mark.parametrize("format", list(CONFIRMATIONS)[1:])
+@pytest.mark.thorough
 def test_test_of_a_chat_needs_its_confirmation(start, receiver, format) -> None:
     with start(1) as cluster:
         add(cluster, receiver.url, format=format)
