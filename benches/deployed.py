@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 WRITERS_COUNT = 8
-PUBLICATIONS_COUNT = 1000
+PUBLICATIONS_COUNT = 600
 LINES_COUNT = 112
 FORM = "application/x-www-form-urlencoded"
 
@@ -70,8 +70,7 @@ class Bench:
         contents = [make_yaml(chance, LINES_COUNT) for _ in range(WRITERS_COUNT)]
         for _ in range(PUBLICATIONS_COUNT):
             contents.append(edit_one_line(chance, contents[-WRITERS_COUNT]))
-        # 0.4.0 would drop events for the webhook beyond 100 of one configuration.
-        forms = [{"dataId": f"{at // 600}-{at % WRITERS_COUNT}", "content": each} for at, each in enumerate(contents)]
+        forms = [{"dataId": str(at % WRITERS_COUNT), "content": each} for at, each in enumerate(contents)]
         with self._node(*options) as node, Receiver() as receiver:
             token = Accounts(node.port).add("team", public="rw") if options else ""
             publish_all(node, token, forms[:WRITERS_COUNT])
@@ -104,11 +103,11 @@ class Bench:
         forms = [
             {"dataId": f"{at}.yaml", "content": make_yaml(chance, LINES_COUNT) + it} for at, it in enumerate(secrets)
         ]
-        with self._node() as source, self._node() as target:
+        with self._node() as source:
             publish_all(source, "", forms)
             return {
                 f"export of {title}": self._time_command(source, "export", "--folder", folder),
-                f"apply of {title}": self._time_command(target, "apply", folder, "--yes"),
+                f"apply of {title}, unchanged": self._time_command(source, "apply", folder, "--yes"),
             }
 
     def _time_command(self, node: NodeProcess, *words: str) -> float:

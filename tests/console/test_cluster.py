@@ -35,6 +35,7 @@ def test_single_node_shows_its_state_and_its_charts(node: NodeProcess, open_view
     expect(page.get_by_text("stands alone and works normally")).to_be_visible()
     expect(page.get_by_role("region", name=node.address, exact=True)).to_contain_text("Running")
     expect(page.get_by_role("button", name="Remove")).to_have_count(0)
+    expect(page.get_by_role("region", name="Room for data")).to_contain_text("with a retention of 30 days")
     requests = page.get_by_role("table", name="Requests")
     expect(requests.get_by_role("columnheader", name="HTTP")).to_be_attached(timeout=WITHIN_MS)
     assert accessibility_errors(page) == []

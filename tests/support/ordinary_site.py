@@ -255,8 +255,11 @@ class Site:
         ip, service = f"10.{100 + self.day % 100}.{number // 250}.{number % 250 + 1}", f"deployed-{number % 10}"
         address = {"namespaceId": "prod", "serviceName": service, "ip": ip, "port": 8080}
         done(program.publish('{"methods": []}', groupName="dubbo", dataId=f"shop.Api{number % 10}:::provider"))
-        for method, fields in (("POST", {}), ("PUT", {"enabled": "false"}), ("DELETE", {})):
-            done(program.ask(method, INSTANCE, **address, **fields))
+        done(program.ask("POST", INSTANCE, **address))
+        read = partial(program.ask, "GET", INSTANCE, **address)  # another member may own it
+        wait_until(lambda: read().status == 200, PATIENCE_S, lambda: str(read()))
+        done(program.ask("PUT", INSTANCE, **address, enabled="false"))
+        done(program.ask("DELETE", INSTANCE, **address))
 
     def _terms(self, place: Place) -> dict[str, str]:
         return {"changeMessage": f"day {self.day}"} | ({"review": "open"} if place.namespaceId == "prod" else {})

@@ -31,7 +31,7 @@ PIECES = {
     "record": "applies applied_values undone_changes bulk_writes instance_records",
     "folder": "folder_marks",
     "value": "values tried_secrets",
-    "history": "history_setbacks",
+    "history": "history_setbacks history_losses history_lost_ms",
     "quota": "quotas quota_defaults",
     "switch": "switches",
     "user": "administrator",
@@ -40,7 +40,7 @@ PIECES = {
     "protection": "protections protected_registries",
     "request": "review_requests last_review_id",
     "token": "token_creators",
-    "webhook": "webhook_targets webhook_events webhook_last_number webhook_down_services",
+    "webhook": "webhook_targets webhook_groups webhook_events webhook_last_number webhook_down_services",
     "time": "time_shift_ms time_leaps",
     "version": "used_version",
 }

@@ -19,7 +19,7 @@ class FinishUpgrade(Command, frozen=True, tag="upgrade.finish"):
     version: int
 
     def parts(self, state: "StateMachine") -> Parts:
-        return (ResourceKey("version"),)
+        return ResourceKey("version"), ResourceKey("history")
 
     def needed_version(self) -> int:
         return self.version

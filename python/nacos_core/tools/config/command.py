@@ -370,8 +370,8 @@ async def _watch(args: argparse.Namespace) -> int:
 async def _history(args: argparse.Namespace) -> int:
     async with administer(args, args.namespace) as admin:
         events = await admin.history(args.data_id, group=args.group, count=args.count)
-        grays = await gray.find_gray_events(admin, args) if events else {}
-        if len(events) < args.count:
+        grays, is_own = await gray.find_gray_events(admin, args) if events else ({}, False)
+        if is_own and len(events) < args.count:
             await timeline.warn_of_gaps(admin, args)
     if args.json:
         print_json([msgspec.to_builtins(each) | {"grayName": grays.get(each.id)} for each in events])

@@ -154,16 +154,19 @@ async def list_changes(admin: "Admin", args: argparse.Namespace) -> list[dict[st
         return None
 
 
-async def find_gray_events(admin: "Admin", args: argparse.Namespace) -> dict[str, str]:
-    """Return the names of the gray releases by the ids of their events. A name is empty if the server hides it."""
+async def find_gray_events(admin: "Admin", args: argparse.Namespace) -> tuple[dict[str, str], bool]:
+    """Return the names of the gray releases by the ids of their events, and whether the server is nacos-core.
+
+    A name is empty if the server hides it.
+    """
     with suppress(ServerRefused):
         if (changes := await list_changes(admin, args)) is not None:
-            return {str(each["id"]): each["grayName"] for each in changes if each["grayName"]}
+            return {str(each["id"]): each["grayName"] for each in changes if each["grayName"]}, True
     try:
         page = await admin.request("GET", _EVENTS, key_of(args) | {"pageNo": "1", "pageSize": str(args.count)})
     except ServerRefused:
-        return {}
-    return {str(each["id"]): "" for each in page["pageItems"] if each.get("publishType") == "gray"}
+        return {}, False
+    return {str(each["id"]): "" for each in page["pageItems"] if each.get("publishType") == "gray"}, False
 
 
 async def _load(admin: "Admin", args: argparse.Namespace) -> list[dict[str, Any]]:

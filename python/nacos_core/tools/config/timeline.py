@@ -24,7 +24,7 @@ def describe_reach(page: dict[str, Any], since_ms: int | None = None) -> str:
 
 async def warn_of_gaps(admin: "Admin", args: argparse.Namespace) -> None:
     """Say so if the history of the configuration is shorter than the retention time."""
-    with suppress(NacosCoreError, AttributeError):  # Nacos has no such list
+    with suppress(NacosCoreError):  # versions before 0.3.0 have no such list
         if gap := describe_reach(await admin.request("GET", f"{CHANGE_PATH}/list", key_of(args) | {"pageSize": "1"})):
             remote.print_message("config history", gap)
 

@@ -28,7 +28,15 @@ from nacos_core.replication.commands import Command, encode
 from nacos_core.system.storage import MemoryFiles
 from support.sample_commands import Log, publish, release, request, tell_story
 
-UPKEEP = {"time.shift", "history.trim", "quota.defaults", "requests.forget", "lock.expire", "lock.prolong"}
+UPKEEP = {
+    "time.shift",
+    "history.trim",
+    "history.forget",
+    "quota.defaults",
+    "requests.forget",
+    "lock.expire",
+    "lock.prolong",
+}
 UPKEEP |= {"lock.disconnect", "webhook.advance", "webhook.announce", "webhook.services"}
 KEY = ("dev", "G", "a")
 
