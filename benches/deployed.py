@@ -1,4 +1,4 @@
-"""Measure what the features of a deployed site cost, in processor time of the node and its helper processes.
+"""Measure the cost of the features of a deployed site, in processor time of the node and its helper processes.
 
 Each set-up is a new node that gets the same one-line edits of YAML of 5 KB over HTTP. Needs Linux.
 """
@@ -14,12 +14,14 @@ import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlencode
 
 from compare_report import table
+from compare_servers import rnacos
 from scale_clients import Http
 
 sys.path.append(str(Path(__file__).parents[1] / "tests"))
@@ -30,6 +32,7 @@ from support.node_process import COMMAND, NodeProcess, read_cpu_seconds
 from support.ordinary_site import edit_one_line, make_yaml
 from support.reviews import User
 from support.webhook_receiver import Receiver
+from wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -66,19 +69,15 @@ class Bench:
         return NodeProcess(folder, "--host", "127.0.0.1", *options, environment=environment, command=self._command)
 
     def _publish(self, *options: str) -> float:
-        chance, has_webhook = random.Random(1), "--webhook-networks" in options
-        contents = [make_yaml(chance, LINES_COUNT) for _ in range(WRITERS_COUNT)]
-        for _ in range(PUBLICATIONS_COUNT):
-            contents.append(edit_one_line(chance, contents[-WRITERS_COUNT]))
-        forms = [{"dataId": str(at % WRITERS_COUNT), "content": each} for at, each in enumerate(contents)]
+        forms, has_webhook = make_edits(), "--webhook-networks" in options
         with self._node(*options) as node, Receiver() as receiver:
             token = Accounts(node.port).add("team", public="rw") if options else ""
-            publish_all(node, token, forms[:WRITERS_COUNT])
+            publish_all(node.port, token, forms[:WRITERS_COUNT])
             if has_webhook:
                 admin = User(node.port, Accounts(node.port).token)
                 admin.do("POST", "/nacos/v3/admin/core/webhook", name="bench", url=receiver.url)
             before = read_tree_seconds(node)
-            publish_all(node, token, forms[WRITERS_COUNT:])
+            publish_all(node.port, token, forms[WRITERS_COUNT:])
             for count in range(PUBLICATIONS_COUNT if has_webhook else 0):
                 receiver.wait(count + 1)
             time.sleep(0.3)  # for the audit log
@@ -89,7 +88,7 @@ class Bench:
         with self._node(*self._secured) as node:
             accounts = Accounts(node.port)
             forms = [{"tenant": f"n{(at + 50) // 100}", "dataId": str(at), "content": "a: 1"} for at in range(50_000)]
-            publish_all(node, accounts.token, forms)
+            publish_all(node.port, accounts.token, forms)
             admin, team = User(node.port, accounts.token), User(node.port, accounts.add("team", n0="r"))
             return {
                 "50 changes of 50,000, administrator": repeat(node, partial(admin.do, "GET", f"{CHANGE}/list")),
@@ -104,7 +103,7 @@ class Bench:
             {"dataId": f"{at}.yaml", "content": make_yaml(chance, LINES_COUNT) + it} for at, it in enumerate(secrets)
         ]
         with self._node() as source:
-            publish_all(source, "", forms)
+            publish_all(source.port, "", forms)
             return {
                 f"export of {title}": self._time_command(source, "export", "--folder", folder),
                 f"apply of {title}, unchanged": self._time_command(source, "apply", folder, "--yes"),
@@ -116,9 +115,33 @@ class Bench:
         return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
 
 
-def publish_all(node: NodeProcess, token: str, forms: list[dict[str, str]]) -> None:
+def make_edits() -> list[dict[str, str]]:
+    """Return the first content of each writer, and then their edits."""
+    chance = random.Random(1)
+    contents = [make_yaml(chance, LINES_COUNT) for _ in range(WRITERS_COUNT)]
+    for _ in range(PUBLICATIONS_COUNT):
+        contents.append(edit_one_line(chance, contents[-WRITERS_COUNT]))
+    return [{"dataId": str(at % WRITERS_COUNT), "content": each} for at, each in enumerate(contents)]
+
+
+def measure_rnacos(program: Path, folder: Path) -> str:
+    """Return a sentence on the same publications to r-nacos with authentication."""
+    plain, forms = rnacos(program, folder), make_edits()
+    secured = {"RNACOS_ENABLE_OPEN_API_AUTH": "true", "RNACOS_INIT_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
+    server = replace(plain, environment=lambda address, data: plain.environment(address, data) | secured)
+    with server.running():
+        port, user = server.address.http_port, {"username": "admin", "password": ADMINISTRATOR_PASSWORD}
+        time.sleep(5)  # it creates its administrator after it is ready, and limits failed logins
+        token = call_http(port, "POST", "/nacos/v1/auth/login", form=user).json["accessToken"]
+        before = read_cpu_seconds(server.pid)
+        publish_all(port, token, forms)
+        milliseconds = (read_cpu_seconds(server.pid) - before) * 1000 / len(forms)
+    return f"{server.name} with authentication needs {milliseconds:.2f} ms for such a publication."
+
+
+def publish_all(port: int, token: str, forms: list[dict[str, str]]) -> None:
     def write(number: int) -> None:
-        with closing(Http(node.port)) as http:
+        with closing(Http(port)) as http:
             for form in forms[number::WRITERS_COUNT]:
                 body = urlencode(form | {"group": "G", "type": "yaml", "accessToken": token}).encode()
                 http.ask("POST", "/nacos/v1/cs/configs", None, body, FORM)

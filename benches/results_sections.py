@@ -154,8 +154,9 @@ def measure_client(programs: Programs, _folder: Path) -> Tables:
     return {"client": client.measure_table(clients, rounds_count=5)}
 
 
-def measure_deployed(_programs: Programs, _folder: Path) -> Tables:
-    return {"deployed": deployed.measure_table({"nacos-core": sys.executable})}
+def measure_deployed(programs: Programs, folder: Path) -> Tables:
+    other = deployed.measure_rnacos(programs.rnacos, folder)
+    return {"deployed": f"{deployed.measure_table({'nacos-core': sys.executable})}\n{other}"}
 
 
 def measure_core(_programs: Programs, folder: Path) -> Tables:

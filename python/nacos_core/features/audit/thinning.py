@@ -14,7 +14,7 @@ _decode: Final = msgspec.json.Decoder(AuditEntry).decode
 
 
 class AuditReach(msgspec.Struct, frozen=True):
-    """What the thinning has cost so far."""
+    """The losses of all merges so far."""
 
     lost_ms: int = 0
     """The time of the latest deleted entry."""

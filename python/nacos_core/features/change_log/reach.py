@@ -1,4 +1,4 @@
-"""What was deleted before its time, so that answers can say how far back they reach."""
+"""The times of deleted records, so that answers can say how far back they reach."""
 
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Final, TypeAlias
@@ -54,7 +54,7 @@ class Reach:
             self._lost_ms = max(self._lost_ms, self._losses.pop(place))
 
     def note_upgrade(self, now_ms: int) -> None:
-        """Remember that nobody knows which records the fixed limits have deleted until now."""
+        """Remember that the fixed limits may have deleted any earlier record."""
         self._lost_ms = self._lost_ms or now_ms
 
     def save(self) -> SavedReach:

@@ -1,4 +1,4 @@
-"""What the responses of the Nacos protocol cannot carry: the id of a change, and how far a history reaches."""
+"""Finds the id of a change and the reach of a history, which the responses of the Nacos protocol cannot carry."""
 
 import argparse
 import sys
