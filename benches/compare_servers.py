@@ -189,7 +189,7 @@ def is_ready(address: Address) -> bool:
     connection = http.client.HTTPConnection(address.host, address.http_port, timeout=5)
     try:
         connection.request("GET", READY_PATH)
-        return connection.getresponse().status == 200
+        return connection.getresponse().status in (200, 403)  # r-nacos with authentication asks for a login here
     except (OSError, http.client.HTTPException):
         return False
     finally:
