@@ -97,6 +97,7 @@ def all_writes(team: Team) -> Iterator[tuple[str, Callable[[User, dict[str, str]
 def test_no_route_changes_a_protected_namespace(server: Server, team: Team) -> None:
     """Each write that works without the protection changes nothing with it, and works through a request."""
     ann, bob = team.ann, team.bob
+    team.admin.do("POST", "/nacos/v3/admin/core/cluster/upgrade/finish")  # a later rise would change the digest
     team.admin.do("DELETE", PROTECTION, namespaceId="prod")
     for more in ({}, {"betaIps": "127.0.0.1"}, {"grayPercent": "5"}):
         assert ann.publish(f"threads: {len(str(more))}", **more).status == 200

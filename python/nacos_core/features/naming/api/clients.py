@@ -75,13 +75,13 @@ _read_client = msgspec.json.Decoder(_Client).decode
 )
 async def list_clients(call: Call) -> Deferred:
     """Return the ids of all clients."""
+    rows = await call.context.cluster_query.remote(ClientQuery("clients", ()), call.note_answers)
 
     async def parts() -> Parts:
         place: int | None = 0
         while place is not None:
             ids, place = call.context.hub.naming.client_ids(place)
             yield to_json(ids)
-        rows = await call.context.cluster_query.remote(ClientQuery("clients", ()), call.note_answers)
         yield to_json([client_id for (client_id,) in rows])
 
     return await call.stream_list(parts())
