@@ -257,7 +257,12 @@ class Machine:
     async def _run_in_thread(
         self, call: Callable[[*Arguments], Result], /, *arguments: *Arguments, abandon_on_cancel: bool = False
     ) -> Result:
-        await trio.sleep(self.rng.random() * JOB_SECONDS_MAX)
+        try:
+            await trio.sleep(self.rng.random() * JOB_SECONDS_MAX)
+        except trio.Cancelled:
+            if abandon_on_cancel and self._is_sync(call):  # a stalled node gives up the last sync of its stop
+                self._leave()
+            raise
         try:
             result = call(*arguments)
         except (LogFull, LogCorrupt):
@@ -265,10 +270,13 @@ class Machine:
         except LogError as error:
             self.fail(error)
             raise
-        if abandon_on_cancel and self._storage.log is not None and call == self._storage.log.sync:
+        if abandon_on_cancel and self._is_sync(call):
             # This is the last sync of a clean stop; after it the log is closed.
             self._leave()
         return result
+
+    def _is_sync(self, call: object) -> bool:
+        return self._storage.log is not None and call == self._storage.log.sync
 
     def _leave(self) -> None:
         process, self.process = self.process, None
