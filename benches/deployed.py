@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlencode
 
+from compare import START_TRIES_COUNT
 from compare_report import table
 from compare_servers import rnacos
 from scale_clients import Http
@@ -129,14 +130,16 @@ def measure_rnacos(program: Path, folder: Path) -> str:
     plain, forms = rnacos(program, folder), make_edits()
     secured = {"RNACOS_ENABLE_OPEN_API_AUTH": "true", "RNACOS_INIT_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     server = replace(plain, environment=lambda address, data: plain.environment(address, data) | secured)
-    with server.running():
-        port, user = server.address.http_port, {"username": "admin", "password": ADMINISTRATOR_PASSWORD}
-        time.sleep(5)  # it creates its administrator after it is ready, and limits failed logins
-        token = call_http(port, "POST", "/nacos/v1/auth/login", form=user).json["accessToken"]
-        before = read_cpu_seconds(server.pid)
-        publish_all(port, token, forms)
-        milliseconds = (read_cpu_seconds(server.pid) - before) * 1000 / len(forms)
-    return f"{server.name} with authentication needs {milliseconds:.2f} ms for such a publication."
+    for _ in range(START_TRIES_COUNT):  # some starts of r-nacos lose all writes, also that of its administrator
+        with server.running():
+            port, user = server.address.http_port, {"username": "admin", "password": ADMINISTRATOR_PASSWORD}
+            time.sleep(3)  # it creates that user after it is ready, and limits failed logins
+            if (login := call_http(port, "POST", "/nacos/v1/auth/login", form=user)).status == 200:
+                before = read_cpu_seconds(server.pid)
+                publish_all(port, login.json["accessToken"], forms)
+                milliseconds = (read_cpu_seconds(server.pid) - before) * 1000 / len(forms)
+                return f"{server.name} with authentication needs {milliseconds:.2f} ms for such a publication."
+    raise RuntimeError(f"{server.name} accepts no login: {login.text}")
 
 
 def publish_all(port: int, token: str, forms: list[dict[str, str]]) -> None:
