@@ -62,7 +62,8 @@ def play(run: Run, programs: Programs) -> site_report.Result:
 
 
 def measure_site(programs: Programs, _folder: Path) -> Tables:
-    pair = [play(Run(COMPARED_CLIENTS, rnacos=program), programs) for program in (None, programs.rnacos)]
+    options = ("--limit-seconds", "180")  # on a slow machine, r-nacos needs more than a minute for the storm
+    pair = [play(Run(COMPARED_CLIENTS, 1, options, rnacos=program), programs) for program in (None, programs.rnacos)]
     panels = [("All clients start: until all lists are right", "s", "storm", "seconds"), *site_report.PANELS]
     rows = [
         [title, *(f"{number(each.value(phase, key))} {unit}" for each in pair)] for title, unit, phase, key in panels
