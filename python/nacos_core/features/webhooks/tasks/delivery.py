@@ -56,7 +56,8 @@ class _Message:
     """A repeated request keeps it."""
     events: "Sequence[Event]"
     failures_count: int = 0
-    failed_at: float = math.inf
+    accepted_count: float = math.inf
+    """Requests that the receiver had accepted at its last failure. Times could not order two in one tick."""
     objected_at: float = math.inf
     """When the receiver has first objected to this message."""
     is_given_up: bool = False
@@ -76,7 +77,7 @@ class Delivery:
         """Events of this member that the log could not take."""
         self._sender = Sender(host.context, target)
         self._turn = trio.StrictFIFOLock()
-        self._paused_until = self._accepted_at = -math.inf
+        self._paused_until, self._accepted_count = -math.inf, 0
         self._paused_target: Target | None = target
         """The stored target at the beginning of the pause. ``webhook change`` replaces it, and so ends the pause."""
         self._errors: dict[str, str] = {}
@@ -219,10 +220,10 @@ class Delivery:
         self._errors[source] = str(error)
         self._progress = replace(self._progress, error=str(error))
         now = trio.current_time()
-        if error.is_about_event or self._accepted_at > message.failed_at:  # or it has taken another one meanwhile
+        if error.is_about_event or self._accepted_count > message.accepted_count:  # it has taken others meanwhile
             message.objected_at = min(message.objected_at, now)
             message.is_given_up = now - message.objected_at >= OBJECTION_SECONDS
-        message.failures_count, message.failed_at = message.failures_count + 1, now
+        message.failures_count, message.accepted_count = message.failures_count + 1, self._accepted_count
         if message.is_given_up:
             self._drop(len(message.events), self._errors.pop(source))
         return message.is_given_up
@@ -250,8 +251,8 @@ class Delivery:
             except NotDelivered as error:
                 self._paused_until = trio.current_time() + max(pause_seconds, error.pause_seconds)
                 return error
-            self._accepted_at = trio.current_time()
-            self._paused_until = self._accepted_at + pause_seconds
+            self._accepted_count += 1
+            self._paused_until = trio.current_time() + pause_seconds
             return None
 
     async def _wait_for_receiver(self) -> None:
