@@ -25,6 +25,7 @@ from nacos_core.system.secret import load_secret
 THREADS_COUNT_DEFAULT_MAX: Final = 8
 
 
+_SINGLE_QUOTES: Final = r"write a path with backslashes in single quotes, as in 'C:\nacos'"
 _logger = logging.getLogger(__name__)
 
 ENVIRONMENT_PREFIX: Final = "NACOS_CORE_"
@@ -562,12 +563,16 @@ def _read_file(name: str) -> dict[str, object]:
             if spaces[1]
             else ""
         )
+        hint = hint or (f"; {_SINGLE_QUOTES}" if "\\" in text else "")
         raise SettingsError(f"the settings file {path} is not valid TOML: {error}{hint}") from None
     if note:
         _logger.warning("settings file %s: %s", path, note)
     known = {option.name for option in OPTIONS}
     if unknown := [_explain_key(key, value, known) for key, value in values.items() if key not in known]:
         raise SettingsError(f"{path}: {'. '.join(unknown)}")
+    for key, value in values.items():
+        if isinstance(value, str) and re.match(r"(?:[A-Za-z]:|\.{1,2})[\b\t\n\f\r]", value):  # as from "D:\tools"
+            raise SettingsError(f"{path}: {key} contains a control character: {_SINGLE_QUOTES}")
     return values
 
 

@@ -43,6 +43,8 @@ def test_settings_file_can_come_from_environment(tmp_path: Path) -> None:
     ("text", "named"),
     [
         ("prot = 1", "prot"),
+        (r'data = "C:\Users\ann"', "single quotes"),
+        (r'data = "D:\tools"', "control character"),
         ("config = 'x'", "config"),
         ("admin_password = 'x'", "admin_password"),
         ("port = 'x'", "port"),

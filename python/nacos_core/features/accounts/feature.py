@@ -1,5 +1,6 @@
 """Users, roles, permissions, access tokens, and all ways to sign in."""
 
+import logging
 from collections.abc import Iterator
 from typing import Final
 
@@ -12,6 +13,8 @@ from nacos_core.server.context import Context, Guard
 from nacos_core.server.feature import Basis, Feature, Host
 from nacos_core.server.metrics import Family
 from nacos_core.system.services import SerialRunner
+
+_logger = logging.getLogger(__name__)
 
 
 def _make_authenticator(basis: Basis) -> Guard | None:
@@ -43,6 +46,11 @@ async def _start(host: Host) -> None:
         await host.context.own(AdministratorPassword).start(host.tasks("administrator", restarts=True))
 
 
+def _warn_if_open(context: Context) -> None:
+    if not context.settings.auth and context.state[Accounts].users():
+        _logger.warning("the data has users, but authentication is off, so all requests are allowed: use --auth on")
+
+
 def _metrics(context: Context) -> Iterator[Family]:
     days = context.state[Accounts].tokens.count_days_left(context.wall_clock())
     text = "Days until the end of each access token that this member has seen in use since its start. Labels: token."
@@ -56,5 +64,6 @@ FEATURE: Final = Feature(
     authenticator=_make_authenticator,
     open=_open,
     start=_start,
+    on_ready=_warn_if_open,
     metrics=_metrics,
 )

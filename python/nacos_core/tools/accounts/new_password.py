@@ -22,12 +22,18 @@ def read_new_password(name: str, user: str) -> str:
     Raises:
         SettingsError: there is no password, it is blank, or its repetition in the terminal differs.
     """
+    password = _read(name, user)
+    remote.warn_of_white_space(password, name)
+    return password
+
+
+def _read(name: str, user: str) -> str:
     password = os.environ.get(VARIABLE)
     if password is not None:
         return _check(password, VARIABLE)
     if not sys.stdin.isatty():
         text = remote.decode_text(sys.stdin.buffer.read(_BYTES_MAX), "stdin", name)
-        return _check(text.removesuffix("\n").removesuffix("\r"), "stdin")
+        return _check(text.rstrip("\r\n"), "stdin")
     try:
         password = _check(getpass(f"New password of {user}: "), "the input")
         if getpass("Repeat it: ") != password:
