@@ -132,8 +132,14 @@ tests:
       - { series: 'process_max_fds{job="other", instance="b"}', values: "1000x20" }
       - { series: 'nacos_core_backup_age_seconds{instance="a"}', values: "7000+60x20" }
       - { series: 'nacos_core_backup_interval_seconds{instance="a"}', values: "3600x20" }
+      - { series: 'nacos_core_services_in_trouble{instance="a", state="down"}', values: "2x20" }
     alert_rule_test:
       - { eval_time: 3m, alertname: NacosCoreBackupOverdue }
+      - eval_time: 3m
+        alertname: NacosCoreServicesInTrouble
+        exp_alerts:
+          - exp_labels: { severity: warning, state: down }
+            exp_annotations: { summary: "Services that are down: 2" }
       - eval_time: 3m
         alertname: NacosCoreTokenExpires
         exp_alerts:

@@ -196,6 +196,13 @@ groups:
         annotations:
           summary: "The access token {{ $labels.token }} expires in {{ $value | printf \"%.1f\" }} days"
 
+      - alert: NacosCoreServicesInTrouble
+        expr: max by (job, state) (nacos_core_services_in_trouble) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Services that are {{ $labels.state }}: {{ $value }}"
+
       - alert: NacosCoreMemoryHigh
         expr: nacos_core_memory_share > 0.8
         labels: { severity: warning }

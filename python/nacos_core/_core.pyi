@@ -475,13 +475,16 @@ class ServiceSearch:
         page_size: int,
         only_unhealthy: bool = False,
         trouble_first: bool = False,
+        pinned: list[tuple[str, str]] = ...,
+        only_pinned: bool = False,
     ) -> ServiceSearch: ...
     def to_json(self) -> bytes:
         """Return a page of services as JSON with count and serviceList, sorted.
 
         A service matches if its group and name contain `group_part` and `name_part`, or match them as patterns with
         `*`. With `trouble_first`, each has a servingCount, and the order is: no instance serves, some serve, none
-        exists, all serve. `only_unhealthy` then skips the last kind.
+        exists, all serve. `only_unhealthy` then skips the last kind, and the groups and names in `pinned` come first,
+        also if they no longer exist.
         """
 
 @final
@@ -931,6 +934,10 @@ class History:
         """Return the newest events of a service."""
     def departures(self, since_ms: int, count_max: int, *, only_idle: bool) -> str:
         """Return the newest departures of all services, or of those without a serving instance."""
+    def activities(self, since_ms: int) -> str:
+        """Return each service with the time of its last event, and that of its last departure for each reason."""
+    def settle_departures(self, now_ms: int) -> None:
+        """Record the instances whose registrations have ended at several members at once. Call this every second."""
     def note_sightings(self, place: int, count: int, now_ms: int) -> int | None:
         """Remember what `count` clients use now. `place` is 0 at first. Return the next one, or None at the end."""
     def neighbours(self, service: tuple[str, str, str], now_ms: int) -> str:
@@ -1039,6 +1046,8 @@ class Naming:
         self, service: tuple[str, str, str], address: tuple[str, int], is_drained: bool, user: str
     ) -> bytes | None:
         """Return the registration that does the same for a persistent instance; None if there is nothing to change."""
+    def services_at(self, address: tuple[str, int]) -> list[tuple[str, str, str]]:
+        """Return the services of all namespaces in which an address is registered."""
     def drain_state(self, service: tuple[str, str, str], address: tuple[str, int]) -> tuple[list[str], bool, bool]:
         """Return the clusters in which an address is registered, whether clients get it, and whether it is drained."""
     def subscriptions(self, service: tuple[str, str, str]) -> list[tuple[int, str, str, int, str, str, str]]:

@@ -97,6 +97,10 @@ DISTRO_LOAD_SECONDS: Final = 300.0
 """A starting node serves clients after this time, even if no peer could supply the instances."""
 DISTRO_CONNECTION_GRACE_SECONDS: Final = 15.0
 DISTRO_ADDRESS_GRACE_SECONDS: Final = 30.0
+VACATED_SECONDS: Final = 30.0
+"""After this silence, drains and rollouts assume that the clients of a member have moved to the others."""
+VACATED_AFTER_STOP_SECONDS: Final = 10.0
+"""The same for a member that has sent its clients away before it stopped."""
 DISTRO_SITE_GRACE_SECONDS: Final = 900.0
 DISTRO_BATCH_BYTES_MAX: Final = 1024 * 1024
 """Size of the records in one message. A single record may be larger."""

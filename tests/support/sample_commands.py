@@ -21,6 +21,7 @@ from nacos_core.features.namespaces import commands as namespaces
 from nacos_core.features.naming import commands as naming
 from nacos_core.features.naming import instance_log
 from nacos_core.features.naming.changes import CreateService, InstanceName, Selector, write_change
+from nacos_core.features.naming.conditions import Condition, DismissService, NoteConditions
 from nacos_core.features.naming.nearest import SetNearest
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review import commands as review
@@ -100,6 +101,8 @@ def tell_story(state: StateMachine) -> Iterator[Command]:
     yield instance_log.NoteRemoval("ann", "", SERVICE, InstanceName("10.0.0.2", 80, "DEFAULT"))
     yield naming.SetSwitch("clientBeatInterval", "6000")
     yield SetNearest(("public", "DEFAULT_GROUP", "orders"), 1)
+    yield NoteConditions([(SERVICE, Condition(), Condition("down"))])
+    yield DismissService(SERVICE, 1)
     yield ShiftTime(1)
     yield FinishUpgrade(3)  # only the entry around it changes something
 

@@ -8,6 +8,7 @@ import atexit
 import logging
 import os
 import random
+import sys
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, closing, suppress
 from contextvars import Context
@@ -267,7 +268,7 @@ class BlockingClient:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        self.close()
+        self._close(None, error)
 
     @property
     def server(self) -> str | None:
@@ -275,14 +276,16 @@ class BlockingClient:
         return None if self._background is None else self._background.client.server
 
     def close(self) -> None:
-        """Close the connection. The server removes the ephemeral instances of this client. Pending calls fail."""
+        """Deregister the ephemeral instances of this client, and close the connection. Pending calls fail."""
         self._close(None)
 
-    def _close(self, timeout_seconds: float | None) -> None:
+    def _close(self, timeout_seconds: float | None, error: BaseException | None = None) -> None:
         with self._lock:
             self._is_closed = True
             _open_clients.discard(self)
         if self._background is not None:
+            if client := self._background.opened:
+                client.naming._note_end(error)
             self._background.stop(timeout_seconds)
 
     def _running(self) -> _Background:
@@ -321,7 +324,7 @@ def _pause_all() -> None:
 
 def _close_all() -> None:
     for client in list(_open_clients):
-        client._close(_EXIT_SECONDS)
+        client._close(_EXIT_SECONDS, getattr(sys, "last_value", None))  # an uncaught exception
 
 
 def _abandon_all_after_fork() -> None:

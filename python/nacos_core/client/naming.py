@@ -20,6 +20,7 @@ from nacos_core.client.session import NO_HANDLER, Connected, GrpcResponse, Sessi
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.features.config.reports import ABILITY
 from nacos_core.features.naming.local import LocalPublications
 from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, Service, ServicePage
 from nacos_core.system.clock import monotonic_seconds
@@ -33,6 +34,8 @@ _NO_BATCHES: Final = (
     "this server takes only one ephemeral instance of a service from each client: several need Nacos 2.1.1 or newer. "
     "Open a client for each instance"
 )
+_CLOSING_SECONDS: Final = 1.0
+"""Time for the deregistrations of a client that closes."""
 _RETURN_SECONDS: Final = 30.0
 """Time after a new connection in which an empty list may only mean that the providers have not reconnected yet."""
 
@@ -84,6 +87,7 @@ class NamingClient:
         self._lock = anyio.Lock()
         self._moved_to = 0
         """Number of the connection over which all instances were registered before the session changed to it."""
+        self._has_crashed = False
         self._has_unsent = False
         """Some instances wait for their first registration."""
         self._idle = anyio.CancelScope()
@@ -199,6 +203,22 @@ class NamingClient:
                 await self._change("InstanceRequest", key, {"type": "deregisterInstance", "instance": instance})
             if len(rest) < count:
                 self._expect(key, [instance], is_removal=True)
+
+    async def _deregister_all(self) -> None:
+        """Remove the ephemeral instances before the connection closes, so that the server sees a planned stop."""
+        keeps_reasons = self._session.find_connection(ABILITY) is not None  # Nacos does not
+        if not self._registered.services() or not keeps_reasons or self._has_crashed:
+            return
+        with anyio.move_on_after(_CLOSING_SECONDS, shield=True), suppress(NacosCoreError):
+            async with self._lock:
+                for key in tuple(self._registered.services()):
+                    fields: dict[str, object] = {"type": "deregisterInstance", "instance": self._registered.of(key)[0]}
+                    self._registered.keep(key, [])
+                    await self._change("InstanceRequest", key, fields)  # it removes a whole batch
+
+    def _note_end(self, error: BaseException | None) -> None:
+        """Take the exception that ends the program. After a failure, the server must see its instances fail."""
+        self._has_crashed |= isinstance(error, Exception) or (isinstance(error, SystemExit) and bool(error.code))
 
     async def list(
         self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "", healthy_only: bool = False

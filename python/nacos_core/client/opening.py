@@ -2,7 +2,7 @@
 
 import os
 import random
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -158,14 +158,28 @@ async def run_client(
         client: Client = Client(config, naming, session, namespace)
         client.locks = LockClient(session, tasks)
         session.outages.finders += (config._list_parts, naming._list_parts, naming.watches._list_parts)
-        for run in (session.run, config.run, config.run_reconnects, naming.run, naming.run_saving, naming.watches.run):
+        # Ctrl-C cancels all tasks, but the deregistrations still need the connection.
+        tasks.start_soon(_run_within, connected := anyio.CancelScope(shield=True), session.run)
+        for run in (config.run, config.run_reconnects, naming.run, naming.run_saving, naming.watches.run):
             tasks.start_soon(run)
         tasks.start_soon(client.locks.run)
         try:
             with catching_up.enlist(session, config, naming, tasks):
                 yield client
+        except BaseException as error:
+            naming._note_end(error)
+            raise
         finally:
             session.outages.close()
+            try:
+                await naming._deregister_all()
+            finally:
+                connected.cancel()
+
+
+async def _run_within(scope: anyio.CancelScope, run: Callable[[], Awaitable[None]]) -> None:
+    with scope:
+        await run()
 
 
 @asynccontextmanager

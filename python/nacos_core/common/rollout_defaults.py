@@ -7,6 +7,8 @@ import msgspec
 STEPS_DEFAULT: Final = "5,25,100"
 PAUSE_SECONDS_DEFAULT: Final = 60
 TOLERANCE_PERCENT_DEFAULT: Final = 1
+NOTHING_TO_ROLL_OUT: Final = "there is nothing to roll out"
+"""Begins the refusal of a change that gives no client a content. ``config apply`` then makes it without steps."""
 
 
 class RolloutPlan(msgspec.Struct, frozen=True, rename="camel", forbid_unknown_fields=True):

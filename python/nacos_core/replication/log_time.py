@@ -92,6 +92,8 @@ class LogClock:
         """Returns the stamp of the last applied entry."""
         self.other_offsets_ms: list[int] = []
         """The wall clocks of the other members, minus the uptime of this one."""
+        self.others_lead_ms = 0
+        """How far the wall clock of another member is or was ahead, until this one has reached its last reading."""
         self.earlier_offset_ms: int | None = None
         """The time of the log minus the uptime before this start, if the machine has not booted since."""
         self.leaps: list[Leap] = []

@@ -42,7 +42,7 @@ STAGES: Final[Mapping[str, Sequence[Origin]]] = {
     # Refuses references to secrets without the right to them, masks that would replace stored secrets, and texts that
     # their places in templates cannot carry. It comes first, because review may keep the write.
     "secrets": ("request", "client", "embedded"),
-    # Turns an apply that has a plan into the start of its rollout.
+    # Checks the syntax of an apply that has a plan, and turns it into the start of its rollout.
     "steps": ("request",),
     # Lets a change of a protected namespace pass, refuses it, or stores it for review. A write of another origin gets
     # no permit, so the state refuses it when it is applied.
@@ -131,6 +131,8 @@ class Write(msgspec.Struct, eq=False):
     """The steps in which it is to reach the clients."""
     label: Label | None = None
     """Wraps the command for the log, so that it names the change that it belongs to."""
+    warnings: tuple[str, ...] = ()
+    """For the sender of a write with a plan."""
 
     def proceed(self) -> None:
         """Pass the remaining steps, until one refuses or holds this write. The log is a step that holds it."""
@@ -260,17 +262,21 @@ class Writes:
         *,
         plan: "RolloutPlan | None" = None,
         label: Label | None = None,
+        warnings: list[str] | None = None,
     ) -> list[Result]:
         """Check all commands of a request, then apply up to ``at_once_count`` at a time, and return their results.
 
         Args:
             is_last: returns True for a result after which no further command is started. Those have no result.
             plan, label: as in ``Write``.
+            warnings: gets those of the writes.
 
         Raises:
             NacosCoreError: a step has refused them all, or stored them for review. None was applied.
         """
         waiting = await self._check_all(commands, "request", request, plan, label)
+        if warnings is not None:
+            warnings += (text for each in waiting for text in each.warnings)
         waiting.reverse()  # each write is freed once it is made: freeing all at once would block other tasks
         results: list[Result] = []
         has_ended = False

@@ -36,6 +36,12 @@ impl Naming {
             .map(|json| PyBytes::new(py, &json))
     }
 
+    fn services_at(&self, address: (&str, u16)) -> Vec<(String, String, String)> {
+        let hub = self.lock();
+        let keys = hub.registry().services_at(address);
+        keys.map(|key| (key.namespace().into(), key.group().into(), key.name().into())).collect()
+    }
+
     fn drain_state(&self, service: KeyParts<'_>, address: (&str, u16)) -> (Vec<String>, bool, bool) {
         let state = self.lock().registry().drain_state(service, address);
         (state.clusters, state.is_listed, state.is_drained)

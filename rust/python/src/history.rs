@@ -58,6 +58,14 @@ impl History {
         to_text(&registry.history().departures(since_ms, count_max, |key| !only_idle || !registry.is_serving(key)))
     }
 
+    fn activities(&self, since_ms: u64) -> String {
+        to_text(&self.lock().registry().history().activities(since_ms))
+    }
+
+    fn settle_departures(&self, now_ms: u64) {
+        self.lock().registry_mut().settle_departures(now_ms);
+    }
+
     fn note_sightings(&self, place: u64, count: usize, now_ms: u64) -> Option<u64> {
         self.lock().note_sightings(place, count, now_ms)
     }

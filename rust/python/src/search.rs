@@ -133,7 +133,7 @@ impl ServiceSearch {
     #[new]
     #[pyo3(signature = (
         namespace, group_part, name_part, *, with_empty, page_no, page_size, only_unhealthy = false,
-        trouble_first = false,
+        trouble_first = false, pinned = Vec::new(), only_pinned = false,
     ))]
     #[allow(clippy::too_many_arguments)]
     fn new(
@@ -145,10 +145,13 @@ impl ServiceSearch {
         page_size: usize,
         only_unhealthy: bool,
         trouble_first: bool,
+        pinned: Vec<(String, String)>,
+        only_pinned: bool,
     ) -> Self {
         let parts = (group_part, name_part);
         let search = registry::ServiceSearch::new(namespace, parts, with_empty, page_no, page_size);
-        let search = if trouble_first { search.trouble_first() } else { search };
+        let pinned = pinned.into_iter().map(|(group, name)| registry::ResourceKey::new((namespace, &group, &name)));
+        let search = if trouble_first { search.trouble_first().pin(pinned.collect(), only_pinned) } else { search };
         Self(Mutex::new(if only_unhealthy { search.only_unhealthy() } else { search }))
     }
 

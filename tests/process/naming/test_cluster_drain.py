@@ -10,7 +10,9 @@ import pytest
 from support.cluster_process import ClusterProcess
 from support.commands import Commands
 from support.discovery_clients import KEY, SERVICE, Consumer, listed, register
+from support.guide_hook import finish_hook, start_hook
 from support.patience import wait_until
+from support.tools import need
 from wire.client import GrpcConnection
 
 if TYPE_CHECKING:
@@ -40,6 +42,7 @@ def test_any_member_drains_and_undoes_even_without_a_leader(cluster: ClusterProc
         consumers = [stack.enter_context(Consumer(node)) for node in cluster.nodes]
         assert "10.0.0.1:80 is offline; subscribers that acknowledged it: 3" in commands.ok(*DRAIN)
         assert [listed(node) for node in cluster.nodes] == [["10.0.0.2"]] * 3
+        assert "is offline" in commands.ok("naming", "drain", "10.0.0.1:80", "--wait-for-caches", "0s")
     assert [each.told[-1] for each in consumers] == [("10.0.0.2",)] * 3
     assert Commands(f"http://{third.address}").ok(*DRAIN, "--undo") == "10.0.0.1:80 is online\n"
     assert [listed(node) for node in cluster.nodes] == [BOTH] * 3
@@ -61,3 +64,15 @@ def test_silent_subscribers_and_members_are_named(cluster: ClusterProcess) -> No
     assert printed.code == 4
     assert printed.out.splitlines()[1].split()[1:] == ["gateway", "test", second.address, "connected"]
     assert f"member {third.address} does not answer" in printed.err
+
+
+@pytest.mark.external
+def test_hook_of_the_guide_survives_the_restart_of_its_member(cluster: ClusterProcess) -> None:
+    need("curl")
+    owner, asked, _ = cluster.nodes
+    hook = start_hook(asked.address, "10.0.0.1", 80, cache_seconds=8)
+    wait_until(lambda: listed(owner) == ["10.0.0.2"])
+    asked.stop()
+    assert hook.poll() is None
+    asked.start()
+    assert finish_hook(hook)["problems"] == []

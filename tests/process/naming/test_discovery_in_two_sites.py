@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import dns.message
 import dns.query
 
+import nacos_core
 from support.cluster_process import ClusterProcess, wait_ready, wait_until
 from support.commands import Commands
 from support.discovery_clients import SERVICE, Consumer, Provider, listed
@@ -58,6 +59,15 @@ def test_standby_lists_its_own_instances_first_and_those_of_a_lost_site_last(tmp
                 targets = call_http(b.port, "GET", "/nacos/prometheus").json
                 assert sorted(each["labels"]["__meta_site"] for each in targets) == ["a", "b"]
                 assert "is ephemeral" in commands.refused("naming", "deregister", SERVICE, f"{IN_A}:80")
+
+                with nacos_core.connect(a.address) as in_a, nacos_core.connect(b.address) as in_b:
+                    in_a.naming.register("divided", IN_A, 80, cluster="BJ")
+                    in_b.naming.register("divided", IN_B, 80, cluster="SH")
+                    wait_until(
+                        lambda: "lacks a cluster of divided." in commands.run("naming", "nearest").err,
+                        PATIENCE_S,
+                        lambda: "no warning",
+                    )
 
                 assert commands.ok("naming", "nearest", SERVICE, "--min", "3").split()[-1] == "3"
                 assert commands.ok("naming", "nearest", SERVICE, "--unset").split()[3:] == ["*", "*", "1"]

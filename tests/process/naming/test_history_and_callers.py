@@ -2,6 +2,8 @@
 
 import json
 import socket
+import subprocess
+import sys
 from contextlib import ExitStack
 
 import pytest
@@ -178,15 +180,48 @@ def test_configurations_of_a_service_are_known_after_its_instances_have_died(tmp
         assert [each["dataId"] for each in ask(node, "service/configs")["configs"]] == expected
 
 
-@pytest.mark.thorough
-def test_attention_goes_to_services_that_are_down_or_flap_but_not_to_retired_ones(tmp_path, connect):
+def test_instance_leaves_with_its_last_worker_and_shows_an_earlier_setting(tmp_path, connect):
     with NodeProcess(tmp_path) as node:
-        application = connect(node).subscribe("needed")
-        for service in ("retired", "needed", "flapping", "flapping", "flapping", "restarted"):
-            application.register(service, "10.0.0.1").register(service, "10.0.0.1", "deregisterInstance")
-        application.register("flapping", "10.0.0.1").register("restarted", "10.0.0.1")
-        found = [(each["serviceName"], each["state"]) for each in ask(node, "attention")["services"]]
-        assert found == [("needed", "down"), ("flapping", "flapping")]
+        workers = [connect(node).register("orders", "10.0.0.1") for _ in range(3)]
+        ask(node, "instance", method="PUT", ip="10.0.0.1", port=instance("")["port"], enabled="false")
+        for worker in reversed(workers):
+            worker.register("orders", "10.0.0.1", "deregisterInstance")
+        connect(node).register("orders", "10.0.0.1")
+        assert story(node, "10.0.0.1")[3:] == [
+            "disabled operator 127.0.0.1",
+            "left deregistered",
+            "arrived registered",
+            "disabled operator (set earlier)",
+        ]
+
+
+def test_callers_of_an_interface_are_applications_but_not_its_provider(tmp_path, connect):
+    def provide(application, *interfaces):
+        client = connect(node)
+        for name in (f"providers:{each}::" for each in interfaces):
+            own = instance("10.0.0.1") | {"metadata": {"application": application}}
+            client.call("InstanceRequest", serviceName=name, type="registerInstance", instance=own).subscribe(name)
+        return client
+
+    with NodeProcess(tmp_path) as node:
+        stock = "providers:Stock::"
+        provide("store", "Price", "Stock")
+        for name in ("billing", "buyer"):
+            provide(name, "Cart").subscribe(stock)
+        Commands(f"http://{node.address}").ok("naming", "list", stock)
+        found = ask(node, "callers", serviceName=stock)
+        assert [each["name"] for each in found["callers"]] == ["billing", "buyer"]
+        assert (found["callees"], found["lastReadTime"]) == ([], None)
+
+
+def test_client_that_polls_all_members_is_one_caller(tmp_path):
+    with ClusterProcess(tmp_path) as cluster, socket.socket(type=socket.SOCK_DGRAM) as receiver:
+        cluster.start()
+        receiver.bind(("127.0.0.1", 0))
+        query = {"serviceName": "orders", "clientIP": "127.0.0.1", "udpPort": receiver.getsockname()[1]}
+        for node in cluster.nodes:
+            call_http(node.port, "GET", f"{INSTANCE}/list", query, headers={"User-Agent": "Nacos-Java-Client:v1.4.8"})
+        assert neighbours(cluster.nodes[0], "callers") == [("127.0.0.1", "address", 1)]
 
 
 def test_user_sees_only_what_it_may_read(tmp_path, connect):
@@ -228,3 +263,26 @@ def test_log_has_a_limited_number_of_departures_and_a_damaged_history_says_so(tm
         file.write_bytes(file.read_bytes()[:-1])
         node.start()
         assert ask(node, "history")["completeSince"] > found["events"][0]["time"]
+
+
+BLOCKING = "client = nacos_core.connect(sys.argv[1]); client.naming.register('orders', '10.0.0.1', 80); {}"
+ASYNCHRONOUS = """
+async def main():
+    async with nacos_core.open_client(sys.argv[1]) as client:
+        await client.naming.register('orders', '10.0.0.1', 80)
+        threading.Timer(0.2, os.kill, (os.getpid(), signal.SIGINT)).start()
+        await anyio.sleep_forever()
+signal.signal(signal.SIGINT, signal.default_int_handler)
+anyio.run(main, backend={!r})
+"""
+
+
+@pytest.mark.thorough
+def test_own_client_deregisters_unless_its_program_fails(tmp_path):
+    programs = [BLOCKING.format("pass"), *map(ASYNCHRONOUS.format, ("asyncio", "trio")), BLOCKING.format("1 / 0")]
+    with NodeProcess(tmp_path) as node:
+        for each in programs:
+            code = f"import anyio, nacos_core, os, signal, sys, threading\n{each}"
+            subprocess.run([sys.executable, "-c", code, node.address], check=False)
+            wait_until(lambda: not listed(node))
+        assert story(node, "10.0.0.1")[1::2] == [*["left deregistered"] * 3, "left connection-closed"]

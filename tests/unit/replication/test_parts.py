@@ -29,6 +29,7 @@ COMMANDS = {each for feature in FEATURES for each in feature.commands}
 PIECES = {
     "service": "persistent_instances service_metadata nearest_minimums",
     "record": "applies applied_values undone_changes bulk_writes instance_records",
+    "condition": "service_conditions",
     "folder": "folder_marks",
     "value": "values tried_secrets",
     "history": "history_setbacks history_losses history_lost_ms",
@@ -36,7 +37,7 @@ PIECES = {
     "switch": "switches",
     "user": "administrator",
     "lock": "locks claimed_locks lock_waiters",
-    "rollout": "rollouts ended_rollouts rollout_evidence staged_changes",
+    "rollout": "rollouts ended_rollouts rollout_evidence staged_changes rollout_additions",
     "protection": "protections protected_registries",
     "request": "review_requests last_review_id",
     "token": "token_creators",

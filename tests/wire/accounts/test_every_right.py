@@ -45,6 +45,7 @@ FOR_ALL_USERS = {
         for api in ("admin", "console")
         for kind in ("review/protection", "review/request", "cs/rollout", "change")
     ),
+    ("GET", "/nacos/v3/admin/change/planned"),
     ("GET", "/nacos/v3/console/session/contents"),
     *CONSOLE_SEARCHES,
     *(

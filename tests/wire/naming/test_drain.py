@@ -127,7 +127,7 @@ def test_spring_subscriber_is_named_by_its_service_and_its_cache_is_mentioned(si
     with GrpcConnection(site.node.grpc_port) as spring:
         spring.set_up(version="Nacos-Java-Client:v3.1.0")
         spring.acknowledges = False
-        spring.call("InstanceRequest", phrases.register("gateway"))
+        spring.call("InstanceRequest", phrases.register("gateway", 90))
         spring.call("SubscribeServiceRequest", phrases.subscribe("orders"))
         report = site.send(status=409, timeoutSeconds=1)
         assert [each["service"][2] for each in report["waiting"]] == ["gateway"]
@@ -178,7 +178,9 @@ def test_drain_warns_of_empty_and_protected_lists(site: Site) -> None:
     assert ("protection threshold" in warning, site.listed()) == (True, [81])
 
 
-@pytest.mark.parametrize(("then", "status"), [("ignores", 409), ("acknowledges", 200), ("polls", 200)])
+@pytest.mark.parametrize(
+    ("then", "status"), [("ignores", 409), ("acknowledges", 200), ("polls", 200), ("has ended", 200)]
+)
 def test_udp_subscriber_is_awaited(site: Site, then: str, status: int) -> None:
     site.register()
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as listener:
@@ -187,6 +189,7 @@ def test_udp_subscriber_is_awaited(site: Site, then: str, status: int) -> None:
         query = {"serviceName": "orders", "udpPort": listener.getsockname()[1]}
         headers = {"User-Agent": "Nacos-Java-Client:v1.4.3"}
         call_http(site.node.port, "GET", phrases.V1_LIST, query, headers=headers)
+        site.pass_time(31 * (then == "has ended"))
         request = site.start()
         while not is_answered(request):
             site.pass_time(STEP_S)
@@ -198,6 +201,7 @@ def test_udp_subscriber_is_awaited(site: Site, then: str, status: int) -> None:
                 listener.sendto(json.dumps(receipt).encode(), sender)
         answer = site.finish(request)
     assert (answer.status, waiting(answer.json["data"])) == (status, [("unknown", "udp")] * (status == 409))
+    assert ("Java clients" in answer.text) == (then != "has ended")
 
 
 def test_drain_covers_only_this_registration(site: Site) -> None:
@@ -293,6 +297,44 @@ def test_waiting_drains_leave_room_for_long_requests(site: Site) -> None:
     requests = [site.start(cacheSeconds=2) for _ in range(70)]
     site.send(path="/nacos/v3/console/ns/instance/batch", operation="remove", instances=json.dumps([ADDRESS]))
     assert {site.finish(each).status for each in requests} == {200}
+
+
+def drain_address(site: Site, method: str = "POST", **fields: Any) -> HttpAnswer:
+    request = http.client.HTTPConnection("127.0.0.1", site.node.port, timeout=PATIENCE_S)
+    with closing(request):
+        request.request(method, f"{DRAIN}?{urlencode({'ip': '10.3.0.1', 'port': 80} | fields)}")
+        return site.finish(request)
+
+
+def test_address_is_drained_in_all_its_services(site: Site) -> None:
+    provider, names = site.register(), [f"providers:shop.Api{number}::" for number in range(40)]
+    for name in names:
+        provider.call("InstanceRequest", phrases.register(name, 80) | {"namespace": "prod"})
+    (warning,) = site.send()["warnings"]
+    assert all(name in warning for name in names)
+
+    caller = site.connect()
+    caller.acknowledges = False
+    caller.call("SubscribeServiceRequest", phrases.subscribe(names[7]) | {"namespace": "prod"})
+    report = drain_address(site, timeoutSeconds=1).json["data"]
+    assert (len(report["services"]), waiting(report)) == (41, [("shop", "connected")])
+    site.disconnect(caller)
+    assert (drain_address(site).status, site.send()["warnings"]) == (200, [])
+    assert (drain_address(site, "DELETE").json["data"], site.listed()) == ("10.3.0.1:80 is online", [80])
+    assert [drain_address(site, **each).status for each in ({"port": 81}, {"serviceName": ""})] == [404, 400]
+
+
+def test_service_that_the_user_may_not_write_prevents_a_success(tmp_path: Path) -> None:
+    with NodeThread(tmp_path, "--auth", "console", admin_password=ADMINISTRATOR_PASSWORD) as node, ExitStack() as stack:
+        site, token = Site(node, stack), Accounts(node.port).add("ann", public="rw")
+        site.register().call("InstanceRequest", phrases.register("payroll", 80) | {"namespace": "prod"})
+        answer = drain_address(site, accessToken=token)
+        assert (answer.status, "payroll" in answer.text, site.listed()) == (409, False, [])
+
+
+def test_drain_warns_of_a_client_that_polls(site: Site) -> None:
+    site.register(), site.listed()
+    assert ["without a subscription" in each for each in site.send()["warnings"]] == [True]
 
 
 def test_bad_input_changes_nothing(site: Site) -> None:

@@ -326,13 +326,15 @@ def test_secrets_are_hidden_until_revealed(team: Team) -> None:
 
 @pytest.mark.thorough
 def test_scheduled_request_is_applied_at_its_time_unless_stale(server: Server, team: Team) -> None:
-    first, second = team.ann.request(NEW, reviewAt=in_seconds(300)), team.ann.request("x: 1", reviewAt=in_seconds(400))
+    first, second = team.ann.request(NEW, reviewAt=in_seconds(300)), team.ann.request("x: 1", reviewAt=in_seconds(600))
     assert [team.bob.approve(id).json["data"]["state"] for id in (first, second)] == ["scheduled"] * 2
     server.advance(seconds=200)
     assert team.bob.content() == OLD
     server.advance(seconds=300)
-    wait_until(lambda: team.bob.state(second) == "open")
     assert (team.bob.state(first), team.bob.content()) == ("applied", NEW)
+    team.force("x: 0")
+    server.advance(seconds=300)
+    wait_until(lambda: team.bob.state(second) == "open")
     assert team.bob.show(second)["request"]["comment"] == "not applied: its base has changed"
     assert team.audited("review.due")[0] == ("", "request 1", "applied")
 

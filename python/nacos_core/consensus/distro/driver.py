@@ -158,6 +158,14 @@ class DistroDriver:
         member = self._machine.members.find(node_id)
         return member.silent_seconds(trio.current_time()) if member is not None and member.incarnation else None
 
+    def is_vacated(self, node_id: str) -> bool:
+        """See ``ClusterView.is_vacated``. In a minority, this node may be the one that is cut off."""
+        member = self._machine.members.find(node_id)
+        if member is None or member.liveness is not Liveness.DOWN or not self.sees_majority:
+            return False
+        seconds = limits.VACATED_SECONDS if member.left_at is None else limits.VACATED_AFTER_STOP_SECONDS
+        return member.silent_seconds(trio.current_time()) >= seconds
+
     def live_members(self) -> list[str]:
         """Return the ids of the other members that are not down, sorted."""
         members = self._machine.members.others

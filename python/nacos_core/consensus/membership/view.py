@@ -158,6 +158,10 @@ class ClusterView:
             return liveness.value
         return "UP" if node_id == self.node_id else "DOWN"
 
+    def is_vacated(self, node_id: str) -> bool:
+        """Return whether a member has been down for longer than its clients need to move to the others."""
+        return self._distro.is_vacated(node_id)
+
     def raft_state(self) -> RaftState:
         """Return the current Raft state of this node."""
         replica, log = self._raft.replica, self._log

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from nacos_core.features.changes.api import applies, changes
+from nacos_core.features.changes.api import applies, changes, planned
 from nacos_core.server.feature import Feature
 
-FEATURE: Final = Feature(endpoints=[changes, applies])
+FEATURE: Final = Feature(endpoints=[changes, applies, planned])

@@ -77,7 +77,7 @@ class Index:
 
     def find(self, id: str) -> Change | None:
         """Return the change with any of its ids, or with that of one of its events."""
-        record = self._find_record(id)
+        record = self._find_record(f"change-{id}" if id.isdecimal() else id)
         return None if record is None else self._read(record)
 
     def read_fillings(self) -> Iterator[None]:

@@ -22,7 +22,9 @@ def key_of(event: "HistoryEvent") -> Key:
 def find_items(record: Record, request: Request | None, events: "Iterable[HistoryEvent]") -> Iterator[Item]:
     """Yield the items of a change. ``events`` are those of its own that the history still has, the newest first."""
     if (instances := record.instances) is not None:
-        for each in read_edits(instances):
+        if not (edits := read_edits(instances)):  # a minimum for "nearest first"
+            yield Item("instance", instances.service, "U")
+        for each in edits:
             yield Item("instance", instances.service, operation_of(each.before, each.after), instance=each)
     elif record.find_number("apply"):
         yield from _read_set(record, "")

@@ -167,6 +167,8 @@ class Undo:
         change, naming, edits = self._change, self._state.hub.naming, read_edits(items)
         if not items.is_complete:
             raise Obstacle("too-large", change, f"it has changed more than {EDITS_COUNT_MAX} instances")
+        if not edits:
+            raise Obstacle("unsupported", change, "set the minimum again with `nacos-core naming nearest`")
         if edits[0].after is None and edits[0].registration is None:
             raise Obstacle("unsupported", change, "only its application can register an ephemeral instance again")
         number = change.record.find_number("instance")

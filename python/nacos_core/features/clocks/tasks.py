@@ -21,6 +21,8 @@ CLOCK_FILE: Final = "clock.json"
 COMPARE_SECONDS: Final = 2.0
 """Interval between comparisons, and the timeout of their requests."""
 _READING_AGE_MS_MAX: Final = 5000
+_LEAD_MS_MIN: Final = 200
+"""A client needs longer to move to another member."""
 
 _logger = logging.getLogger(__name__)
 
@@ -61,6 +63,7 @@ class Timekeeper:
         self._host, self._replica, self._cluster = host, host.raft.replica, host.cluster
         self._clock = clock = host.context.log_clock
         self._readings: dict[str, _Reading] = {}
+        self._ahead_until_ms = 0
         self._saved = self._load()
         clock.leaps = self._saved.leaps
         offset_ms = host.context.wall_clock() - clock.uptime.now_ms()
@@ -148,6 +151,9 @@ class Timekeeper:
         if age_ms_max > COMPARE_SECONDS * 1000:
             return  # this process was paused
         clock.learn_leaps(found.leaps)
+        if (lead_ms := found.wall_ms - self._host.context.wall_clock()) > _LEAD_MS_MIN:
+            clock.others_lead_ms = max(clock.others_lead_ms, lead_ms + age_ms_max)
+            self._ahead_until_ms = max(self._ahead_until_ms, found.wall_ms + _READING_AGE_MS_MAX)
         if found.stamp_ms is not None and (node_id == self._replica.leader_id or not clock.is_running):
             clock.follow(found.stamp_ms, age_ms_max)
         if age_ms_max <= DRIFT_MS_MAX:
@@ -155,6 +161,8 @@ class Timekeeper:
             self._forget_old_readings()
 
     def _forget_old_readings(self) -> None:
+        if self._host.context.wall_clock() > self._ahead_until_ms:
+            self._clock.others_lead_ms = 0
         oldest_ms = self._clock.uptime.now_ms() - _READING_AGE_MS_MAX
         self._readings = {id: each for id, each in self._readings.items() if each.uptime_ms >= oldest_ms}
         self._clock.other_offsets_ms = [each.offset_ms for each in self._readings.values()]

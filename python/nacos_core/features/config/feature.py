@@ -46,6 +46,7 @@ from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.references import ReferenceGuard
 from nacos_core.features.config.tasks.reports import ReportService
 from nacos_core.features.config.tasks.schemas import ContentValidator
+from nacos_core.features.config.tasks.syntax import SyntaxGuard
 from nacos_core.options import Strictness
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
@@ -79,6 +80,8 @@ def _steps(host: Host) -> Iterator[Step]:
     yield Step("secrets", masks.check, masks.check_all, passes_batch=lacks_masks)
     places = context.own(PlaceGuard)
     yield Step("secrets", places.check, places.check_all, passes_batch=passes_every_batch)
+    syntax = SyntaxGuard(host)
+    yield Step("steps", syntax.check, syntax.check_all, passes_batch=passes_every_batch)
     protections = Protections(context.state, context.background)
     yield Step("protections", protections.check, protections.check_all, passes_batch=passes_every_batch)
     validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF

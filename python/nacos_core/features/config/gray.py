@@ -195,6 +195,8 @@ def rule_text(terms: tuple[str, int, str, str]) -> str:
 
 
 def _checked(terms: Terms) -> Terms:
+    if terms.kind == "percent" and "~" in terms.rule:  # only rollouts write exceptions, which 0.4.0 cannot read
+        raise GrayRefused("the percentage must be a number from 0 to 100 with at most two decimals")
     try:
         check_gray_rule(terms.kind, terms.rule)
     except ValueError as error:

@@ -39,3 +39,5 @@ class DrainReport(msgspec.Struct, rename="camel"):
     """At most 100, and none for a user who may not read the service."""
     missing_members: list[str] = []
     """Members that did not answer, or have an older version."""
+    services: list[Key] = []
+    """Namespace, group and name of the services in which the address was drained."""

@@ -1,14 +1,16 @@
 """Service discovery: services, instances, their metadata and their health."""
 
 import random
+from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
 from nacos_core import _core
-from nacos_core.features.naming import commands, instance_log
+from nacos_core.features.naming import commands, conditions, instance_log
 from nacos_core.features.naming import nearest as nearest_rules
 from nacos_core.features.naming.api import (
+    attention,
     batches,
     callers,
     catalog,
@@ -29,6 +31,7 @@ from nacos_core.features.naming.api import (
     targets,
 )
 from nacos_core.features.naming.switches import ClusterSwitches
+from nacos_core.features.naming.tasks.conditions import stores_conditions, watch_conditions
 from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
 from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.history import HistoryKeeper
@@ -80,6 +83,7 @@ async def _start(host: Host) -> None:
     host.keep_running("beats", beats)
     host.keep_running("history of instances", context.own(HistoryKeeper).gather)
     host.keep_running("file of the history", context.own(HistoryKeeper).run)
+    host.keep_running("states of services", partial(watch_conditions, host))
     expiry = partial(
         run_metadata_expiry,
         hub=host.hub,
@@ -99,6 +103,10 @@ def _drop_removed_services(context: Context) -> None:
 
 
 def _measure(context: Context) -> Iterator[Family]:
+    if stores_conditions(context):
+        counts = Counter(each.state for each in context.state[conditions.Conditions].stored.values())
+        samples = [({"state": str(state)}, float(counts[state])) for state in conditions.TROUBLES]
+        yield Family("services_in_trouble", "gauge", "Services of the cluster in trouble. Labels: state.", samples)
     if context.settings.health_check_networks:
         health = context.own(HealthChecks)
         yield single("health_checked", "gauge", "Persistent instances that this node checks.", health.watched_count)
@@ -107,8 +115,12 @@ def _measure(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    state=[lambda state: ClusterSwitches(state.hub), lambda state: nearest_rules.Minimums(state.hub)],
-    commands=(*commands.COMMANDS, *instance_log.COMMANDS, *nearest_rules.COMMANDS),
+    state=[
+        lambda state: ClusterSwitches(state.hub),
+        lambda state: nearest_rules.Minimums(state.hub),
+        lambda state: conditions.Conditions(),
+    ],
+    commands=(*commands.COMMANDS, *instance_log.COMMANDS, *nearest_rules.COMMANDS, *conditions.COMMANDS),
     endpoints=[
         registration,
         services,
@@ -125,6 +137,7 @@ FEATURE: Final = Feature(
         explanations,
         connected,
         history,
+        attention,
         callers,
         nearest,
     ],

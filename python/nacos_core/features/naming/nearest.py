@@ -9,11 +9,17 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.sites.placement import SITES_VERSION
-from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, ResourceKey
+from nacos_core.features.change_log.records import InstanceItems
+from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, ResourceKey, encode
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.replication.state_machine import StateMachine
+
+LISTED_VERSION: Final = 5
+"""The first cluster version that lists a new minimum as a change of a service, without any instance."""
 
 
 class SavedMinimums(msgspec.Struct):
@@ -50,9 +56,11 @@ class SetNearest(Command, frozen=True, tag="nearest.set"):
     """Set the minimum of a service or a namespace. 0 lists all sites, and None removes the minimum."""
 
     min_version = SITES_VERSION
+    best_version = LISTED_VERSION
 
     key: Key
     minimum: int | None
+    user: str | None = None
 
     def parts(self, state: "StateMachine") -> Parts:
         return (ResourceKey("service", *self.key),)
@@ -61,6 +69,11 @@ class SetNearest(Command, frozen=True, tag="nearest.set"):
         return Growth() if self.key in state[Minimums].current else super().growth(state)
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        if state[VersionState].used >= LISTED_VERSION and state[Minimums].current.get(self.key) != self.minimum:
+            log, (namespace, group, name) = state[ChangeLog], self.key
+            log.describe("instance", self.user, f"nearest first: {self.describe()[1]}")
+            log.note(instances=InstanceItems((namespace, group or "*", name or "*"), encode([])))
+            log.take_number("instance")
         state[Minimums].set(self.key, self.minimum)
         return None
 

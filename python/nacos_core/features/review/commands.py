@@ -13,9 +13,11 @@ from nacos_core.features.ai.state import Resources
 from nacos_core.features.change_log.records import RECORDS_VERSION
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
+from nacos_core.features.review.conflicts import check_schedule
 from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits
+from nacos_core.features.review.merging import check_conditions, merge
+from nacos_core.features.review.planned import PLANNED_VERSION, rebase
 from nacos_core.features.review.resources import ResourceChange
 from nacos_core.features.review.state import PENDING, RESOURCES_VERSION, Protection, Request, Reviews, Stage
 from nacos_core.features.webhooks.events import Event, EventType
@@ -33,17 +35,13 @@ from nacos_core.replication.commands import (
     encode,
     sum_growth,
 )
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
-REQUEST_CHANGES_COUNT_MAX: Final = 1000
-"""Configurations that one request changes."""
 REQUEST_LATE_MS_MAX: Final = 86_400_000
 """A scheduled request that is later than this needs a new approval: its state may come from an old backup."""
-
-_COMBINABLE: Final = (config.PublishConfig, config.RemoveConfig, config.DescribeConfig)
-"""``_find_refusal`` knows all that can refuse these, so that several of them are applied all or not at all."""
 
 _REQUESTS: Final = ResourceKey("request")
 
@@ -236,9 +234,9 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
         new = [state.decode_command(each) for each in self.changes]
         old = self._find_or_create(state, now_ms)
         for each in new:
-            if (refusal := _check_conditions(state, each)) is not None:
+            if (refusal := check_conditions(state, each)) is not None:
                 return refusal
-        commands, edits = _merge(state, old, list(map(_without_conditions, new)))
+        commands, edits = merge(state, _with_time(old, self), new)
         return _find_refusal(state, commands) or _revise(state, old, self, commands, edits, now_ms)
 
     def _find_or_create(self, state: "StateMachine", now_ms: int) -> Request:
@@ -306,7 +304,7 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
             if not all(isinstance(each, config.ConfigEdit) for each in commands):
                 text = f"repeat its operation with the option --request {old.id}, or the parameter reviewId"
                 raise CommandRefused(f"request {old.id} was computed from the old state: {text}")
-            commands, edits = _merge(state, replace(old, commands=[], edits=[]), commands)
+            commands, edits = merge(state, replace(_with_time(old, self), commands=[], edits=[]), commands)
         return _revise(state, old, self, commands, edits, now_ms)
 
     def describe(self) -> tuple[str, str]:
@@ -376,11 +374,12 @@ class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         request = self._decide(state, "scheduled", now_ms, ("open",))
-        if state[Reviews].is_stale(request):
+        if state[Reviews].is_stale(request, is_due=request.at_ms <= now_ms):
             why = state[Reviews].explain_stale(request, f"the base of request {request.id}")
             raise CommandRefused(f"{why}: {request.author} must renew it")
         if request.at_ms <= now_ms:
             return _carry_out(state, request, index, now_ms) or "applied"
+        check_schedule(state, request, now_ms)
         _publish(state, request, "review.decided", f"was approved by {self.user} and is scheduled", now_ms)
         return "scheduled"
 
@@ -435,7 +434,7 @@ class RunDueRequest(ReviewCommand, frozen=True, tag="review.due"):
             why = "the cluster did not run at its time or in the following day"
         elif obstacle := self._find_obstacle(state, request):
             why = obstacle
-        elif reviews.is_stale(request):
+        elif reviews.is_stale(request, is_due=True):
             why = reviews.explain_stale(request)
         elif not isinstance(outcome := _carry_out(state, request, index, now_ms), NotApplied):
             return outcome or "applied"
@@ -534,48 +533,8 @@ def _check_revision(request: Request, seen: int) -> None:
         raise CommandRefused(f"request {request.id} has revision {request.revision}, not {seen}: read it again")
 
 
-def _check_conditions(state: "StateMachine", command: Command) -> Refusal | None:
-    """Return the refusal of a command whose condition does not hold. Later the base of the request replaces it."""
-    if isinstance(command, config.PublishConfig):
-        current = state.hub.configs.md5(*command.key)
-        if current and command.create_only:
-            return Refusal("exists")
-    elif isinstance(command, config.PublishGray | config.PromoteGray):
-        release = find_release(state.hub.configs, command.key, command.name)
-        current = "" if release is None else release.config.md5
-    else:
-        return None
-    return Refusal("cas") if current and command.cas_md5 not in ("", current) else None
-
-
-def _without_conditions(command: Command) -> Command:
-    if isinstance(command, config.PublishConfig):
-        return replace(command, cas_md5="", create_only=False)
-    return replace(command, cas_md5="") if isinstance(command, config.PublishGray | config.PromoteGray) else command
-
-
-def _merge(state: "StateMachine", old: Request, new: list[Command]) -> tuple[list[Command], list[Edit]]:
-    """Return the commands and edits of a request that gets new commands. Those that it keeps also keep their base."""
-    kept = state[Reviews].decode(old)
-    if all(isinstance(each, _COMBINABLE) for each in (*kept, *new)):
-        taken = {each.key for each in old.edits if each.action != "describe"}
-        if any(isinstance(each, config.DescribeConfig) and each.key in taken for each in new):
-            remedy = "send the description and the tags together with the content"
-            raise CommandRefused(f"request {old.id} changes the content of this configuration: {remedy}")
-        pairs = (*zip(kept, old.edits, strict=True), *zip(new, find_edits(state, new), strict=True))
-        effective = [pair for pair in {pair[1].key: pair for pair in pairs}.values() if not pair[1].is_empty]
-        commands, edits = [command for command, _ in effective], [edit for _, edit in effective]
-    elif len(new) == 1 and (not kept or isinstance(kept[0], type(new[0])) or isinstance(new[0], type(kept[0]))):
-        commands, edits = new, find_edits(state, new)
-        if kept and isinstance(new[0], config.ConfigEdit) and edits[0].key != old.edits[0].key:
-            raise CommandRefused(f"request {old.id} is about another configuration: open a new request")
-    else:
-        raise CommandRefused("only publications and removals can share a request: open a new request")
-    if all(each.is_empty for each in edits):
-        raise CommandRefused("there is nothing to review: no configuration would change")
-    if (count := sum(each.action != "value.fill" for each in edits)) > REQUEST_CHANGES_COUNT_MAX:
-        raise CommandRefused(f"a request changes at most {REQUEST_CHANGES_COUNT_MAX} configurations, not {count}")
-    return commands, edits
+def _with_time(old: Request, asked: SaveRequest | ReviseRequest) -> Request:
+    return old if asked.at_ms is None else replace(old, at_ms=asked.at_ms)
 
 
 def _revise(
@@ -591,18 +550,19 @@ def _revise(
     if edits[0].resource_kind:  # its edit shows all that the command does
         others = []
     request = replace(
-        old,
+        _with_time(old, asked),
         changed_ms=now_ms,
         revision=old.revision + 1,
         stage="draft" if asked.is_draft else "open",
         message=asked.message or old.message,
-        at_ms=old.at_ms if asked.at_ms is None else asked.at_ms,
         commands=list(map(encode, commands)),
         edits=edits,
         notes=[" ".join((str(each.__struct_config__.tag), *(each.describe() or ()))).strip() for each in others],
         reviewer="",
         comment="",
     )
+    # ``ScheduleRequest`` stores a draft first, and could not refuse it afterwards.
+    check_schedule(state, replace(request, stage="scheduled"), now_ms)
     if asked.is_draft or (old.stage == "open" and isinstance(asked, SaveRequest)):  # an action may add many changes
         state[Reviews].store(request)
     else:
@@ -625,6 +585,8 @@ def _find_refusal(state: "StateMachine", commands: list[Command]) -> Refusal | N
 def _carry_out(state: "StateMachine", request: Request, index: int, now_ms: int) -> NotApplied | Incomplete | None:
     """Apply the commands of an approved request. Return the problem, if there was one."""
     commands = state[Reviews].decode(request)
+    if request.at_ms and state[VersionState].used >= PLANNED_VERSION:
+        commands = [rebase(state, each) for each in commands]
     if refusal := _find_refusal(state, commands):
         return refusal
     origin = request.origin

@@ -1,6 +1,6 @@
 """Finds out what commands change: which configurations, and from which version to which."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
@@ -14,7 +14,7 @@ from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.releases import find_release, find_unchanged
 from nacos_core.features.config.value_uses import list_new_references
 from nacos_core.features.values.changes import ValueChange
-from nacos_core.features.values.state import Values
+from nacos_core.features.values.state import Value, Values
 from nacos_core.replication.commands import Command, walk
 from nacos_core.replication.versions import VersionState
 
@@ -146,15 +146,20 @@ def find_plain(state: "StateMachine", command: Command) -> list[config.ConfigEdi
     return plain
 
 
-def find_edits(state: "StateMachine", commands: Iterable[Command]) -> list[Edit]:
+def find_edits(
+    state: "StateMachine", commands: Iterable[Command], planned: Mapping[Key, Version | None] | None = None
+) -> list[Edit]:
     """Return the differences that commands would make now. Their conditions, such as ``cas_md5``, are not checked.
+
+    Args:
+        planned: versions that stand for the present ones.
 
     Raises:
         CommandRefused: the history event or the gray release that a command names does not exist, or the differences
             are too large to be stored.
     """
     edits, room = [], REQUESTS_BYTES_MAX
-    for edit in (edit for each in commands for edit in _find_edits_of(state, each)):
+    for edit in (edit for each in commands for edit in _find_edits_of(state, each, planned or {})):
         edits.append(edit)
         room -= edit.bytes_count
         if room < 0:
@@ -170,40 +175,49 @@ def find_running(configs: "Configs", edits: Sequence[Edit]) -> Iterator[list[str
         yield find_unchanged(configs, each.key, changed) if is_formal else []
 
 
-def _find_edits_of(state: "StateMachine", command: Command) -> Iterator[Edit]:
+def _find_edits_of(state: "StateMachine", command: Command, planned: Mapping[Key, Version | None]) -> Iterator[Edit]:
     for part in walk(command, state, stop=lambda it: needs_no_review(it) or isinstance(it, ApplyChanges)):
         if isinstance(part, ApplyChanges):
-            yield from (_find_value_edit(state[Values], each) for each in part.values)
+            for change in part.values:
+                old = state[Values].get(change.reference)
+                present = read_value(old, old.current.revision) if old else None
+                yield find_value_edit(planned.get((change.namespace, "", change.name), present), change)
     configs, records_values = state.hub.configs, state[VersionState].used >= USED_VALUES_VERSION
     for each in find_plain(state, command):
-        edit = _find_edit(configs, each)
+        edit = _find_edit(configs, each, planned)
         if records_values and edit.after is not None and (references := list_new_references(configs, each)):
             used = tuple((reference, state[Values].find_revision(reference)) for reference in references)
             edit = msgspec.structs.replace(edit, used_values=used)
         yield edit
 
 
-def _find_value_edit(values: Values, change: ValueChange) -> Edit:
+def read_value(value: Value | None, revision: int) -> Version | None:
+    """Return a version of a value; None if it is not kept, or if the value did not exist."""
+    if value is None or (found := value.find_version(revision)) is None:
+        return None
+    return _build_value(found.text, value.is_secret, found.shared_with, revision)
+
+
+def _build_value(text: str | None, is_secret: bool, shared_with: tuple[str, ...], revision: int) -> Version | None:
+    if text is None:
+        return None
+    fields = {"secret": "true" if is_secret else "", "sharedWith": ",".join(shared_with), "revision": str(revision)}
+    return _build(b"" if is_secret else text.encode(), None, {**fields})
+
+
+def find_value_edit(before: Version | None, change: ValueChange) -> Edit:
     """Return the difference of a value. It has no text of a secret, so that no view of a request can show one."""
-
-    def build(text: str | None, is_secret: bool, shared_with: tuple[str, ...], revision: int) -> Version | None:
-        if text is None:
-            return None
-        fields = {"secret": "true" if is_secret else "", "sharedWith": ",".join(shared_with), "revision": str(revision)}
-        return _build(b"" if change.is_secret else text.encode(), None, {**fields})
-
-    before = None
-    if (old := values.get(change.reference)) is not None:
-        before = build(old.current.text, old.is_secret, old.current.shared_with, old.current.revision)
-    after = build(change.text, change.is_secret, change.shared_with, revision=0)
+    if before is not None and change.is_secret:
+        before = Version(b"", before.fields)
+    after = _build_value(change.text, change.is_secret, change.shared_with, revision=0)
     action: Action = "value.remove" if after is None else "value.set"
     return Edit((change.namespace, "", change.name), action, "", before, after)
 
 
-def _find_edit(configs: "Configs", command: config.ConfigEdit) -> Edit:
+def _find_edit(configs: "Configs", command: config.ConfigEdit, planned: Mapping[Key, Version | None]) -> Edit:
     if isinstance(command, config.Refill):
         return Edit(command.key, "value.fill", command.release, None, None)
-    before = formal = _read(configs.get(*command.key))
+    before = formal = planned.get(command.key, read_version(configs.get(*command.key)))
     name, after = "", None
     match command:
         case config.PublishConfig():
@@ -215,7 +229,7 @@ def _find_edit(configs: "Configs", command: config.ConfigEdit) -> Edit:
             event = configs.history_event(command.event_id)
             if event is None or event.gray or (event.namespace, event.group, event.data_id) != command.key:
                 raise CommandRefused(f"the formal version of {command.data_id} has no event {command.event_id}")
-            after = None if event.operation == "I" else _read(event.config)
+            after = None if event.operation == "I" else read_version(event.config)
         case config.PublishGray() | config.RemoveGray() | config.PromoteGray():
             name = command.name
             before, after = _change_gray(find_release(configs, command.key, name), formal, command)
@@ -245,7 +259,7 @@ def _change_gray(
             raise CommandRefused(f"there is no gray release '{command.name}' of {command.data_id}")
         view = release.config
         own = {"type": view.type, DATA_KEY: view.encrypted_data_key, "values": view.values}
-        return formal, _build(view.content, formal or _read(view), own)
+        return formal, _build(view.content, formal or read_version(view), own)
     before = formal if release is None else _release(formal, release.config, release)
     return before, formal if isinstance(command, config.RemoveGray) else _release(formal, command, command)
 
@@ -264,7 +278,8 @@ def _release(
     return _build(own.content, formal, fields)
 
 
-def _read(view: "ConfigView | None") -> Version | None:
+def read_version(view: "ConfigView | None") -> Version | None:
+    """Return a stored configuration as a version."""
     if view is None:
         return None
     fields = {"type": view.type, DATA_KEY: view.encrypted_data_key, **by_api_name(view.attributes())}

@@ -6,11 +6,13 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import CONFIGURATION, PublishConfig
 from nacos_core.features.namespaces.commands import RemoveNamespace
+from nacos_core.features.review import planned
 from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, needs_no_review
 from nacos_core.features.review.resources import ResourceChange
 from nacos_core.features.values.state import Values
@@ -105,6 +107,16 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
         return self.stage == "open" and self.comment.startswith(_HELD)
 
     @property
+    def is_planned(self) -> bool:
+        """Whether it waits for its time, with or without its approval. One that has missed its time does not."""
+        return self.stage == "scheduled" or self.is_held or (self.stage == "open" and self.at_ms > self.changed_ms)
+
+    def precedes(self, later: "Request") -> bool:
+        """Return whether another request builds on it. Until its approval, only those of its own author do."""
+        counts = self.is_planned and (self.stage == "scheduled" or self.is_held or self.author == later.author)
+        return counts and self.id != later.id and (self.at_ms, self.id) < (later.at_ms, later.id)
+
+    @property
     def comment_before_hold(self) -> str:
         """The comment of its reviewer, if it is held."""
         return self.comment.removeprefix(_HELD).removeprefix("; ")
@@ -196,23 +208,56 @@ class Reviews:
         """Return the commands of a request."""
         return [self._state.decode_command(each) for each in request.commands]
 
-    def is_stale(self, request: Request) -> bool:
-        """Return whether the commands of a pending request would no longer make the difference that it shows."""
+    def find_plan(self, request: Request, beside: Request | None = None) -> dict[Key, planned.Planned]:
+        """Return the edits of the open changes on which a request with a time builds.
+
+        Args:
+            beside: another request that is about to be stored.
+        """
+        if not request.at_ms or self._state[VersionState].used < planned.PLANNED_VERSION:
+            return {}
+        keys = planned.list_used_keys(request.edits)
+        others = (self._requests | ({beside.id: beside} if beside else {})).values()
+        earlier = sorted((each for each in others if each.precedes(request)), key=lambda it: (it.at_ms, it.id))
+        changes = (*planned.list_rolling(self._state, keys), *((each.name, each.edits) for each in earlier))
+        return planned.collect(self._state, changes, keys)
+
+    def project(self, request: Request, commands: "list[Command]") -> "tuple[list[Command], list[Edit]]":
+        """Return commands as they must be at the time of a request, and the differences that they will make then."""
+        edits = find_edits(self._state, commands)
+        plan = self.find_plan(msgspec.structs.replace(request, edits=edits))
+        if not plan:
+            return commands, edits
+        commands = [planned.adapt(self._state, each, plan) for each in commands]
+        plan = self.find_plan(msgspec.structs.replace(request, edits=find_edits(self._state, commands)))
+        return commands, planned.project(self._state, commands, plan)
+
+    def is_stale(self, request: Request, *, is_due: bool = False, beside: Request | None = None) -> bool:
+        """Return whether the commands of a pending request would no longer make the difference that it shows.
+
+        Args:
+            is_due: they are applied now, so other open changes do not count.
+            beside: see ``find_plan``.
+        """
         if request.stage not in PENDING:
             return False
         commands = self.decode(request)
         try:
             if request.edits[0].resource_kind and isinstance(commands[0], ChangeResource):
                 return ResourceChange(self._state, commands[0]).list_edits() != request.edits
-            edits = find_edits(self._state, commands)
+            edits = planned.project(self._state, commands, {} if is_due else self.find_plan(request, beside))
         except CommandRefused:
             return True
-        return len(edits) != len(request.edits) or any(map(_differs, request.edits, edits))
+        stored = [planned.settle(self._state[ChangeLog], each) for each in request.edits]
+        if request.at_ms and self._state[VersionState].used >= planned.PLANNED_VERSION:
+            for each in (stored, edits):  # a projection has the templates of a value in another order
+                each.sort(key=lambda it: (it.key, it.release))
+        return len(edits) != len(stored) or any(map(_differs, stored, edits))
 
     def explain_stale(self, request: Request, base: str = "its base") -> str:
         """Return what has changed for a stale request: one of its values, or else ``base``."""
         values = self._state[Values]
-        used = (each for edit in request.edits for each in edit.used_values)
+        used = (each for edit in request.edits for each in planned.settle(self._state[ChangeLog], edit).used_values)
         changed = next((name for name, revision in used if revision != values.find_revision(name)), None)
         return f"{base} has changed" + ("" if changed is None else f" (it uses the value {changed})")
 

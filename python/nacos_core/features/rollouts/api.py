@@ -13,6 +13,7 @@ from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.rollouts.checks import Kind, State
+from nacos_core.features.rollouts.cohorts import drop_covered, hide_names, name_all
 from nacos_core.features.rollouts.commands import (
     AbortRollout,
     ContinueRollout,
@@ -91,6 +92,8 @@ class RolloutEvidence(msgspec.Struct, rename="camel"):
     seconds: int
     """For how long clients with the new version were watched."""
     checks: list[CheckStatus]
+    without_canary: str
+    """The services and configurations whose clients get the new version only in the last step."""
 
 
 class RolloutStatus(msgspec.Struct, rename="camel"):
@@ -142,7 +145,10 @@ def _describe_evidence(call: Call, rollout: Rollout, now_ms: int) -> RolloutEvid
     rollouts = call.context.state[Rollouts]
     evidence = rollouts.find_evidence(rollout)
     may_read = evidence.rejection and all(map(config_reader(call.context, call.request), _find_keys(call, rollout)))
+    canaries = {each.ip for each in rollout.canaries}
+    last = [each for each in rollout.cohorts if canaries.isdisjoint(each.ips)]
     return RolloutEvidence(
+        without_canary=name_all(it for it in drop_covered(last) if may_view(call.context, call.request, it.config)),
         summary=rollouts.summarize(rollout, now_ms),
         addresses_count=rollout.selected.count,
         clients_count=evidence.clients_count,
@@ -175,7 +181,7 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
     has_due_time = rollout.step and not rollout.ended_ms and not is_halted
     namespace, group, data_id = rollout.key
     record = call.context.state[ChangeLog].find(rollout.name)
-    return RolloutStatus(
+    status = RolloutStatus(
         id=rollout.id,
         namespace_id=namespace,
         group_name=group,
@@ -198,6 +204,11 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
         configs_count=len(record.configs) + len(record.filled) if record else 1,
         values_count=len(record.values) if record else 0,
     )
+    if not all(may_view(call.context, call.request, key) for key in _find_keys(call, rollout)):
+        status.reason = hide_names(status.reason)
+        for each in status.evidence.checks:
+            each.reason = hide_names(each.reason)
+    return status
 
 
 def _show(call: Call, id: object) -> RolloutStatus:

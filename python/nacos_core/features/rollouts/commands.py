@@ -12,6 +12,7 @@ from nacos_core.features.config.commands import CONFIGURATION, PromoteGray, Remo
 from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.rollouts import staging
 from nacos_core.features.rollouts.checks import NAMES, Checks
+from nacos_core.features.rollouts.cohorts import COHORTS_VERSION, Cohort
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
 from nacos_core.features.rollouts.staging import AnyApply, Release
 from nacos_core.features.rollouts.state import (
@@ -26,7 +27,8 @@ from nacos_core.features.rollouts.state import (
     digest_release,
     find_interference,
 )
-from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.features.rollouts.survey import RELEASE, Share
+from nacos_core.features.values.changes import VALUE_BYTES_MAX, ValueChange
 from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.replication import footprint
@@ -347,18 +349,24 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
     repeats_count: int = 0
     reason: str = ""
     """Why the step is repeated."""
+    exceptions: tuple[int, ...] = ()
+    cohorts: tuple[Cohort, ...] = ()
+
+    def needed_version(self) -> int:
+        return COHORTS_VERSION if self.exceptions or self.cohorts else self.min_version
 
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         stored = find_release(state.hub.configs, rollout.key, RELEASE)
         assert stored is not None, "a missing release is an interference"
+        share = Share(self.threshold, self.exceptions)
         if (staged := state[Rollouts].staged.get(rollout.id)) is not None:
-            staging.widen(state, staged, self.threshold)
-        elif self.threshold != rollout.threshold:
-            rule, config = f"{self.threshold / 100:g}", stored.config
+            staging.widen(state, staged, share)
+        elif share != rollout.share:
+            rule, config = str(share), stored.config
             release = replace(rollout.release, rule=rule, content=config.content, type=config.type)
             if isinstance(outcome := state.apply_command(release, index, now_ms), NotApplied):
                 return _hold(rollout, f"the next step cannot be published: {outcome.text}")
-        count = sum(each.position < self.threshold for each in self.baseline.addresses)
+        count = sum(share.selects(each.position) for each in self.baseline.addresses)
         is_next = self.step > rollout.step
         return replace(
             rollout,
@@ -366,6 +374,8 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
             reason=self.reason if rollout.phase == "running" else rollout.reason,
             step=self.step,
             threshold=self.threshold,
+            exceptions=self.exceptions,
+            cohorts=self.cohorts,
             round=rollout.round + 1,
             round_ms=now_ms,
             repeats_count=self.repeats_count,
@@ -468,8 +478,18 @@ def _end(state: "StateMachine", index: int, now_ms: int, rollout: Rollout, endin
         if is_step(configs, key, RELEASE) if is_set else is_unchanged:
             RemoveGray(*key, RELEASE, message=f"rollout {rollout.id} {ENDINGS[ending]}").apply(state, index, now_ms)
     ended = replace(rollout, phase=ending, reason=reason, ended_ms=now_ms, baseline=Baseline(), sick=(), unsteady=())
+    ended = replace(ended, exceptions=(), cohorts=(), tried_values=_find_tried_values(state, ended))
     _announce(state, "rollout.ended", now_ms, ended, ENDINGS[ending])
     return ended
+
+
+def _find_tried_values(state: "StateMachine", ended: Rollout) -> tuple[ValueChange, ...]:
+    """Return the values that no history will have, unless their texts are too long to keep."""
+    staged = state[Rollouts].staged.get(ended.id)
+    if staged is None or ended.phase == "finished" or state[VersionState].used < COHORTS_VERSION:
+        return ()
+    values = tuple(replace(each, text="") if each.is_secret and each.text else each for each in staged.apply.values)
+    return values if sum(len(each.text or "") for each in values) <= VALUE_BYTES_MAX else ()
 
 
 def _has_evidence(state: "StateMachine") -> bool:

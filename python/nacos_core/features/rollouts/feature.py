@@ -9,6 +9,7 @@ import trio
 from nacos_core.features.rollouts import api, commands
 from nacos_core.features.rollouts.notes import Notes
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.rollouts.tasks import forecast
 from nacos_core.features.rollouts.tasks.driver import RolloutDriver
 from nacos_core.features.rollouts.tasks.starting import start_planned
 from nacos_core.server.context import Context
@@ -19,6 +20,7 @@ from nacos_core.server.writes import Step, Write
 
 def _open(host: Host) -> None:
     host.keep(Notes(host.state[Rollouts]))
+    host.context.cluster_query.answer(forecast.TOPIC, partial(forecast.answer_member, host.context))
 
 
 def _steps(host: Host) -> Iterator[Step]:

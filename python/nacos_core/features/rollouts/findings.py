@@ -1,11 +1,14 @@
 """Compares the clients of a rollout with those at the start of its round (docs/reference/rollouts.md)."""
 
 from collections import Counter
-from collections.abc import Container, Sequence
+from collections.abc import Container, Iterable, Sequence
 from math import sqrt
 from typing import Final, Literal, TypeAlias
 
+import msgspec
+
 from nacos_core.common.printable import to_line
+from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.state import Rollout, Tally
 from nacos_core.features.rollouts.survey import ADDRESS_CHARACTERS_MAX, Address, Survey
 
@@ -24,6 +27,16 @@ _TEXTS: Final[dict[Trouble, str]] = {
 }
 
 
+class _Comparison(msgspec.Struct, frozen=True):
+    """The canaries of one cohort, and its control group."""
+
+    cohort: Cohort | None
+    """None: all addresses."""
+    canaries: list[str]
+    selected: Tally
+    others: Tally
+
+
 class Findings:
     """The troubles of the watched addresses.
 
@@ -40,6 +53,8 @@ class Findings:
         self.troubles: dict[str, Trouble] = {}
         self.unknown_count = 0
         """Addresses that cannot be judged because of their member."""
+        self.lacks_canaries = False
+        """Some of these have the new version."""
         self.sick: list[str] = []
         """Addresses whose instances fail for the first time in this round."""
         disturbing = find_disturbing(rollout, survey)
@@ -54,30 +69,47 @@ class Findings:
         have_returned = any(old.members & self._disturbed_mask and new.listeners_count for old, new in pairs)
         self._may_still_return = is_recovering or not have_returned
         current_count = sum(each.current_count for each in survey.addresses.values())
-        self.are_replaced = 1 < rollout.step == len(rollout.steps) and current_count >= rollout.baseline.listeners_count
+        sizes = {(each.config, each.service): len(each.ips) for each in survey.cohorts}
+        self.are_cohorts_whole = all(
+            sizes.get((it.config, it.service), 0) >= it.addresses_count for it in rollout.cohorts
+        )
+        is_whole = self.are_cohorts_whole and current_count >= rollout.baseline.listeners_count
+        self.are_replaced = 1 < rollout.step == len(rollout.steps) and is_whole
         """New clients run with the new version in place of those that are gone, as during a deployment. This counts
         only in the last step: it has no control group, and earlier steps have shown that the change ends no client."""
-        self.selected = self._compare([(old, new) for old, new in pairs if old.position < rollout.threshold])
-        self.others = self._compare([(old, new) for old, new in pairs if old.position >= rollout.threshold])
-
-    def _compare(self, pairs: list[tuple[Address, Address]]) -> Tally:
-        """Record and count the troubles of one group. Each pair is an address in the baseline and in the survey."""
-        counts: Counter[str] = Counter()
+        self._is_canary: dict[str, bool] = {}
+        """For each address that can be judged."""
         for old, new in pairs:
-            if _is_in_other_release(old, new):
-                continue
-            if self._is_unknown(old, new):
-                self.unknown_count += 1
-                continue
-            counts["count"] += 1
-            if old.ip in self._rejections:  # the evidence counts it
-                continue
-            if _is_unhealthy(old, new) and self._are_instances_known and old.ip not in self._earlier_sick:
-                self.sick.append(old.ip)
-            if trouble := self._find_trouble(old, new):
-                self.troubles[old.ip] = trouble
-                counts[trouble] += 1
-        return Tally(**counts)
+            self._judge(old, new)
+        self._whole = self._compare(None, self._is_canary)
+        self.selected, self.others = self._whole.selected, self._whole.others
+        self._comparisons = [self._whole]
+        if len(rollout.cohorts) > 1:
+            self._comparisons = [self._compare(each, each.ips) for each in rollout.cohorts]
+
+    def _judge(self, old: Address, new: Address) -> None:
+        """Record the trouble of an address, from its state in the baseline and in the survey."""
+        if _is_in_other_release(old, new):
+            return
+        is_canary = self._rollout.share.selects(old.position)
+        if self._is_unknown(old, new):
+            self.unknown_count += 1
+            self.lacks_canaries |= is_canary
+            return
+        self._is_canary[old.ip] = is_canary
+        if old.ip in self._rejections:  # the evidence counts it
+            return
+        if _is_unhealthy(old, new) and self._are_instances_known and old.ip not in self._earlier_sick:
+            self.sick.append(old.ip)
+        if trouble := self._find_trouble(old, new):
+            self.troubles[old.ip] = trouble
+
+    def _compare(self, cohort: Cohort | None, ips: Iterable[str]) -> _Comparison:
+        def tally(group: list[str]) -> Tally:
+            return Tally(len(group), **Counter[str](self.troubles[ip] for ip in group if ip in self.troubles))
+
+        canaries, others = ([ip for ip in ips if self._is_canary.get(ip) is side] for side in (True, False))
+        return _Comparison(cohort, canaries, tally(canaries), tally(others))
 
     def _is_unknown(self, old: Address, new: Address) -> bool:
         """Return whether the state of a member may explain why an address has lost listeners or instances."""
@@ -100,36 +132,54 @@ class Findings:
             return "behind"
         return None
 
-    @property
-    def _share(self) -> float:
-        """Share of the addresses that has troubles without the new version."""
-        if self.others.count:
-            return self.others.failed / self.others.count
+    def _find_share(self, of: _Comparison) -> float:
+        """Return the share of the addresses that has troubles without the new version."""
+        if of.others.count:
+            return of.others.failed / of.others.count
         usual = self._rollout.usual
         return usual.failed / usual.count if 0 < usual.failed <= usual.count * CALM_SHARE else 0
 
+    def _is_well(self, of: _Comparison) -> bool:
+        failed_count, share = of.selected.failed, self._find_share(of)
+        accepted_count = _count_accepted(of.selected.count, share, self._rollout.tolerance_percent)
+        return not failed_count or (failed_count <= accepted_count and share <= CALM_SHARE)
+
+    def _is_worse(self, of: _Comparison, *, is_due: bool) -> bool:
+        failed_count = of.selected.failed - (0 if is_due else of.selected.behind)
+        failed_count -= of.selected.gone if self.are_replaced else 0
+        return is_clearly_worse(failed_count, of.selected.count, self._find_share(of), self._rollout.tolerance_percent)
+
     @property
     def is_well(self) -> bool:
-        """Whether the step is as healthy as the others, and these are healthy enough for a comparison."""
-        failed_count = self.selected.failed
-        accepted_count = _count_accepted(self.selected.count, self._share, self._rollout.tolerance_percent)
-        return not failed_count or (failed_count <= accepted_count and self._share <= CALM_SHARE)
+        """Whether the canaries of each cohort are as healthy as its others, and these allow a comparison."""
+        return all(map(self._is_well, self._comparisons))
+
+    @property
+    def is_calm(self) -> bool:
+        """Whether few addresses with the old version are gone in each cohort."""
+        return all(each.others.gone <= each.others.count * CALM_SHARE for each in self._comparisons)
 
     def is_worse(self, *, is_due: bool) -> bool:
-        """Return whether the step is clearly worse. Clients have time to receive their version until it is due."""
-        failed_count = self.selected.failed - (0 if is_due else self.selected.behind)
-        failed_count -= self.selected.gone if self.are_replaced else 0
-        return is_clearly_worse(failed_count, self.selected.count, self._share, self._rollout.tolerance_percent)
+        """Return whether the canaries of a cohort are clearly worse. They may lack their version until it is due."""
+        return any(self._is_worse(each, is_due=is_due) for each in self._comparisons)
 
-    def explain(self) -> str:
-        """Return the troubles of both groups in words."""
-        rollout, parts = self._rollout, []
-        selected = [each.ip for each in rollout.canaries]
+    def explain(self, *, is_due: bool = True) -> str:
+        """Return the troubles of the worst cohort in words, and the names of all that have failed."""
+        failed = [each for each in self._comparisons if self._is_worse(each, is_due=is_due)]
+        failed = failed or [each for each in self._comparisons if not self._is_well(each)] or [self._whole]
+        failed.sort(key=lambda each: (-each.selected.failed, each.selected.count))
+        worst, parts = failed[0], []
         for trouble, text in _TEXTS.items():
-            if ips := [ip for ip in selected if self.troubles.get(ip) == trouble]:
-                parts.append(f"{len(ips)} of {self.selected.count} addresses {text} ({name_some(ips)})")
-        others = f"; {self.others.failed} of {self.others.count} others had troubles" if self.others.count else ""
-        return ", ".join(parts) + others
+            if ips := [ip for ip in worst.canaries if self.troubles.get(ip) == trouble]:
+                parts.append(f"{len(ips)} of {worst.selected.count} addresses {text} ({name_some(ips)})")
+        others = f"; {worst.others.failed} of {worst.others.count} others had troubles" if worst.others.count else ""
+        return add_names(", ".join(parts) + others, [each.cohort for each in failed if each.cohort])
+
+    def add_cohorts(self, finding: str, ips: Iterable[str]) -> str:
+        """Return a finding with the names of the cohorts of its addresses."""
+        named = set(ips)
+        cohorts = (each.cohort for each in self._comparisons if each.cohort)
+        return add_names(finding, [each for each in cohorts if not named.isdisjoint(each.ips)])
 
 
 def place_in_step(rollout: Rollout, finding: str) -> str:

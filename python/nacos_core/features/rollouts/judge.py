@@ -1,17 +1,21 @@
 """Decides after each survey whether a rollout goes on, is taken back, or waits for a person (reference/rollouts.md)."""
 
-from collections.abc import Container, Mapping, Sized
+from collections.abc import Container, Iterable, Mapping, Sized
 from math import ceil
 from typing import Final, TypedDict
 
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.features.config.folders import ApplyFolder
+from nacos_core.features.rollouts.cohorts import Cohort, add_names, narrow
 from nacos_core.features.rollouts.commands import AnyDecision, BeginRound, EndRollout, NoteRollout
 from nacos_core.features.rollouts.evidence import SUSPECTS_COUNT_MAX, Evidence, count_of
-from nacos_core.features.rollouts.findings import CALM_SHARE, Findings, find_disturbing, name_some, place_in_step
+from nacos_core.features.rollouts.findings import Findings, find_disturbing, name_some, place_in_step
+from nacos_core.features.rollouts.selection import are_all_single, choose
+from nacos_core.features.rollouts.staging import Staged
 from nacos_core.features.rollouts.state import Baseline, Rollout, Tally
-from nacos_core.features.rollouts.survey import POSITIONS_COUNT, Address, Survey
+from nacos_core.features.rollouts.survey import Address, Share, Survey
 
 SETTLE_SECONDS: Final = 10
 """How long a finding must last before it has consequences, or the pause if that is shorter."""
@@ -31,7 +35,8 @@ _NO_EVIDENCE: Final = Evidence()
 class Judge:
     """The judge of one round. It remembers only how long findings have lasted, so a new one just decides later."""
 
-    def __init__(self) -> None:
+    def __init__(self, staged: Staged | None = None) -> None:
+        self._staged = staged
         self._since_ms: dict[str, int] = {}
 
     def decide(
@@ -50,9 +55,10 @@ class Judge:
         """
         timers = _Timers(self._since_ms, now_ms, read_ms, min(SETTLE_SECONDS, rollout.pause_seconds))
         self._since_ms = timers.since_ms
-        survey = _ignore_silence(survey, survey.down.intersection(rollout.baseline.vacated))
+        vacated = survey.vacated.difference(rollout.baseline.members).union(rollout.baseline.vacated)
+        survey = _ignore_silence(survey, survey.down & vacated)
         if rollout.step == 0:
-            return _decide_first_step(rollout, survey, evidence, timers)
+            return _decide_first_step(rollout, self._staged, survey, evidence, timers)
         return _Evaluation(rollout, survey, evidence, timers).decide()
 
 
@@ -88,7 +94,9 @@ class _Timers:
         return self.read_ms - self.since_ms[finding] >= self._settle_seconds * 1000
 
 
-def _decide_first_step(rollout: Rollout, survey: Survey, evidence: Evidence, timers: _Timers) -> AnyDecision | None:
+def _decide_first_step(
+    rollout: Rollout, staged: Staged | None, survey: Survey, evidence: Evidence, timers: _Timers
+) -> AnyDecision | None:
     """Begin the first step once all listeners have the old version, or have had time to get it."""
     silence = _describe_silence(survey, timers)
     has_waited = timers.has_settled("start")
@@ -103,9 +111,16 @@ def _decide_first_step(rollout: Rollout, survey: Survey, evidence: Evidence, tim
         return _advance(rollout, survey, head)
     if not is_ready or survey.silent or survey.unsettled:
         return NoteRollout(**head, reason=silence) if silence else None
-    if (doubts := _describe_doubts(evidence)) and _find_usable(survey):
+    if (doubts := _describe_doubts(evidence)) and survey.find_usable():
         reason = f"a check is not good before the change, so it cannot judge the new version: {doubts}"
         return NoteRollout(**head, reason=reason) if timers.has_reading_settled("doubts") else None
+    if staged and isinstance(staged.apply, ApplyFolder) and not survey.listeners_count:
+        # A pipeline has one command for all commits. The clients of an existing configuration get a pause to come.
+        seconds = rollout.pause_seconds if any(revision for _, revision in staged.revisions) else 0
+        reason = "no client listens, so it was applied without a test"
+        return EndRollout(**head, ending="finished", reason=reason) if timers.has_lasted("unheard", seconds) else None
+    if staged and are_all_single(survey):
+        return _advance(replace(rollout, step=len(rollout.steps) - 1), survey, head)
     return _advance(rollout, survey, head)
 
 
@@ -133,11 +148,13 @@ class _Evaluation:
         has_check_failed = bool(failure) and self._timers.has_reading_settled("check")
         if rejecting := sorted(self._survey.rejections):
             counted = count_of(len(rejecting), "address")
-            return self._take_back(f"{counted} rejected the new version ({name_some(rejecting)})")
+            finding = f"{counted} rejected the new version ({name_some(rejecting)})"
+            return self._take_back(self._found.add_cohorts(finding, rejecting))
         if has_check_failed:
             return self._take_back(failure)
         if self._found.is_worse(is_due=is_due):
-            return self._take_back(self._found.explain()) if self._timers.has_settled("worse") else self._note()
+            has_settled = self._timers.has_settled("worse")
+            return self._take_back(self._found.explain(is_due=is_due)) if has_settled else self._note()
         if self._rollout.is_cleared:
             is_unread = self._evidence.checks.kinds and self._timers.read_ms is None
             return self._note() if failure or is_unread else _advance(self._rollout, self._survey, self._head)
@@ -173,7 +190,12 @@ class _Evaluation:
         return is_delivered and self._timers.has_settled("delivered")
 
     def _is_interruption_over(self) -> bool:
-        """Return whether a member was interrupted, and all its clients are accounted for again."""
+        """Return whether a member was interrupted, and all its clients are accounted for again.
+
+        Clients with the old version may have ended together with their member, so they are not awaited for ever.
+        """
+        if self._awaited and self._awaited <= self._survey.vacated and not self._found.lacks_canaries:
+            return True
         return bool(self._disturbing) and self._awaited <= self._survey.down and not self._found.unknown_count
 
     def _take_back(self, finding: str) -> AnyDecision:
@@ -211,7 +233,19 @@ class _Evaluation:
             return self._note()
         if doubts := _describe_doubts(self._evidence):
             return self._repeat_unclear_step(place_in_step(self._rollout, doubts))
+        if untried := self._find_untried():
+            return self._repeat_unclear_step(add_names("new listeners have had no canary", untried))
         return _advance(self._rollout, self._survey, self._head)
+
+    def _find_untried(self) -> list[Cohort]:
+        """Before the last step, return the cohorts that have come too late for a canary, and could have one."""
+        rollout, canaries = self._rollout, {each.ip for each in self._rollout.canaries}
+        if rollout.step != len(rollout.steps) - 1:
+            return []
+        share = choose(rollout.share, self._survey, rollout.steps[rollout.step - 1]).share
+        possible = {each.ip for each in self._survey.find_usable() if share.selects(each.position)}
+        untried = (each for each in self._survey.cohorts if len(each.ips) > 1 and canaries.isdisjoint(each.ips))
+        return [each for each in untried if not possible.isdisjoint(each.ips)]
 
     def _find_awaited_readers(self) -> list[str]:
         """Return the readers that must listen before the step passes.
@@ -233,7 +267,7 @@ class _Evaluation:
         """Watch the step again, or wait for a person if that cannot help."""
         if not self._timers.has_settled("unclear"):
             return self._note()
-        if self._rollout.repeats_count >= REPEATS_COUNT_MAX or not _find_usable(self._survey):
+        if self._rollout.repeats_count >= REPEATS_COUNT_MAX or not self._survey.find_usable():
             return self._note(f"no clear result: {cause}")
         reason = f"no clear result, so the step is watched again: {cause}"
         return _repeat(self._rollout, self._survey, self._found, self._rollout.repeats_count + 1, reason)
@@ -283,79 +317,60 @@ def _describe_doubts(evidence: Evidence) -> str:
     return doubts or ("a check has failed for a while" if evidence.has_check_failed else "")
 
 
-def _find_usable(survey: Survey) -> list[Address]:
-    """Return the addresses with a client that follows changes, by position."""
-    return sorted((each for each in survey.addresses.values() if each.current_count), key=lambda each: each.position)
-
-
 def _advance(rollout: Rollout, survey: Survey, head: _Head) -> AnyDecision:
     """Begin the next step, or finish after the last one."""
     if rollout.step == len(rollout.steps):
         reason = "a person allowed the end without evidence" if rollout.is_cleared else "all steps have passed"
         return EndRollout(**head, ending="finished", reason=reason)
-    addresses = _find_usable(survey)
-    threshold, overreach = _choose_threshold(rollout, addresses, rollout.steps[rollout.step])
-    if not rollout.is_cleared and (overreach or not addresses):
-        return NoteRollout(**head, reason=overreach or "no client listens to the configuration and has its version")
-    baseline = _build_baseline(survey, addresses, threshold)
-    return BeginRound(**head, step=rollout.step + 1, threshold=threshold, baseline=baseline)
+    addresses, choice = survey.find_usable(), choose(rollout.share, survey, rollout.steps[rollout.step])
+    if not rollout.is_cleared and (choice.overreach or not addresses):
+        reason = choice.overreach or "no client listens to the configuration and has its version"
+        return NoteRollout(**head, reason=reason)
+    return _begin_round(head, rollout.step + 1, choice.share, survey, addresses)
 
 
 def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: int, reason: str) -> AnyDecision:
     """Watch the step again. Addresses that have not recovered stay on record, unless new ones have replaced them."""
-    head = _head(rollout, found.selected, found.others)
-    addresses = {each.ip: each for each in _find_usable(survey)}
-    threshold = rollout.threshold
-    is_step_empty = all(each.position >= threshold for each in addresses.values())
-    if rollout.phase == "running" and addresses and is_step_empty:
-        threshold, overreach = _choose_threshold(rollout, list(addresses.values()), rollout.steps[rollout.step - 1])
-        if overreach:
-            return NoteRollout(**head, reason=overreach)
-    is_calm = found.others.gone <= found.others.count * CALM_SHARE
-    are_replaced = found.are_replaced or (survey.listeners_count >= rollout.baseline.listeners_count and not is_calm)
+    head, share = _head(rollout, found.selected, found.others), rollout.share
+    addresses = {each.ip: each for each in survey.find_usable()}
+    groups = [each.ips for each in narrow(survey.cohorts, addresses) if len(each.ips) > 1] or [tuple(addresses)]
+    lacks_canaries = not all(any(share.selects(addresses[ip].position) for ip in ips) for ips in groups)
+    if rollout.phase == "running" and addresses and lacks_canaries:
+        choice = choose(share, survey, rollout.steps[rollout.step - 1])
+        if choice.overreach:
+            return NoteRollout(**head, reason=choice.overreach)
+        share = choice.share
+    is_whole = found.are_cohorts_whole and survey.listeners_count >= rollout.baseline.listeners_count
+    are_replaced = found.are_replaced or (is_whole and not found.is_calm)
     for old in rollout.baseline.addresses:
         trouble, new = found.troubles.get(old.ip), survey.addresses.get(old.ip)
         if trouble is None or (trouble == "gone" and are_replaced):
             continue
-        if trouble == "gone" and old.position < rollout.threshold:
-            threshold = rollout.threshold  # no further client gets a version that may have ended this one
+        if trouble == "gone" and rollout.share.selects(old.position):
+            share = rollout.share  # no further client gets a version that may have ended this one
         connections, members = (new.connections, new.members) if new else ([], 0)
         addresses[old.ip] = replace(old, connections=connections, members=members)
-    baseline = _build_baseline(survey, sorted(addresses.values(), key=lambda each: each.position), threshold)
+    survey = replace(survey, cohorts=[*rollout.cohorts, *survey.cohorts])
+    begun = _begin_round(head, rollout.step, share, survey, addresses.values())
+    baseline = begun.baseline
     if not are_replaced:
         baseline = replace(baseline, listeners_count=max(baseline.listeners_count, rollout.baseline.listeners_count))
-    return BeginRound(
-        **head, step=rollout.step, threshold=threshold, baseline=baseline, repeats_count=repeats_count, reason=reason
-    )
+    return replace(begun, baseline=baseline, repeats_count=repeats_count, reason=reason)
 
 
-def _choose_threshold(rollout: Rollout, addresses: list[Address], percent: int) -> tuple[int, str]:
-    """Return the lowest threshold that selects a share of the listeners, and a warning if it selects too many."""
-    if percent == 100 or not addresses:
-        return max(rollout.threshold, percent * POSITIONS_COUNT // 100), ""
-    total_count = sum(each.listeners_count for each in addresses)
-    wanted_count = ceil(total_count * percent / 100)
-    count, last = 0, addresses[0]
-    for last in addresses:
-        count += last.listeners_count
-        if count >= wanted_count:
-            break
-    threshold = max(rollout.threshold, last.position + 1)
-    is_first = rollout.threshold <= addresses[0].position
-    is_unwanted_majority = count > total_count / 2 >= wanted_count
-    if is_first and count > wanted_count and (count == total_count or is_unwanted_majority):
-        warning = f"the step of {percent} % would reach {count} of {total_count} clients, because they share addresses"
-        return threshold, warning
-    if is_first and threshold > addresses[-1].position:
-        reach = f"the step of {percent} % would reach {len(addresses)} of {len(addresses)} addresses"
-        return threshold, f"the steps cannot reach different clients: {reach}"
-    return threshold, ""
-
-
-def _build_baseline(survey: Survey, addresses: list[Address], threshold: int) -> Baseline:
-    watched: list[Address] = []
+def _begin_round(head: _Head, step: int, share: Share, survey: Survey, addresses: Iterable[Address]) -> BeginRound:
+    ordered, watched = sorted(addresses, key=lambda each: each.position), dict[str, Address]()
     for is_selected in (True, False):
-        group = [each for each in addresses if (each.position < threshold) == is_selected]
-        watched += group[:: ceil(len(group) / WATCHED_COUNT_MAX) or 1]
+        group = {each.ip: each for each in ordered if share.selects(each.position) == is_selected}
+        sample = list(group)[:: ceil(len(group) / WATCHED_COUNT_MAX) or 1]
+        sample += (each.ips[0] for each in narrow(survey.cohorts, group))  # a sample must not miss a small service
+        watched |= {ip: group[ip] for ip in sample}
     vacated = tuple(sorted(survey.down - survey.silent.keys()))
-    return Baseline(members=survey.members, addresses=watched, listeners_count=survey.listeners_count, vacated=vacated)
+    return BeginRound(
+        **head,
+        step=step,
+        threshold=share.threshold,
+        exceptions=share.exceptions,
+        baseline=Baseline(survey.members, list(watched.values()), survey.listeners_count, vacated),
+        cohorts=tuple(narrow(survey.cohorts, watched)),
+    )

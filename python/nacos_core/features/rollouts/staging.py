@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange, revision_of
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate, Refill
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.releases import STEP, is_step
-from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.features.rollouts.survey import RELEASE, Share
 from nacos_core.features.values.filling import Filling
 from nacos_core.features.values.state import Values
 
@@ -61,9 +62,9 @@ class Staged(msgspec.Struct, frozen=True, array_like=True):
         return None
 
 
-def build_rule(first: Key, threshold: int) -> str:
+def build_rule(first: Key, share: Share) -> str:
     """Return the rule of all releases. Clients have the positions that they have for the first configuration."""
-    return f"{threshold / 100:g} {first[1]}/{first[2]}"
+    return f"{share} {first[1]}/{first[2]}"
 
 
 def build_releases(state: "StateMachine", apply: ApplyChanges) -> list[Release]:
@@ -84,7 +85,7 @@ def build_releases(state: "StateMachine", apply: ApplyChanges) -> list[Release]:
             name=RELEASE,
             priority=0,
             kind=STEP,
-            rule=build_rule(releases[0][0].key if releases else edit.key, 0),
+            rule=build_rule(releases[0][0].key if releases else edit.key, Share()),
             content=new.content,
             type=new.type,
             encrypted_data_key=new.encrypted_data_key,
@@ -95,7 +96,7 @@ def build_releases(state: "StateMachine", apply: ApplyChanges) -> list[Release]:
         releases.append((release, filling))
     if not releases:
         why = "it gives no configuration a new content, and removals take effect only at the end"
-        raise CommandRefused(f"there is nothing to roll out: {why}. Make the change without steps")
+        raise CommandRefused(f"{NOTHING_TO_ROLL_OUT}: {why}. Make the change without steps")
     return releases
 
 
@@ -117,11 +118,11 @@ def stage(state: "StateMachine", apply: AnyApply, releases: list[Release], now_m
     )
 
 
-def widen(state: "StateMachine", staged: Staged, threshold: int) -> None:
-    """Give the releases to the addresses below a position, all in the same entry of the log."""
+def widen(state: "StateMachine", staged: Staged, share: Share) -> None:
+    """Give the releases to a share of the addresses, all in the same entry of the log."""
     keys = staged.keys
     for key in keys:
-        state.hub.configs.move_gray(key, RELEASE, STEP, build_rule(keys[0], threshold))
+        state.hub.configs.move_gray(key, RELEASE, STEP, build_rule(keys[0], share))
         state.note_gray(key)
 
 

@@ -1,7 +1,7 @@
 """Replicated state of the rollouts. It has everything that a new leader needs to judge a step."""
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias
 
 import msgspec
 
@@ -10,9 +10,11 @@ from nacos_core.features.change_log.records import State
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
+from nacos_core.features.rollouts.cohorts import Cohort
 from nacos_core.features.rollouts.evidence import Evidence, summarize
 from nacos_core.features.rollouts.staging import Staged
-from nacos_core.features.rollouts.survey import RELEASE, Address
+from nacos_core.features.rollouts.survey import RELEASE, Address, Share
+from nacos_core.features.values.changes import ValueChange
 from nacos_core.replication.commands import encode, md5
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
@@ -67,8 +69,8 @@ class Baseline(msgspec.Struct, frozen=True, array_like=True):
     """Members that are down, and whose watched clients have all moved to the others."""
 
 
-class Rollout(msgspec.Struct, frozen=True, array_like=True):
-    """A rollout. A round is one observation of a step; a step without a clear result gets another round."""
+class _ReleasedRollout(msgspec.Struct, frozen=True, array_like=True):
+    """The fields that 0.4.0 knows. Its members compare their encoded form, so a snapshot has the others apart."""
 
     id: int
     release: PublishGray | PublishGrayTemplate
@@ -109,6 +111,22 @@ class Rollout(msgspec.Struct, frozen=True, array_like=True):
     """A person has allowed the next step without evidence."""
     ended_ms: int = 0
 
+
+class Rollout(_ReleasedRollout, frozen=True):
+    """A rollout. A round is one observation of a step; a step without a clear result gets another round."""
+
+    exceptions: tuple[int, ...] = ()
+    """See ``Share``."""
+    cohorts: tuple[Cohort, ...] = ()
+    """Those of the baseline."""
+    tried_values: tuple[ValueChange, ...] = ()
+    """After an end without effect: its values, for its difference. Secrets have no text."""
+
+    @property
+    def share(self) -> Share:
+        """The positions that get the new version."""
+        return Share(self.threshold, self.exceptions)
+
     @property
     def key(self) -> Key:
         """Namespace, group and data id."""
@@ -127,7 +145,7 @@ class Rollout(msgspec.Struct, frozen=True, array_like=True):
     @property
     def canaries(self) -> list[Address]:
         """The addresses of the baseline that get the new version."""
-        return [each for each in self.baseline.addresses if each.position < self.threshold]
+        return [each for each in self.baseline.addresses if self.share.selects(each.position)]
 
     def explain_halt(self) -> str:
         """Return the reason to show while it is active in a restored copy that is paused."""
@@ -137,10 +155,11 @@ class Rollout(msgspec.Struct, frozen=True, array_like=True):
 class SavedRollouts(msgspec.Struct):
     """The pieces of a snapshot."""
 
-    rollouts: list[Rollout] = []
-    ended_rollouts: list[Rollout] = []
+    rollouts: list[_ReleasedRollout] = []
+    ended_rollouts: list[_ReleasedRollout] = []
     rollout_evidence: list[tuple[int, Evidence]] = []
     staged_changes: list[tuple[int, Staged]] = []
+    rollout_additions: list[tuple[int, tuple[int, ...], tuple[Cohort, ...], tuple[ValueChange, ...]]] = []
 
 
 class Rollouts:
@@ -237,18 +256,35 @@ class Rollouts:
 
     def save(self) -> SavedRollouts:
         """See ``snapshot.Stored``."""
-        active, ended = list(self.active.values()), list(self._ended)
-        return SavedRollouts(active, ended, list(self.evidence.items()), list(self.staged.items()))
+        additions = ((each.id, each.exceptions, each.cohorts, each.tried_values) for each in self)
+        return SavedRollouts(
+            list(map(_to_released, self.active.values())),
+            list(map(_to_released, self._ended)),
+            list(self.evidence.items()),
+            list(self.staged.items()),
+            [each for each in additions if any(each[1:])],
+        )
 
     def restore(self, saved: SavedRollouts) -> None:
         """See ``snapshot.Stored``."""
-        self.active, self._ended = {each.key: each for each in saved.rollouts}, list(saved.ended_rollouts)
+        additions = {each[0]: each[1:] for each in saved.rollout_additions}
+
+        def complete(each: _ReleasedRollout) -> Rollout:
+            fields: tuple[Any, ...] = (*msgspec.structs.astuple(each), *additions.get(each.id, ()))
+            return Rollout(*fields)
+
+        self.active = {each.key: each for each in map(complete, saved.rollouts)}
+        self._ended = list(map(complete, saved.ended_rollouts))
         self.evidence = dict(saved.rollout_evidence)
         self.staged, self._first_keys = {}, {}
         for each in saved.staged_changes:
             self.stage(*each)
         self.last_id = max((each.id for each in self), default=0)
         self.on_change()
+
+
+def _to_released(rollout: Rollout) -> _ReleasedRollout:
+    return _ReleasedRollout(*(getattr(rollout, name) for name in _ReleasedRollout.__struct_fields__))
 
 
 def digest_formal(config: "ConfigView | None") -> str:

@@ -2,11 +2,15 @@
 
 import hashlib
 import zlib
+from bisect import bisect_left
 from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Set
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from typing import Final
 
 import msgspec
+
+from nacos_core.common.names import Key
+from nacos_core.features.rollouts.cohorts import Cohort, Listener, Ports, find_cohorts
 
 RELEASE: Final = "rollout"
 """Name of the gray release of a rollout."""
@@ -14,6 +18,23 @@ POSITIONS_COUNT: Final = 10_000
 """Positions of addresses for percentages (docs/reference/gray.md)."""
 ADDRESS_CHARACTERS_MAX: Final = 64
 """Clients report their address themselves. Those with a longer one are ignored."""
+
+
+class Share(msgspec.Struct, frozen=True):
+    """The positions that get the new version."""
+
+    threshold: int = 0
+    exceptions: tuple[int, ...] = ()
+    """Sorted positions that belong to the other side of the threshold."""
+
+    def selects(self, position: int) -> bool:
+        """Return whether the addresses at a position get it."""
+        at = bisect_left(self.exceptions, position)
+        return (position < self.threshold) != (position in self.exceptions[at : at + 1])
+
+    def __str__(self) -> str:
+        """Return it as the rule of a gray release has it."""
+        return "~".join((f"{self.threshold / 100:g}", *map(str, self.exceptions)))
 
 
 class Address(msgspec.Struct, array_like=True, gc=False):
@@ -57,6 +78,8 @@ class Report(msgspec.Struct, array_like=True):
     """Addresses that have reported that they have applied the new version."""
     rejections: dict[str, str] = {}
     """The reasons of those that have rejected it."""
+    listeners: list[list[Listener]] = []
+    """For each configuration of the rollout. Members of 0.4.0 send none."""
 
 
 class Survey(msgspec.Struct, frozen=True):
@@ -79,6 +102,21 @@ class Survey(msgspec.Struct, frozen=True):
     applied: set[str] = set()
     rejections: dict[str, str] = {}
     """These five unite the fields of all reports."""
+    vacated: frozenset[str] = frozenset()
+    """Ids of the members that have been down for longer than their clients need to move."""
+    cohorts: list[Cohort] = []
+
+    def with_cohorts(self, keys: Sequence[Key], reports: Mapping[str, Report], ports: Ports) -> "Survey":
+        """Return the survey with the cohorts of the configurations that its reports are about."""
+        listeners: dict[Key, list[Listener]] = {key: [] for key in keys}
+        for report in reports.values():
+            for key, found in zip(keys, report.listeners, strict=False):
+                listeners[key] += (each for each in found if each[0] in self.addresses)
+        return msgspec.structs.replace(self, cohorts=find_cohorts(listeners, ports, self.aliases))
+
+    def find_usable(self) -> list[Address]:
+        """Return the addresses with a client that follows changes, by position."""
+        return sorted((each for each in self.addresses.values() if each.current_count), key=lambda each: each.position)
 
     @property
     def listeners_count(self) -> int:
@@ -92,6 +130,7 @@ class _Listener(msgspec.Struct, rename="camel", gc=False):
     current_md5: str
     client_id: str | None = None
     gray_name: str | None = None
+    app_name: str | None = None
 
 
 def position_of(group: str, data_id: str, ip: str) -> int:
@@ -105,8 +144,10 @@ def checksum_of(connection_id: str) -> int:
     return zlib.crc32(connection_id.encode())
 
 
-def group_listeners(group: str, data_id: str, deliveries: list[bytes], broken_polls: Iterable[str]) -> list[Address]:
-    """Return the addresses of the listeners in ``Configs.deliveries`` of all configurations of a rollout.
+def group_listeners(
+    group: str, data_id: str, deliveries: list[bytes], broken_polls: Iterable[str]
+) -> tuple[list[Address], list[list[Listener]]]:
+    """Return the addresses in ``Configs.deliveries`` of all configurations of a rollout, and the listeners of each.
 
     A client counts once, however many of them it listens to. It is current if it has all its versions.
     """
@@ -119,13 +160,16 @@ def group_listeners(group: str, data_id: str, deliveries: list[bytes], broken_po
 
     # By address and client. None: it gets other gray releases of all its configurations.
     are_current: dict[tuple[str, str | int], bool | None] = {}
+    listeners: list[list[Listener]] = []
     for each in deliveries:
+        listeners.append([])
         polls_counts = Counter[str]()  # long polls have no id, so those of one address are numbered
         for it in msgspec.json.decode(each, type=list[_Listener]):
             polls_counts[it.client_ip] += it.client_id is None
             client = it.client_ip, it.client_id or polls_counts[it.client_ip]
             if it.gray_name in (None, RELEASE):
                 are_current[client] = are_current.get(client) is not False and it.md5 == it.current_md5
+                listeners[-1].append((it.client_ip, "" if it.app_name in ("unknown", "-") else it.app_name or ""))
             else:
                 are_current.setdefault(client, None)
     for (ip, client_id), is_current in are_current.items():
@@ -139,7 +183,7 @@ def group_listeners(group: str, data_id: str, deliveries: list[bytes], broken_po
             address.connections.append(checksum_of(client_id))
     for ip in broken_polls:
         find(ip).has_broken_poll = True
-    return [each for each in found.values() if len(each.ip) <= ADDRESS_CHARACTERS_MAX]
+    return [each for each in found.values() if len(each.ip) <= ADDRESS_CHARACTERS_MAX], listeners
 
 
 def combine(

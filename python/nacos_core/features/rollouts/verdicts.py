@@ -6,13 +6,14 @@ from typing import Final
 import msgspec
 
 from nacos_core.features.rollouts.checks import NAMES, Checks, Kind, Reading
+from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.evidence import Verdict
 from nacos_core.features.rollouts.findings import is_clearly_worse, name_some
 from nacos_core.features.rollouts.state import Rollout
 from nacos_core.features.rollouts.survey import Survey
 
 PROBED_COUNT_MAX: Final = 64
-"""Instances with the new version whose health path is read."""
+"""Instances with the new version whose health path is read, unless there are more cohorts."""
 PROBED_OTHERS_COUNT_MAX: Final = 32
 """The same with the old version."""
 _NOT_GOOD_BEFORE: Final = "; it had not passed before the change either"
@@ -23,6 +24,8 @@ class Sample(msgspec.Struct, frozen=True):
 
     selected: Sequence[str] = ()
     others: Sequence[str] = ()
+    cohorts: Sequence[tuple[Cohort, "Sample"]] = ()
+    """The part of each cohort, if there are several."""
 
 
 class Readings(msgspec.Struct, frozen=True):
@@ -47,14 +50,28 @@ def choose_sample(
     The others are those that get the new version next, so the next step has instances that were read before it.
     """
     positions: dict[str, int] = {}
+    by_listener: dict[str, list[str]] = {}
     for ip, instances_ip in (*((ip, ip) for ip in survey.addresses), *survey.aliases):
         if (address := survey.addresses.get(ip)) and address.listeners_count:
             positions |= dict.fromkeys(locations.get(instances_ip, ()), address.position)
-    ordered = sorted(positions, key=lambda each: (positions[each], each))
-    others = [each for each in ordered if positions[each] >= rollout.threshold]
-    selected = [each for each in reversed(ordered) if positions[each] < rollout.threshold]
-    selected.sort(key=lambda each: each not in good_before)
-    return Sample(selected[:PROBED_COUNT_MAX], others[:PROBED_OTHERS_COUNT_MAX])
+            by_listener.setdefault(ip, []).extend(locations.get(instances_ip, ()))
+
+    def take(instances: Iterable[str], parts_count: int) -> Sample:
+        ordered = sorted(set(instances), key=lambda each: (positions[each], each))
+        others = [each for each in ordered if not rollout.share.selects(positions[each])]
+        selected = [each for each in reversed(ordered) if rollout.share.selects(positions[each])]
+        selected.sort(key=lambda each: each not in good_before)
+        return Sample(
+            selected[: max(2, PROBED_COUNT_MAX // parts_count)],
+            others[: max(2, PROBED_OTHERS_COUNT_MAX // parts_count)],
+        )
+
+    if len(survey.cohorts) < 2:
+        return take(positions, 1)
+    count = len({each.ips for each in survey.cohorts})
+    parts = [(it, take((each for ip in it.ips for each in by_listener.get(ip, ())), count)) for it in survey.cohorts]
+    selected = sorted({each for _, part in parts for each in part.selected})
+    return Sample(selected, sorted({each for _, part in parts for each in part.others}), parts)
 
 
 def assess(rollout: Rollout, checks: Checks, readings: Readings, good_before: Collection[str]) -> tuple[Verdict, ...]:
@@ -77,7 +94,20 @@ def _assess_single(rollout: Rollout, kind: Kind, reading: Reading, good_before: 
 
 
 def _assess_health(rollout: Rollout, readings: Readings, good_before: Container[str]) -> Verdict:
+    """Return the verdict of the worst cohort, with the counts of all."""
     sample, found = readings.sample, readings.by_target
+    whole = _assess_sample(rollout, sample, found, good_before)
+    parts = [(it, _assess_sample(rollout, part, found, good_before)) for it, part in sample.cohorts if part.selected]
+    for state in ("bad", "unknown"):
+        if failed := [(cohort, verdict) for cohort, verdict in parts if verdict.state == state]:
+            text = add_names(failed[0][1].text, [cohort for cohort, _ in failed])
+            return msgspec.structs.replace(whole, state=failed[0][1].state, text=text)
+    return whole
+
+
+def _assess_sample(
+    rollout: Rollout, sample: Sample, found: Mapping[str, Reading], good_before: Container[str]
+) -> Verdict:
     targets, others = (sample.selected, sample.others) if rollout.step else (sample.others, ())
     if not targets:
         return Verdict("health", "unknown", "the health path has no instance to probe")

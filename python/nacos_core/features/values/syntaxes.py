@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from enum import Flag, auto
 from typing import Final, NamedTuple
 
-from nacos_core.common.content_types import DEFAULT_TYPE
+from nacos_core.common.content_types import DEFAULT_TYPE, ENV_TYPE
 
 AFTER_BYTES_COUNT: Final = 300
 """Source after a reference that shows its syntax."""
@@ -31,6 +31,7 @@ class Trait(Flag):
     COMPOSE = auto()
     PROPERTIES = auto()
     XML = auto()
+    ENV = auto()
 
 
 NONE: Final = Trait(0)
@@ -266,6 +267,15 @@ SYNTAXES: Final = (
         Trait.XML,
         is_warning=True,
     ),
+    Syntax(
+        "a .env file",
+        r"\0",
+        "",
+        r"\$[\w{]|\n",
+        "dotenv-expand and Next.js replace $NAME even in quotes, and phpdotenv may refuse several lines",
+        Trait.ENV,
+        is_warning=True,
+    ),
 )
 
 _has_services = re.compile(rb"^services: *+(?:#.*+)?\r?$", re.M).search
@@ -275,7 +285,8 @@ _has_section = re.compile(rb"^\[\w[\w .:-]*+\]\r?$", re.M).search
 
 def find_traits(data_id: str, format: str, content: bytes) -> Trait:
     """Return the traits that all places of a content have."""
-    traits = {DEFAULT_TYPE: Trait.LINE, "properties": Trait.PROPERTIES, "xml": Trait.XML}.get(format, NONE)
+    by_format = {DEFAULT_TYPE: Trait.LINE, "properties": Trait.PROPERTIES, "xml": Trait.XML, ENV_TYPE: Trait.ENV}
+    traits = by_format.get(format, NONE)
     if format == DEFAULT_TYPE and (data_id.lower().endswith((".ini", ".cfg", ".cnf")) or _has_section(content)):
         traits |= Trait.INI
     if format == "yaml" and _has_services(content) and _has_image(content):

@@ -4,6 +4,8 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.common.names import Key
+from nacos_core.features.naming.conditions import Condition
 from nacos_core.features.values.state import Value
 
 EventType: TypeAlias = Literal[
@@ -17,6 +19,7 @@ EventType: TypeAlias = Literal[
     "client.rejected",
     "service.down",
     "service.recovered",
+    "service.state",
     "cluster.trouble",
     "cluster.recovered",
     "webhook.test",
@@ -39,6 +42,18 @@ class Event(msgspec.Struct, frozen=True, array_like=True):
     def group(self) -> str:
         """The group of its configuration or its service; empty if it has none."""
         return str(self.details.get("groupName", ""))
+
+
+def describe_state(key: Key, old: Condition, new: Condition, now_ms: int) -> Event:
+    """Return the event of a service whose state has changed."""
+    namespace, group, name = key
+    state = "dismissed" if new.dismissed_ms > old.dismissed_ms else new.state
+    summary = f"Service {group}/{name} in {namespace} is {state}"
+    details: dict[str, str | int] = {"groupName": group, "serviceName": name, "state": state, "previous": old.state}
+    if new.state != "well" and new.lost_count:
+        summary += f": it has lost {new.lost_count} of {new.expected_count} instances ({new.reason})"
+        details |= {"lostCount": new.lost_count, "expectedCount": new.expected_count}
+    return Event("service.state", now_ms, namespace, f"{summary}.", details)
 
 
 def describe_value(value: Value, namespace: str, users_count: int) -> Event:

@@ -6,8 +6,10 @@ from typing import Final
 
 import trio
 
+from nacos_core.features.naming.conditions import Conditions
 from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks import api, commands, rules
+from nacos_core.features.webhooks.events import describe_state
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.features.webhooks.tasks.service import run_webhooks
 from nacos_core.replication.state_machine import StateMachine
@@ -19,6 +21,7 @@ from nacos_core.server.metrics import Family
 def _create_state(state: StateMachine) -> Webhooks:
     webhooks = Webhooks()
     state[Values].when_changed(webhooks.announce_value)
+    state[Conditions].observers.append(lambda *change: webhooks.announce(describe_state(*change)))
     return webhooks
 
 

@@ -25,6 +25,7 @@ _COUNTED: Final = {
     "config.changed": "changes of configurations",
     "service.down": "services without a serving instance",
     "service.recovered": "recovered services",
+    "service.state": "services with a new state",
 }
 _FREE_TEXTS: Final = ("difference", "message", "reason")
 """Details that may contain anything, such as a link or a word that a filter refuses."""

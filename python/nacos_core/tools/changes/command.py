@@ -3,6 +3,7 @@
 import argparse
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -181,8 +182,12 @@ async def _show(admin: "Admin", args: argparse.Namespace, found: dict[str, Any])
     change, obstacle = found["change"], found["obstacle"]
     number = number_of(change, "request") if change["state"] in following.PENDING else None
     shown = None if number is None else await review.load(admin, number, reveals=args.reveal)
+    difference: dict[str, Any] = {"changes": [], "missing": []}
+    if shown is None:
+        with suppress(NotFound):  # servers up to 0.4.0 have only those of requests
+            difference = await _get(admin, f"{CHANGE_PATH}/difference", {"id": id_of(change)})
     if args.json:
-        print_json(found | ({"review": shown} if shown else {}))
+        print_json(found | ({"review": shown} if shown else {"difference": difference}))
         return DONE
     lines = {
         id_of(change): _describe_change(change),
@@ -204,6 +209,9 @@ async def _show(admin: "Admin", args: argparse.Namespace, found: dict[str, Any])
             print_line(f"{name}: {text}")
     print_line("")
     _print_items(change)
+    review.print_changes(difference["changes"])
+    if missing := difference["missing"]:
+        remote.print_message("changes show", f"the versions of {', '.join(missing)} are no longer kept")
     return DONE
 
 
@@ -218,6 +226,8 @@ def _print_items(change: dict[str, Any]) -> None:
 
 async def _undo(admin: "Admin", args: argparse.Namespace, found: dict[str, Any]) -> int:
     change, id = found["change"], id_of(found["change"])
+    for text in found.get("warnings", ()):
+        remote.print_message("changes undo", text)
     if args.dry_run:
         return await _try_undo(admin, args, found)
     if args.steps:

@@ -2,12 +2,15 @@
 
 import argparse
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.errors import NacosCoreError
 from nacos_core.tools.changes import review, steps
+from nacos_core.tools.config.gray import format_time
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.exit_codes import NEEDS_PERSON, NOT_AS_PLANNED
 from nacos_core.tools.shared.remote import DONE, print_json, print_line
@@ -25,7 +28,9 @@ def id_of(change: dict[str, Any], old: str = "id", new: str = "changeId") -> str
 
 
 def describe_state(change: dict[str, Any]) -> str:
-    """Return the state of a change, with the share of the clients in its step."""
+    """Return the state of a change, with its time or the share of the clients in its step."""
+    if change.get("dueTime"):
+        return f"{change['state']} for {format_time(change['dueTime'])}" + (", outdated" if change["isStale"] else "")
     return str(change["state"] if change["percent"] is None else "{state} at {percent} %".format(**change))
 
 
@@ -39,6 +44,15 @@ def describe_applied(apply_id: object, change_id: str | None) -> str:
 async def load(admin: "Admin", id: str) -> Any:
     """Return the details of the change with any form of id."""
     return await admin.request("GET", CHANGE_PATH, {"id": id})
+
+
+async def warn_of_open(admin: "Admin", command: str, filters: dict[str, str]) -> None:
+    """After a direct write, name the scheduled changes that it has outdated."""
+    with suppress(NacosCoreError):  # the write has succeeded
+        for each in (await admin.request("GET", f"{CHANGE_PATH}/list", filters | {"open": "true"}))["changes"]:
+            if each.get("dueTime") and each["isStale"]:
+                remedy = "it will not be applied unless you renew it, or schedule it again"
+                remote.print_message(command, f"{id_of(each)} is {describe_state(each)}: {remedy}")
 
 
 async def run_to_end(handle: Callable[[argparse.Namespace], Awaitable[int]], args: argparse.Namespace) -> int:

@@ -49,7 +49,7 @@ def add_plan(parser: argparse.ArgumentParser, default_steps: str = "all clients 
     add = partial(parser.add_argument_group("in steps (docs/reference/rollouts.md)").add_argument, type=_refuse_empty)
     add("--steps", metavar="PERCENTS", help=f"rising shares of the clients, as in 5,25,100 (default: {default_steps})")
     pause = f"how long each step is watched, as in 90, 10m or 1h ({PAUSE_SECONDS_DEFAULT} seconds)"
-    add("--pause", type=_parse_duration, metavar="TIME", help=pause)
+    add("--pause", type=parse_duration, metavar="TIME", help=pause)
     tolerance = f"share of a step's addresses that may fail without consequence ({TOLERANCE_PERCENT_DEFAULT})"
     add("--tolerance", type=int, metavar="PERCENT", help=tolerance)
     add("--health-path", metavar="PATH", help="must stay good on the instances of a step: /PATH or :PORT/PATH")
@@ -65,7 +65,8 @@ def _refuse_empty(text: str) -> str:
     return text
 
 
-def _parse_duration(text: str) -> int:
+def parse_duration(text: str) -> int:
+    """Return a time such as 90, 90s or 10m in seconds."""
     number, unit = (text[:-1], text[-1]) if text.endswith(tuple(_UNITS)) else (text, "s")
     if not (number.isascii() and number.isdigit()):
         raise argparse.ArgumentTypeError(f"{text!r} is no time such as 90, 90s, 10m or 1h")

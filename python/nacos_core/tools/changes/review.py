@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from nacos_core.client.admin import Admin
 
-_PATH: Final = "/nacos/v3/admin/review/request"
+REQUEST_PATH: Final = "/nacos/v3/admin/review/request"
 _STATES: Final = ("pending", "all", "draft", "open", "scheduled", "applied", "rejected", "withdrawn")
 REVEAL_HELP: Final = "show the secrets in the difference of a request; the audit log records this"
 _LISTED_COUNT: Final = 2000
@@ -90,13 +90,13 @@ async def _run(args: "argparse.Namespace") -> int:
 
 async def load(admin: "Admin", number: int, *, reveals: bool = False) -> Any:
     """Return a request with its difference."""
-    return await admin.request("GET", _PATH, {"id": str(number), "reveal": str(reveals).lower()})
+    return await admin.request("GET", REQUEST_PATH, {"id": str(number), "reveal": str(reveals).lower()})
 
 
 async def list_requests(admin: "Admin", state: str, namespace: str = "") -> Any:
     """Return the requests with a state, without their differences."""
     query = {"namespaceId": namespace, "state": state, "pageSize": str(_LISTED_COUNT)}
-    return (await admin.request("GET", f"{_PATH}/list", query))["pageItems"]
+    return (await admin.request("GET", f"{REQUEST_PATH}/list", query))["pageItems"]
 
 
 async def decide(admin: "Admin", args: "argparse.Namespace", number: int, name: str, command: str) -> int:
@@ -112,16 +112,18 @@ async def decide(admin: "Admin", args: "argparse.Namespace", number: int, name: 
             return remote.REFUSED
         id["revision"] = str(args.revision)
     if args.command in ("approve", "reject", "withdraw"):
-        request = await admin.request("POST", f"{_PATH}/{args.command}", id | {"comment": args.comment})
+        request = await admin.request("POST", f"{REQUEST_PATH}/{args.command}", id | {"comment": args.comment})
     elif args.command == "schedule":
-        request = await admin.request("PUT", _PATH, id | {"scheduledTime": str(args.at)})
+        request = await admin.request("PUT", REQUEST_PATH, id | {"scheduledTime": str(args.at)})
     else:
         step = {"renew": "true"} if args.command == "renew" else {"draft": "false"}
-        request = await admin.request("PUT", _PATH, id | step | {"changeMessage": args.message})
+        request = await admin.request("PUT", REQUEST_PATH, id | step | {"changeMessage": args.message})
     if args.json:
         print_json(request)
     elif args.command == "renew":
         _print(await load(admin, number), name)
+    elif request["state"] == "applied" and any(each.startswith("rollout.start") for each in shown["notes"]):
+        print_line(f"{name}: approved, and its steps have begun. `nacos-core changes wait {id_of(request)}` follows it")
     else:
         print_line(f"{name}: {describe_state(request)}")
     return DONE
@@ -201,7 +203,12 @@ def print_difference(shown: dict[str, Any], lines: list[tuple[str, str]], width:
     for name, text in lines:
         if text:
             print_line(f"{name + ':':{width}} {text}")
-    for each in shown["changes"]:
+    print_changes(shown["changes"])
+
+
+def print_changes(changes: list[dict[str, Any]]) -> None:
+    """Print the difference of each item."""
+    for each in changes:
         effect = " (removed)" if not each["remains"] else "" if each["existed"] else " (new)"
         print_line("")
         print_line(_describe_change(each) + effect)

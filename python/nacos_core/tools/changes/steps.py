@@ -11,7 +11,7 @@ from nacos_core.client.errors import NoSuchRoute, NotFound, ServerRefused, Unrea
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.tools.changes import options
 from nacos_core.tools.shared.exit_codes import NEEDS_PERSON, NOT_AS_PLANNED
-from nacos_core.tools.shared.remote import DONE, print_json, print_line
+from nacos_core.tools.shared.remote import DONE, print_json, print_line, print_message
 from nacos_core.tools.shared.review_options import CHANGE_PATH
 
 if TYPE_CHECKING:
@@ -44,11 +44,14 @@ def _read_message(args: argparse.Namespace) -> dict[str, str]:
 
 async def _send(request: Awaitable[Any]) -> str:
     try:
-        return str((await request)["changeId"])
+        started = await request
     except NoSuchRoute:
         raise ServerRefused(NOT_SUPPORTED) from None
     except OutcomeUnknown as error:
         raise OutcomeUnknown(f"{str(error).rstrip('.')}. `nacos-core changes` shows whether it has begun") from None
+    for text in started.get("warnings", ()):
+        print_message("--steps", text)
+    return str(started["changeId"])
 
 
 async def load(admin: "Admin", query: dict[str, str]) -> list[dict[str, Any]]:

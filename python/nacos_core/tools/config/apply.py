@@ -5,13 +5,14 @@ import sys
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.printable import to_line
+from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.rules import read_message
@@ -20,12 +21,13 @@ from nacos_core.migration.model import Namespace
 from nacos_core.migration.server import Server, open_server
 from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder
 from nacos_core.tools.changes import following, steps
-from nacos_core.tools.config import checkout, gray
+from nacos_core.tools.config import checkout, gray, open_changes
 from nacos_core.tools.config import drift as config_drift
 from nacos_core.tools.config import plan as config_plan
 from nacos_core.tools.config.drift import Drift
 from nacos_core.tools.config.gray import format_time
 from nacos_core.tools.config.line_ends import to_lf
+from nacos_core.tools.config.open_changes import OpenChange
 from nacos_core.tools.config.plan import APPLY_PATH, Plan, Step, query_of
 from nacos_core.tools.config.values import ValueStep
 from nacos_core.tools.shared import remote, review_options
@@ -43,57 +45,100 @@ _NOT_ATOMIC: Final = (
 )
 
 
+class _Prepared(NamedTuple):
+    """A plan with all that was found about it."""
+
+    plan: Plan
+    drift: Drift
+    opened: list[OpenChange]
+    is_valid: bool
+
+    def with_effect(self, *effects: open_changes.Effect) -> list[OpenChange]:
+        """Return some of the open changes."""
+        return [each for each in self.opened if each.effect in effects]
+
+
 async def plan(args: argparse.Namespace) -> int:
     """Print the differences between a folder and the server."""
     async with administer(args, DEFAULT_NAMESPACE) as admin:
-        found, drift, is_valid = await _prepare(args, await open_server(admin))
+        prepared = await _prepare(args, await open_server(admin))
     if args.json:
-        print_json(_describe(found, drift, args))
-    return REFUSED if not is_valid else DIFFERENT if found.has_changes and args.exit_code else DONE
+        print_json(_describe(prepared, args))
+    differs = prepared.plan.has_changes or prepared.with_effect("replaced", "blocking")
+    return REFUSED if not prepared.is_valid else DIFFERENT if differs and args.exit_code else DONE
 
 
 async def apply(args: argparse.Namespace) -> int:
     """Print the differences between a folder and the server, and make them."""
-    args.message, id, change_id = read_message(args.message or args.review or ""), None, None
+    args.message = read_message(args.message or args.review or "")
     if args.one_by_one and review_options.read_terms(args):
         raise SettingsError("a review or a time concerns the whole apply: omit --one-by-one")
-    async with administer(args, DEFAULT_NAMESPACE) as admin:
+    # Ending a change needs no review, so these requests must not carry its terms.
+    direct = argparse.Namespace(**{name: each for name, each in vars(args).items() if name != "override"})
+    async with administer(args, DEFAULT_NAMESPACE) as admin, administer(direct, DEFAULT_NAMESPACE) as ender:
         server = await open_server(admin)
-        found, drift, is_valid = await _prepare(args, server)
-        if not is_valid or not await _confirm(args, found):
+        prepared = await _prepare(args, server)
+        if not prepared.is_valid or not await _confirm(args, prepared.plan):
             remote.print_message("config apply", "nothing was applied")
             return REFUSED
-        is_recorded = not drift.obstacle and args.override is None  # an override is a change in an emergency
-        if is_recorded:
-            await _record(server, drift.unconfirmed)
-        query = {"folder": "true"} if is_recorded else {}
-        if found.has_changes and args.steps:
-            change_id = await steps.start(admin, args, _build_set(found), **query)
-            if args.json:  # ``id`` is the number of an apply
-                print_json(_describe(found, drift, args) | {"id": None, "changeId": change_id}, is_line=args.wait)
-            return await following.follow(admin, args, change_id) if args.wait or not args.json else DONE
-        if found.has_changes and found.is_atomic and not args.one_by_one:
-            query |= {"changeMessage": args.message} if args.message else {}
-            try:
-                applied = await admin.send_json(APPLY_PATH, query, msgspec.json.encode(_build_set(found)))
-            except OutcomeUnknown as error:
-                remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
-                raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
-            id, change_id = applied["id"], applied.get("changeId")
-            done = following.describe_applied(id, change_id)
-        elif found.has_changes:
-            await _apply_one_by_one(args, server, found)
-            if is_recorded:
-                _, after = await _make_plan(args, server)
-                await _record(server, config_drift.list_removed(found) | config_drift.list_agreed(after))
-            done = "Applied one by one."
-        else:
-            done = ""
-    if args.json:
-        print_json(_describe(found, drift, args) | {"id": id, "changeId": change_id}, is_line=args.wait)
-    elif done:
-        print_line(done)
+        # Requests end afterwards where possible, so that a refused apply leaves them.
+        first = [each for each in prepared.with_effect("replaced") if each.is_rolling or args.at]
+        later = [each for each in prepared.with_effect("replaced") if each not in first]
+        await open_changes.end(ender, first)
+        try:
+            made = await _make(args, server, prepared)
+        except ServerRefused as error:
+            await open_changes.end(ender, later if error.code == remote.SUBMITTED else [])
+            raise
+        await open_changes.end(ender, later)
+        if args.json:
+            print_json(_describe(prepared, args) | {"id": made.id, "changeId": made.change_id}, is_line=args.wait)
+        elif made.text:
+            print_line(made.text)
+        if made.change_id and made.id is None and (args.wait or not args.json):
+            return await following.follow(admin, args, made.change_id)
     return DONE
+
+
+class _Made(NamedTuple):
+    id: int | None = None
+    """The number of an apply that has taken effect."""
+    change_id: str | None = None
+    text: str = ""
+
+
+async def _make(args: argparse.Namespace, server: Server, prepared: _Prepared) -> _Made:
+    """Apply a plan, or start its steps. A review or a time raises ``ServerRefused`` with the code ``SUBMITTED``."""
+    found, drift = prepared.plan, prepared.drift
+    is_recorded = not drift.obstacle and args.override is None  # an override is a change in an emergency
+    if is_recorded:
+        await _record(server, drift.unconfirmed)
+    query = {"folder": "true"} if is_recorded else {}
+    if repeated := prepared.with_effect("repeated"):
+        return _Made(change_id=repeated[0].resume())
+    if not found.has_changes:
+        return _Made()
+    if args.steps:
+        try:
+            return _Made(change_id=await steps.start(server.admin, args, _build_set(found), **query))
+        except ServerRefused as error:
+            if NOTHING_TO_ROLL_OUT not in str(error):
+                raise
+            remote.print_message("config apply", "no client gets a new content, so this apply takes no steps")
+    if args.one_by_one or not found.is_atomic:
+        await _apply_one_by_one(args, server, found)
+        if is_recorded:
+            _, after = await _make_plan(args, server)
+            await _record(server, config_drift.list_removed(found) | config_drift.list_agreed(after))
+        return _Made(text="Applied one by one.")
+    query |= {"changeMessage": args.message} if args.message else {}
+    try:
+        applied = await server.admin.send_json(APPLY_PATH, query, msgspec.json.encode(_build_set(found)))
+    except OutcomeUnknown as error:
+        remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
+        raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
+    id, change_id = applied["id"], applied.get("changeId")
+    return _Made(id, change_id, following.describe_applied(id, change_id))
 
 
 async def _record(server: Server, revisions: dict[Key, str]) -> None:
@@ -120,10 +165,12 @@ async def _make_plan(args: argparse.Namespace, server: Server) -> tuple[SeedFold
     )
 
 
-async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, Drift, bool]:
-    """Make the plan and print it with its mistakes. Return it, its drift, and whether it has no mistakes."""
+async def _prepare(args: argparse.Namespace, server: Server) -> _Prepared:
+    """Make the plan and print it with its mistakes."""
     name = f"config {args.command}"
+    opened = await open_changes.load(server, name)
     folder, found = await _make_plan(args, server)
+    opened = open_changes.compare(opened, found, folder, args)
     if args.group and not (found.steps or found.unchanged or found.unmanaged or found.kept or found.blank):
         raise SettingsError(f"neither {args.folder} nor its namespaces on the server have the group {args.group}")
     if args.reveal and found.is_atomic:  # for the audit log
@@ -131,10 +178,19 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, Drif
         await server.admin.read_many(config_plan.VERSION_PATH, shown)
     if not args.json:
         _print_plan(found, args)
+        for each in opened:
+            print_line(f"! {each.explain()}")
     errors, warnings = ([], []) if args.no_check else await config_plan.find_mistakes(found)
     if errors:
         errors.append(f"{len(errors)} of the new contents failed the checks; --no-check skips them")
     errors += (*config_plan.find_losses(found, folder), *found.values.errors)
+    for each in opened:
+        if each.effect == "blocking" and args.command == "apply":
+            remedy = f"nacos-core changes {'undo' if each.is_rolling else 'withdraw'} {each.id}"
+            errors.append(f"{each.id} would move the server away from this folder: end it with `{remedy}`")
+    usual = remote.default_namespace()
+    if args.namespace is None and usual != DEFAULT_NAMESPACE and any(it.key[0] != usual for it in found.steps):
+        warnings.append(f"NACOS_CORE_NAMESPACE does not limit a folder to {usual}: --namespace does")
     for key, is_stored in found.blank.items():
         if is_stored:
             errors.append(f"{folder.paths[key]} is blank, but the server has a content for it. {BLANK_REMEDY}")
@@ -147,7 +203,7 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, Drif
     unused = sorted(folder.items.keys() - folder.paths.keys() - (found.kept.keys() if args.prune else set()))
     warnings += [f"the metadata lists {'/'.join(key)}, but there is no such file" for key in unused]
     if found.steps and server.is_own:
-        warnings += await _find_releases(server, found)
+        warnings += await _find_releases(server, found, {key for it in opened if it.is_rolling for key in it.versions})
     if not found.is_atomic:
         warnings.append(f"{_NOT_ATOMIC} ({server.kind}{' 0.1.0' if server.is_own else ''})")
     drift = await config_drift.find_drift(server, found, is_author=args.command == "apply")
@@ -157,7 +213,7 @@ async def _prepare(args: argparse.Namespace, server: Server) -> tuple[Plan, Drif
         errors.append(_explain_stop(drift, args))
     for text in (*warnings, *errors):
         remote.print_message(name, text)
-    return found, drift, not errors
+    return _Prepared(found, drift, opened, not errors)
 
 
 def _explain_stop(drift: Drift, args: argparse.Namespace) -> str:
@@ -181,10 +237,10 @@ def _find_accidents(found: Plan) -> Iterator[str]:
         yield f"the line ends of {count} of the files are converted: `--line-ends exact` keeps them"
 
 
-async def _find_releases(server: Server, found: Plan) -> list[str]:
+async def _find_releases(server: Server, found: Plan, rolled: set[Key]) -> list[str]:
     with suppress(ServerRefused):
         releases = await server.admin.request("GET", "/nacos/v3/console/cs/config/gray/all", {"namespaceId": "*"})
-        keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in releases}
+        keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in releases} - rolled
         return [
             f"{each.name} has a gray release, "
             + ("which ends with the removal" if each.new is None else "whose clients keep its content")
@@ -230,7 +286,9 @@ def _print_fields(fields: Mapping[str, tuple[str | None, str | None]]) -> None:
         print_line(f"  {name}: {' -> '.join(map(repr, shown))}")
 
 
-def _describe(found: Plan, drift: Drift, args: argparse.Namespace) -> dict[str, Any]:
+def _describe(prepared: _Prepared, args: argparse.Namespace) -> dict[str, Any]:
+    found = prepared.plan
+
     def describe(step: Step) -> dict[str, Any]:
         attributes = {name: {"old": old, "new": new} for name, (old, new) in step.compare_attributes().items()}
         difference = step.compare_contents(is_revealed=args.reveal)
@@ -249,7 +307,8 @@ def _describe(found: Plan, drift: Drift, args: argparse.Namespace) -> dict[str, 
         "unchangedCount": len(found.unchanged),
         "onlyOnServer": [query_of(key) for key in sorted((*found.unmanaged, *found.kept))],
         "valuesOnlyOnServer": [_name_value(key) for key in found.values.unmanaged],
-        "drift": drift.to_json(),
+        "drift": prepared.drift.to_json(),
+        "openChanges": [each.change | {"effect": each.effect} for each in prepared.opened],
         "isAtomic": found.is_atomic and not getattr(args, "one_by_one", False),
     }
 

@@ -3,7 +3,7 @@
 import argparse
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final
@@ -12,8 +12,10 @@ import msgspec
 
 from nacos_core.client.errors import ServerRefused
 from nacos_core.client.values import NO_VALUES, has_values
+from nacos_core.common.content_types import DEFAULT_TYPE, format_of
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.features.config.references import find_reference
 from nacos_core.features.config.rules import known_type
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.tools.changes import following, options
@@ -294,7 +296,29 @@ async def _set(args: argparse.Namespace) -> int:
             await _warn_if_unenforced(admin, args)
         await config_content.warn_if_unfilled(admin, args, content, "config set")
         await gray.warn_of_releases(admin, args, "config set")
+        is_own = not await client._session.is_nacos()
+        await _warn_of_syntax(admin, args, content, args.type or kept.type)
+        if is_own:
+            await following.warn_of_open(admin, "config set", key_of(args))
+        if is_own and (missing := await remote.find_missing_namespace(args)):
+            remote.print_message("config set", f"published, but {missing}")
     return DONE
+
+
+async def _warn_of_syntax(admin: "Admin", args: argparse.Namespace, content: str, type: str | None) -> None:
+    """Print a warning if a published content does not parse. A template is known only when it is filled in."""
+    from nacos_core.features.config.schema import TYPES, Subject, ValidationResult  # it takes long to import
+    from nacos_core.tools.config.validation import find_invalid
+
+    with suppress(NacosCoreError):  # the user may only write
+        type = type or (await attributes.read_details(admin, args)).get("type")
+    type = known_type(args.type) if args.type else format_of(args.data_id, type or DEFAULT_TYPE)
+    if len(content) > TYPES.get(type, 0) or args.encrypted_data_key or find_reference(content):
+        return
+    subject = Subject(args.namespace, args.group, args.data_id, type, "", content.encode(), sets_schema=False)
+    for _, verdict, why in await find_invalid([subject]):
+        if verdict is ValidationResult.TYPE:
+            remote.print_message("config set", f"published, but {args.data_id} is not valid {type}: {why}")
 
 
 async def _warn_if_unenforced(admin: "Admin", args: argparse.Namespace) -> None:

@@ -108,6 +108,8 @@ class Plan:
 
     is_atomic: bool
     """Whether the server can apply it all or nothing."""
+    namespaces: list[str] = field(default_factory=list)
+    """Those that were compared."""
     steps: list[Step] = field(default_factory=list)
     unchanged: dict[Key, Current] = field(default_factory=dict)
     counts: dict[str, int] = field(default_factory=dict)
@@ -205,7 +207,7 @@ async def make_plan(
     server: Server, folder: SeedFolder, namespaces: list[str], group: str, *, prunes: bool, line_ends: str
 ) -> Plan:
     """Compare these namespaces of a folder with a server. An empty group stands for all."""
-    plan = Plan(server.is_own and await _has_applies(server))
+    plan = Plan(server.is_own and await _has_applies(server), namespaces)
     created = {each.id for each in await server.namespaces(is_brief=True)} | {DEFAULT_NAMESPACE}
     for namespace in namespaces:
         wanted = sorted(key for key in folder.seeds.configs if key[0] == namespace and group in ("", key[1]))

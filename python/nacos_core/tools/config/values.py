@@ -77,6 +77,7 @@ class ValuePlan:
     """Plain values that only the server has, and that stay."""
     unchanged: dict[ValueKey, int] = field(default_factory=dict)
     """The revisions of the values without a difference."""
+    current: dict[ValueKey, Value] = field(default_factory=dict)
     missing_secrets: list[ValueKey] = field(default_factory=list)
     with_secrets: set[str] = field(default_factory=set)
     """Namespaces that may have or get a secret."""
@@ -105,6 +106,7 @@ async def compare_values(admin: Admin, folder: SeedFolder, namespaces: Collectio
         if any(each.is_secret for each in listed):
             plan.with_secrets.add(namespace)
         current = {(namespace, each.name): each for each in listed if each.namespace_id == namespace}
+        plan.current |= current
         for key, new in sorted(folder.seeds.values.items()):
             if key[0] == namespace:
                 _compare_value(plan, folder, ValueStep(key, current.get(key), new))

@@ -46,7 +46,9 @@ def build_parser() -> Parser:
     )
     common = remote.common_options()
     commands = parser.add_subparsers(
-        dest="command", required=True, metavar="register|deregister|list|subscribe|watch|history|callers|drain|nearest"
+        dest="command",
+        required=True,
+        metavar="register|deregister|list|subscribe|watch|history|callers|dismiss|drain|nearest",
     )
 
     def command(name: str, help: str) -> argparse.ArgumentParser:
@@ -94,6 +96,7 @@ def main(arguments: list[str]) -> int:
         "watch": _watch,
         "history": past.show_history,
         "callers": past.show_callers,
+        "dismiss": past.dismiss,
         "drain": drain.run,
         "nearest": nearest.run,
     }[args.command]

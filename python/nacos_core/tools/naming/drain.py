@@ -6,13 +6,14 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.client.errors import ServerRefused
-from nacos_core.common.names import namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, namespace_of
 from nacos_core.features.naming.drain_report import (
     TIMEOUT_SECONDS_DEFAULT,
     WAIT_SECONDS_MAX,
     DrainReport,
     WaitingSubscriber,
 )
+from nacos_core.tools.changes.options import parse_duration
 from nacos_core.tools.naming.addresses import format_address, parse_address
 from nacos_core.tools.shared import remote
 from nacos_core.tools.shared.remote import DONE, UNKNOWN, print_json, print_line, print_message, print_table
@@ -20,7 +21,7 @@ from nacos_core.tools.shared.remote import DONE, UNKNOWN, print_json, print_line
 if TYPE_CHECKING:
     from nacos_core.tools.shared.parser import Parser
 
-_HELP: Final = "take an instance offline, and wait until all subscribers have acknowledged a list without it"
+_HELP: Final = "take an address offline, and wait until all subscribers have acknowledged a list without it"
 _PATH: Final = "/nacos/v3/admin/ns/instance/drain"
 _ANSWER_SECONDS: Final = 15.0
 """Time for the server beyond the waits that it was asked for."""
@@ -28,32 +29,40 @@ _ANSWER_SECONDS: Final = 15.0
 
 def add_parser(commands: "argparse._SubParsersAction[Parser]") -> None:
     """Add the subcommand."""
-    common = remote.common_options(timeout_seconds=TIMEOUT_SECONDS_DEFAULT, timeout_help="time for acknowledgements")
+    common = remote.server_options(timeout_seconds=TIMEOUT_SECONDS_DEFAULT, timeout_help="time for acknowledgements")
     parser = commands.add_parser("drain", parents=[common], help=_HELP, description=_HELP, epilog=remote.EPILOG)
     add = parser.add_argument
-    add("service", metavar="SERVICE")
-    add("address", metavar="IP:PORT")
+    add("--namespace", help=f"namespace id (all; with SERVICE: {remote.default_namespace()})")
+    add("--group", help=f"group name (all; with SERVICE: {DEFAULT_GROUP})")
+    add("--cache", help=argparse.SUPPRESS)  # accepted like everywhere
+    add("service", metavar="[SERVICE]", help="only this service (default: all services of the address)")
+    # With nargs="?", argparse would not allow an option between the two.
+    add("address", metavar="IP:PORT").required = False
     add(
         "--wait-for-caches",
         metavar="SECONDS",
-        type=remote.number(0, WAIT_SECONDS_MAX),
+        type=_read_wait,
         default=0.0,
         help="then also wait this long for the caches of callers; Spring's load balancer needs 35",
     )
     add("--undo", action="store_true", help="bring a drained instance online again")
 
 
+def _read_wait(text: str) -> float:
+    return remote.number(0, WAIT_SECONDS_MAX)(str(parse_duration(text)) if text.endswith(("s", "m")) else text)
+
+
 async def run(args: argparse.Namespace) -> int:
     """Drain the instance, or undo that. Return the exit code."""
+    if args.address is None:
+        args.service, args.address = None, args.service
     ip, port = parse_address(args.address)
-    namespace = namespace_of(args.namespace)
-    query = {
-        "namespaceId": namespace,
-        "groupName": args.group,
-        "serviceName": args.service,
-        "ip": ip,
-        "port": str(port),
-    }
+    namespace = namespace_of(remote.default_namespace() if args.namespace is None else args.namespace)
+    query = {"ip": ip, "port": str(port)} | ({"groupName": args.group} if args.group else {})
+    if args.service is not None:
+        query |= {"namespaceId": namespace, "serviceName": args.service}
+    elif args.namespace is not None:
+        query |= {"namespaceId": namespace}
     async with remote.administer(args, namespace) as admin:
         if args.undo:
             detail = await admin.request("DELETE", _PATH, query, read_seconds=_ANSWER_SECONDS)

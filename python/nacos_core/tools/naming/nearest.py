@@ -44,6 +44,9 @@ async def run(args: argparse.Namespace) -> int:
         print_line("no minimum is set, so clients get the instances of all sites")
     if rows and len(found["sites"]) < 2:
         print_message("naming nearest", "this has no effect until the cluster has two sites")
+    if divided := found.get("dividedServices"):
+        effect = "Java clients there get an empty list for it, even if they name it: use --off for these services"
+        print_message("naming nearest", f"one site lacks a cluster of {', '.join(divided)}. {effect}")
     if missing := await remote.find_missing_namespace(args):  # only a warning: clients can register there anyway
         print_message("naming nearest", missing)
     return DONE

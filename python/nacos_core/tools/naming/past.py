@@ -1,4 +1,4 @@
-"""``naming history`` and ``naming callers``: what has happened to the instances of a service, and who uses it."""
+"""``naming history``, ``callers`` and ``dismiss``: what has happened to a service, and who uses it."""
 
 import argparse
 from collections.abc import Callable
@@ -20,7 +20,7 @@ _PATH: Final = "/nacos/v3/admin/ns"
 
 
 def add_parsers(command: Callable[[str, str], argparse.ArgumentParser]) -> None:
-    """Add both commands. ``command`` creates one from its name and its help."""
+    """Add the commands. ``command`` creates one from its name and its help."""
     history = command("history", "show when and why the instances of a service have arrived, left or changed")
     history.add_argument("service", metavar="SERVICE")
     history.add_argument("address", metavar="IP:PORT", nargs="?", help="only this instance")
@@ -30,6 +30,16 @@ def add_parsers(command: Callable[[str, str], argparse.ArgumentParser]) -> None:
     history.add_argument("--limit", type=limit, default=100, help="the newest events up to this number (%(default)s)")
     callers = command("callers", "show who subscribes or subscribed to a service, and to what it subscribes")
     callers.add_argument("service", metavar="SERVICE")
+
+    dismiss = command("dismiss", "accept a service that is down, degraded or flapping, until its next failure")
+    dismiss.add_argument("service", metavar="SERVICE")
+
+
+async def dismiss(args: argparse.Namespace) -> int:
+    """Take a service off the list of those in trouble."""
+    await _ask(args, "attention", {}, "DELETE")
+    print_json({"dismissed": True}) if args.json else print_line(f"dismissed {args.service}")
+    return DONE
 
 
 async def show_history(args: argparse.Namespace) -> int:
@@ -97,10 +107,10 @@ def _row(args: argparse.Namespace, neighbour: dict[str, Any]) -> tuple[str, ...]
     return name, neighbour["kind"], str(count), "now" if count else format_time(neighbour["lastSeenTime"])
 
 
-async def _ask(args: argparse.Namespace, question: str, filters: dict[str, str]) -> Any:
+async def _ask(args: argparse.Namespace, question: str, filters: dict[str, str], method: str = "GET") -> Any:
     service = {"namespaceId": args.namespace, "groupName": args.group, "serviceName": args.service}
     async with remote.administer(args, args.namespace) as admin:
-        return await admin.request("GET", f"{_PATH}/{question}", service | filters)
+        return await admin.request(method, f"{_PATH}/{question}", service | filters)
 
 
 def _finish(args: argparse.Namespace, notes: list[str], found: dict[str, Any]) -> int:

@@ -114,7 +114,7 @@ def server_options(timeout_seconds: float = 5.0, timeout_help: str = _TIMEOUT_HE
 
 def add_force(parser: argparse.ArgumentParser) -> None:
     """Add the option of the commands that store or fill in templates."""
-    text = "also if a place of a template cannot carry the text of its value"
+    text = "also if a place of a template cannot carry the text of its value, or a content in steps does not parse"
     parser.add_argument("--force", dest="headers", action="store_const", const={FORCE_HEADER: "true"}, help=text)
 
 
@@ -150,6 +150,7 @@ def connect(args: argparse.Namespace) -> "AbstractAsyncContextManager[Client]":
         tls=tls,
         cache=args.cache,
         request_timeout_seconds=args.timeout,
+        labels={"nacos-core.command": args.command},  # so its reads are no sign of a caller
     )
 
 
@@ -306,6 +307,12 @@ async def find_missing_namespace(args: argparse.Namespace) -> str:
         return ""
     near = next((name for name in known if name.lower() == namespace.lower()), None)
     return f"there is no namespace {namespace}" + (f"; is {near} meant?" if near else "")
+
+
+def warn_of_white_space(secret: str, name: str) -> None:
+    """Print a warning for a secret of one line with white space around it. Nobody can see that later."""
+    if secret != secret.strip() and "\n" not in secret.strip():
+        print_message(name, "the secret begins or ends with white space, which is stored as a part of it")
 
 
 def read_bytes(file: Path) -> bytes:

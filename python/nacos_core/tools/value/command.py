@@ -185,6 +185,7 @@ async def _change(admin: "Admin", args: argparse.Namespace, wanted: dict[str, An
     fields = {name: _to_parameter(each) for name, each in wanted.items()}
     fields |= _read_terms(args) | ({"dryRun": "true"} if args.dry_run else {})
     _print_change(args, await values.set_value(admin, args.namespace, args.name, fields))
+    await following.warn_of_open(admin, f"value {args.command}", {"namespaceId": args.namespace, "name": args.name})
     return DONE
 
 

@@ -37,6 +37,8 @@ def read_text(args: argparse.Namespace) -> str:
         raise SettingsError("the secret is blank; nothing was changed")
     if len(text.encode(errors="surrogateescape")) > VALUE_BYTES_MAX:
         raise _refuse_length()
+    if args.secret and not args.keep_line_break:
+        remote.warn_of_white_space(text, "value set")
     return text
 
 

@@ -68,12 +68,11 @@ enum Condition {
     Tag,
     /// All requirements must be met.
     Labels(Box<[Requirement]>),
-    /// Hundredths of a percent.
-    Percent(u16),
+    Percent(Share),
     /// The same, with the positions that clients have for another config. So the releases of one change select the same
     /// clients.
     Step {
-        share: u16,
+        share: Share,
         group: Box<str>,
         data_id: Box<str>,
     },
@@ -82,6 +81,29 @@ enum Condition {
         alternatives: Box<[Box<[Requirement]>]>,
         is_multi: bool,
     },
+}
+
+/// The positions of the clients that a percentage selects.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Share {
+    /// Hundredths of a percent.
+    threshold: u16,
+    /// Sorted positions that belong to the other side of the threshold. With them a rollout splits each service.
+    exceptions: Box<[u16]>,
+}
+
+impl Share {
+    /// Parse a percentage and its exceptions, as in `25~310~7004`.
+    fn parse(text: &str) -> Option<Self> {
+        let mut parts = text.split('~');
+        let threshold = parse_percentage(parts.next()?)?;
+        let exceptions: Box<[u16]> = parts.map(|part| part.parse().ok()).collect::<Option<_>>()?;
+        exceptions.is_sorted().then_some(Self { threshold, exceptions })
+    }
+
+    fn contains(&self, position: u16) -> bool {
+        (position < self.threshold) != self.exceptions.binary_search(&position).is_ok()
+    }
 }
 
 /// Requirement for one label. A missing label counts as a different value.
@@ -135,9 +157,7 @@ impl Rule {
             "tag" if is_word(text, GRAY_TAG_CHARACTERS_MAX) => Condition::Tag,
             "tag" => return Err(RuleError::Tag(text.to_owned())),
             "label" => Condition::Labels(Expression { rest: text }.read()?),
-            "percent" => {
-                Condition::Percent(parse_percentage(text).ok_or_else(|| RuleError::Percentage(text.to_owned()))?)
-            }
+            "percent" => Condition::Percent(Share::parse(text).ok_or_else(|| RuleError::Percentage(text.to_owned()))?),
             "step" => parse_step(text).ok_or_else(|| RuleError::Percentage(text.to_owned()))?,
             "tagv2" | "tagv2-multi" => {
                 let is_multi = kind != "tagv2";
@@ -178,8 +198,10 @@ impl Rule {
             Condition::Tag => client.tag == Some(&*self.text),
             Condition::Labels(requirements) => are_met(requirements),
             Condition::Alternatives { alternatives, .. } => alternatives.iter().any(|each| are_met(each)),
-            Condition::Percent(share) => percent_position(key, client.ip) < *share,
-            Condition::Step { share, group, data_id } => percent_position(("", group, data_id), client.ip) < *share,
+            Condition::Percent(share) => share.contains(percent_position(key, client.ip)),
+            Condition::Step { share, group, data_id } => {
+                share.contains(percent_position(("", group, data_id), client.ip))
+            }
         }
     }
 }
@@ -210,7 +232,7 @@ fn percent_position((_, group, data_id): KeyParts<'_>, ip: &str) -> u16 {
 fn parse_step(text: &str) -> Option<Condition> {
     let (percentage, name) = text.split_once(' ')?;
     let (group, data_id) = name.split_once('/')?;
-    Some(Condition::Step { share: parse_percentage(percentage)?, group: group.into(), data_id: data_id.into() })
+    Some(Condition::Step { share: Share::parse(percentage)?, group: group.into(), data_id: data_id.into() })
 }
 
 fn addresses(text: &str) -> Result<Box<[IpAddr]>, RuleError> {
@@ -470,6 +492,15 @@ mod tests {
             assert_eq!(step.matches(("other", "other", "other"), &client), percent.matches(KEY, &client));
         }
         assert!(Rule::parse("step", "25").is_err());
+    }
+
+    #[test]
+    fn exception_moves_a_position_to_the_other_side() {
+        let client = ClientContext { ip: "10.0.0.1", ..ClientContext::default() };
+        for (share, is_selected) in [("25~7", true), ("25~7~2203", false), ("5~2203", true), ("5~7", false)] {
+            assert_eq!(Rule::parse("step", &format!("{share} G/a.yaml")).unwrap().matches(KEY, &client), is_selected);
+        }
+        assert!(Rule::parse("percent", "5~9~7").is_err());
     }
 
     /// This hash must never change: all nodes of a cluster, even with different versions, must agree, and clients must

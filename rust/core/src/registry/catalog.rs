@@ -37,6 +37,18 @@ pub struct ServiceView {
 const RANK_WELL: usize = 3;
 
 impl ServiceView {
+    fn absent(key: &ResourceKey) -> Self {
+        Self {
+            name: key.name().to_owned(),
+            group_name: key.group().to_owned(),
+            cluster_count: 0,
+            ip_count: 0,
+            healthy_instance_count: 0,
+            trigger_flag: "false",
+            serving_count: Some(0),
+        }
+    }
+
     /// Return the place in a list that begins with the worst: no instance serves, some serve, none exists, all serve.
     fn rank(&self) -> usize {
         match (self.serving_count.unwrap_or(0), self.ip_count) {
@@ -59,6 +71,9 @@ pub struct ServiceSearch {
     only_unhealthy: bool,
     /// The first matches of each rank, if services in trouble come first.
     ranked: Option<[Vec<ServiceView>; RANK_WELL + 1]>,
+    /// Services that precede all ranks in this order, also if they no longer exist.
+    pinned: Vec<ResourceKey>,
+    only_pinned: bool,
     skip_count: usize,
     page_size: usize,
     /// The last service that was scanned.
@@ -101,6 +116,8 @@ impl ServiceSearch {
             with_empty,
             only_unhealthy: false,
             ranked: None,
+            pinned: Vec::new(),
+            only_pinned: false,
             skip_count: page_no.max(1).saturating_sub(1).saturating_mul(page_size),
             page_size,
             after: None,
@@ -120,9 +137,14 @@ impl ServiceSearch {
         Self { ranked: Some(Default::default()), ..self }
     }
 
+    /// Begin the list of `trouble_first` with these services, or list only them.
+    #[must_use]
+    pub fn pin(self, pinned: Vec<ResourceKey>, only_pinned: bool) -> Self {
+        Self { pinned, only_pinned, ..self }
+    }
+
     /// Count a match of a search that ranks by trouble, and keep it if it may belong to the page.
-    fn add_ranked(&mut self, view: ServiceView) {
-        let rank = view.rank();
+    fn add_ranked(&mut self, view: ServiceView, rank: usize) {
         let Some(ranked) = &mut self.ranked else { return };
         if self.only_unhealthy && rank == RANK_WELL {
             return;
@@ -238,15 +260,20 @@ impl Registry {
     pub fn search_services(&self, search: &mut ServiceSearch) -> bool {
         let (mut scanned_count, mut after) = (0, None);
         let (namespace, start) = (search.namespace.clone(), search.after.clone());
-        for (key, id) in self.services.of_namespace(&namespace, start.as_ref()) {
+        if start.is_none() {
+            self.add_pinned(search);
+        }
+        let scans_others = !search.only_pinned;
+        for (key, id) in self.services.of_namespace(&namespace, start.as_ref()).take_while(|_| scans_others) {
             scanned_count += 1;
-            let is_listed = self.services.get(id).is_ephemeral().is_some();
+            let is_listed = self.services.get(id).is_ephemeral().is_some() && search.pinned.binary_search(key).is_err();
             let is_empty = || !self.publications.subject_has_links(id);
             let is_found = is_listed && search.is_match(key) && (search.with_empty || !is_empty());
             if is_found && search.ranked.is_some() {
                 let view = self.service_view(key, id);
                 scanned_count += view.ip_count;
-                search.add_ranked(view);
+                let rank = view.rank();
+                search.add_ranked(view, rank);
             } else if is_found {
                 let count = search.page.count;
                 let is_on_page = count >= search.skip_count && count - search.skip_count < search.page_size;
@@ -271,6 +298,20 @@ impl Registry {
         }
         search.after = after.or(search.after.take());
         is_done
+    }
+
+    /// Add the pinned services that match, and sort their keys for the scan that skips them.
+    fn add_pinned(&self, search: &mut ServiceSearch) {
+        for key in search.pinned.clone() {
+            let view = match self.services.find(key.parts()) {
+                Some(id) => self.service_view(&key, id),
+                None => ServiceView::absent(&key),
+            };
+            if search.is_match(&key) && (search.with_empty || view.ip_count > 0) {
+                search.add_ranked(view, 0);
+            }
+        }
+        search.pinned.sort_unstable();
     }
 
     /// Return whether a service has an instance that gets requests.

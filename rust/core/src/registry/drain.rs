@@ -6,7 +6,7 @@
 use super::Registry;
 use super::distro::{Cause, visible};
 use super::history::{Actor, Reason};
-use super::key::KeyParts;
+use super::key::{KeyParts, ResourceKey};
 use super::metadata::{DRAINED_BY_KEY, DRAINED_KEY};
 use super::model::{Instance, Publisher, PublisherRef};
 use super::render::write_one;
@@ -89,6 +89,13 @@ impl Registry {
             }
         }
         state
+    }
+
+    /// Return the services of all namespaces in which an address is registered.
+    pub fn services_at(&self, address: (&str, u16)) -> impl Iterator<Item = &ResourceKey> {
+        let has_address = move |link| self.instances_in(link).any(|instance| is_at(instance, address));
+        let found = self.services.iter().filter(move |(id, _)| self.publications.of_subject(*id).any(has_address));
+        found.map(|(_, service)| &service.key)
     }
 
     /// Keep instances drained that the same process registers again: over the same connection, or over a new one right

@@ -10,6 +10,12 @@ use super::key::{KeyParts, ResourceKey};
 use super::model::Instance;
 use super::publication::Entry;
 use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Time in which another member reports that its registration of an instance has ended too.
+const DOUBT_MS: u64 = 2000;
+/// Stands for the user who has disabled an instance before it arrived.
+const EARLIER_SETTING: &str = "(set earlier)";
 
 /// The changes of the running call of `recorded`.
 #[derive(Debug, Default)]
@@ -18,6 +24,9 @@ pub(super) struct Recording {
     changes: Vec<Change>,
     /// The user for whom commands of the log are applied now.
     operator: Option<Box<str>>,
+    /// Ends of registrations while only other members had further ones, with their times. If those have ended at the
+    /// same moment, no member has taken its own for the last.
+    doubted: Vec<(ResourceKey, Place, Arc<Origin>, u64)>,
 }
 
 #[derive(Debug)]
@@ -25,10 +34,8 @@ struct Change {
     service: ResourceKey,
     place: Place,
     kind: Kind,
-    /// The publisher of an instance that has arrived.
-    holder: Option<u32>,
-    /// The user of a drain. It is the reason, whoever has delivered the drained instance.
-    drained_by: Option<Box<str>>,
+    /// The reason and the user, if they are not those of the actor who has delivered the instance.
+    cause: Option<(Reason, Box<str>)>,
 }
 
 impl Registry {
@@ -79,34 +86,48 @@ impl Registry {
         result
     }
 
-    /// Add the changes in runs of one service. A departure depends on the arrivals before it, so it begins a new run.
+    /// Add the changes in runs of one service and one cause.
     fn add_events(&mut self, changes: Vec<Change>, actor: Actor<'_>, is_replicated: bool, now_ms: u64) {
-        let origin = Origin::new(actor, is_replicated);
+        let of_actor = Origin::new(actor, is_replicated);
         let mut changes = changes.into_iter().peekable();
         while let Some(first) = changes.peek() {
-            let (service, is_left) = (first.service.clone(), first.kind == Kind::Left);
-            let drained_by = first.drained_by.clone();
-            let is_in_run = |change: &Change| {
-                change.service == service && (change.kind == Kind::Left) == is_left && change.drained_by == drained_by
+            let (service, cause) = (first.service.clone(), first.cause.clone());
+            let origin = match &cause {
+                Some((reason, detail)) => Origin::new(Actor { detail, ..Actor::new(*reason) }, is_replicated),
+                None => Arc::clone(&of_actor),
             };
-            let run: Vec<_> = std::iter::from_fn(|| changes.next_if(is_in_run))
-                .filter(|change| !is_left || !self.is_registered_again(&service, &change.place))
-                .map(|change| (change.place, change.kind, change.holder))
-                .collect();
+            let mut run = Vec::new();
+            while let Some(change) = changes.next_if(|next| next.service == service && next.cause == cause) {
+                let is_left = change.kind == Kind::Left;
+                let others = if is_left { self.registrations(&service, &change.place) } else { Vec::new() };
+                if others.is_empty() {
+                    run.push((change.place, change.kind));
+                } else if others.iter().all(|link| self.belongs_to_another_node(*link)) {
+                    self.recording.doubted.push((service.clone(), change.place, Arc::clone(&origin), now_ms));
+                }
+            }
             if !run.is_empty() {
-                let drain = drained_by.as_deref().map(|detail| Actor { detail, ..Actor::new(Reason::Drained) });
-                let drain = drain.map(|actor| Origin::new(actor, is_replicated));
-                self.history.events.add(&service, run, drain.as_ref().unwrap_or(&origin), now_ms);
+                self.history.events.add(&service, run, &origin, now_ms);
             }
         }
     }
 
-    /// Return whether the publisher of the last arrival still has an instance. A client that has connected again loses
-    /// its old connection later, and that is no departure.
-    fn is_registered_again(&self, service: &ResourceKey, place: &Place) -> bool {
-        let holder = self.history.events.track(service, place).and_then(|track| track.holder);
-        let link = holder.and_then(|holder| self.publications.find(holder, self.services.find(service.parts())?));
-        link.is_some_and(|link| self.entries_of(link).iter().any(|entry| place.is(&entry.instance)))
+    /// Record the doubted departures of instances that have no registration left. Call this every second.
+    pub fn settle_departures(&mut self, now_ms: u64) {
+        for (service, place, origin, time_ms) in std::mem::take(&mut self.recording.doubted) {
+            if self.registrations(&service, &place).is_empty() {
+                self.history.events.add(&service, [(place, Kind::Left)], &origin, time_ms);
+            } else if now_ms.abs_diff(time_ms) < DOUBT_MS {
+                self.recording.doubted.push((service, place, origin, time_ms));
+            }
+        }
+    }
+
+    /// Return the publications that keep an instance registered, such as those of several workers.
+    fn registrations(&self, service: &ResourceKey, place: &Place) -> Vec<u32> {
+        let mut links = self.services.find(service.parts()).map(|id| self.links_at(id, place)).unwrap_or_default();
+        links.retain(|link| !self.is_owner_lost(*link));
+        links
     }
 
     fn entries_of(&self, link: u32) -> &[Entry] {
@@ -119,13 +140,16 @@ impl Registry {
         if !self.recording.is_on || old.iter().map(|entry| entry.digest).eq(new.iter().map(|entry| entry.digest)) {
             return;
         }
-        let publication = self.publications.get(link);
-        let (service, publisher) = (&self.services.get(publication.subject).key, publication.owner);
-        let mut note = |instance: &Instance, kind: Kind| {
-            let holder = (kind == Kind::Arrived).then_some(publisher);
-            let drained_by = instance.drained_by().filter(|_| kind == Kind::Disabled).map(Box::from);
-            let (service, place) = (service.clone(), Place::of(instance));
-            self.recording.changes.push(Change { service, place, kind, holder, drained_by });
+        let service = self.services.get(self.publications.get(link).subject);
+        let mut id = String::new();
+        let mut is_kept_disabled = |instance: &Instance| {
+            let overlaid = service.service_metadata.as_deref().and_then(|of| of.overlaid(instance, &mut id));
+            instance.enabled && overlaid.is_some_and(|overlaid| !overlaid.enabled)
+        };
+        let mut note = |instance: &Instance, kind: Kind, cause: Option<(Reason, &str)>| {
+            let cause = cause.map(|(reason, user)| (reason, user.into()));
+            let (service, place) = (service.key.clone(), Place::of(instance));
+            self.recording.changes.push(Change { service, place, kind, cause });
         };
         // A hidden instance has a newer registration on another node, which records what happens to it.
         let shown = visible(&self.publications, self.distro.as_deref(), link);
@@ -133,17 +157,21 @@ impl Registry {
         for Entry { instance, .. } in new {
             let old = before.remove(&name_of(instance));
             if old.is_none() {
-                note(instance, Kind::Arrived);
+                note(instance, Kind::Arrived, None);
+                if is_kept_disabled(instance) {
+                    note(instance, Kind::Disabled, Some((Reason::Operator, EARLIER_SETTING)));
+                }
             }
             if instance.healthy != old.is_none_or(|old| old.healthy) {
-                note(instance, if instance.healthy { Kind::Healthy } else { Kind::Unhealthy });
+                note(instance, if instance.healthy { Kind::Healthy } else { Kind::Unhealthy }, None);
             }
             let is_newly_drained = instance.is_drained() && !old.is_some_and(Instance::is_drained);
             if is_newly_drained || instance.enabled != old.is_none_or(|old| old.enabled) {
-                note(instance, if instance.enabled { Kind::Enabled } else { Kind::Disabled });
+                let drain = instance.drained_by().filter(|_| !instance.enabled).map(|user| (Reason::Drained, user));
+                note(instance, if instance.enabled { Kind::Enabled } else { Kind::Disabled }, drain);
             }
         }
-        before.into_values().for_each(|instance| note(instance, Kind::Left));
+        before.into_values().for_each(|instance| note(instance, Kind::Left, None));
     }
 
     /// Note that all instances of a publication are about to get this health.
@@ -157,13 +185,7 @@ impl Registry {
 
     pub(super) fn note_change(&mut self, service: KeyParts<'_>, place: Place, kind: Kind) {
         if self.recording.is_on {
-            self.recording.changes.push(Change {
-                service: ResourceKey::new(service),
-                place,
-                kind,
-                holder: None,
-                drained_by: None,
-            });
+            self.recording.changes.push(Change { service: ResourceKey::new(service), place, kind, cause: None });
         }
     }
 
@@ -181,7 +203,7 @@ impl Registry {
         for place in places.filter(was_lost).collect::<Vec<_>>() {
             let detail = self.owner_node_id(owner).unwrap_or_default();
             let origin = Origin::new(Actor { detail, ..Actor::new(Reason::MemberReturned) }, false);
-            self.history.events.add(&service, [(place, Kind::Arrived, None)], &origin, now_ms);
+            self.history.events.add(&service, [(place, Kind::Arrived)], &origin, now_ms);
         }
     }
 }

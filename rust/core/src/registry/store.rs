@@ -77,6 +77,11 @@ impl Registry {
         true
     }
 
+    /// Return whether a connection has registered instances in a service.
+    pub fn is_published_by(&self, connection: u64, key: KeyParts<'_>) -> bool {
+        self.find_publication(PublisherRef::Connection(connection), key).is_some()
+    }
+
     /// Remove a publisher with all its publications, for example after its connection was closed. Return the number of
     /// publications.
     pub fn drop_publisher(&mut self, publisher: &Publisher, now_ms: u64) -> usize {

@@ -11,7 +11,7 @@ use super::clients::Client;
 use super::stores::Stores;
 use super::{ConnectionId, Hub};
 use crate::registry::history::{Caller, Subject};
-use crate::registry::{KeyParts, Publisher, ResourceKey};
+use crate::registry::{Instance, KeyParts, Publisher, ResourceKey};
 
 /// The neighbours of a service as this node knows them.
 #[derive(Debug, Serialize)]
@@ -35,16 +35,28 @@ impl Tally {
         (*count, *last_ms) = (*count + connections_count, time_ms.max(*last_ms));
     }
 
-    /// Return the rows without the service itself: frameworks subscribe to their own service.
-    fn into_rows(mut self, own: &Caller) -> Vec<(Caller, usize, u64)> {
-        self.0.remove(own);
+    /// Return the rows without these names of the providers: frameworks subscribe to their own services.
+    fn into_rows(mut self, own: &BTreeSet<Caller>) -> Vec<(Caller, usize, u64)> {
+        self.0.retain(|neighbour, _| !own.contains(neighbour));
         self.0.into_iter().map(|(neighbour, (count, time_ms))| (neighbour, count, time_ms)).collect()
     }
 }
 
 impl Client {
+    /// Remember the application of a client that registers an interface of Dubbo.
+    pub(super) fn note_application(&self, (.., service): KeyParts<'_>, instances: &[Instance]) {
+        let is_interface = service.starts_with("providers:") || service.starts_with("consumers:");
+        let instance = instances.first().filter(|_| is_interface);
+        if let Some(name) = instance.and_then(|instance| instance.metadata.get("application")) {
+            self.dubbo_application.get_or_init(|| name.into());
+        }
+    }
+
     /// Return its name as a subscriber.
     fn caller(&self) -> Caller {
+        if let Some(name) = self.dubbo_application.get() {
+            return Caller::application(name);
+        }
         match (self.first_service.get(), self.named_app()) {
             (Some(service), _) => Caller::Service(service.clone()),
             (None, Some(app)) => Caller::application(app),
@@ -100,27 +112,35 @@ impl Hub {
     /// Return who subscribes to a service, and to which services the clients subscribe that register it.
     pub fn neighbours(&self, key: KeyParts<'_>, now_ms: u64) -> Neighbours {
         let registry = &self.state.stores.registry;
-        let own = Caller::Service(ResourceKey::new(key));
+        let providers = self.registering_connections(key);
+        let mut own = BTreeSet::from([Caller::Service(ResourceKey::new(key))]);
+        own.extend(providers.iter().filter_map(|of| self.client_of(*of)).map(Client::caller));
+        let mut provided = own.clone();
         let (mut callers, mut callees) = (Tally::default(), Tally::default());
         for client in registry.subscribers(key).filter_map(|(connection, _)| self.client_of(connection)) {
             callers.add(client.caller(), 1, now_ms);
         }
-        for connection in self.registering_connections(key) {
+        for connection in providers {
             for (subscribed, _) in registry.subscribed(connection) {
                 callees.add(Caller::Service(subscribed.clone()), 1, now_ms);
+                if registry.is_published_by(connection, subscribed.parts()) {
+                    provided.insert(Caller::Service(subscribed.clone()));
+                }
             }
         }
         let sightings = &registry.history().sightings;
         for (subject, caller, time_ms) in sightings.iter() {
             match subject {
                 Subject::Service(called) if called.is(key) => callers.add(caller.clone(), 0, time_ms),
-                Subject::Service(called) if *caller == own => callees.add(Caller::Service(called.clone()), 0, time_ms),
+                Subject::Service(called) if own.contains(caller) => {
+                    callees.add(Caller::Service(called.clone()), 0, time_ms)
+                }
                 _ => {}
             }
         }
         Neighbours {
             callers: callers.into_rows(&own),
-            callees: callees.into_rows(&own),
+            callees: callees.into_rows(&provided),
             last_read_time: registry.last_read_ms(key),
             complete_since: sightings.complete_since_ms(),
         }

@@ -39,6 +39,9 @@ pub struct Client {
     pub(super) last_active_ms: AtomicU64,
     /// The first service in which it has registered an instance. It names the client, also after a deregistration.
     pub(super) first_service: OnceLock<ResourceKey>,
+    /// The application in the metadata of a Dubbo interface that it has registered. Many applications may provide that
+    /// interface, so this is the better name.
+    pub(super) dubbo_application: OnceLock<Box<str>>,
 }
 
 impl Client {
@@ -58,6 +61,11 @@ impl Client {
     /// Return the application name, unless the client has sent none or the placeholder of an official client.
     pub(super) fn named_app(&self) -> Option<&str> {
         Some(self.app()).filter(|app| ![APP_UNKNOWN, "-"].contains(app))
+    }
+
+    /// Return whether this is a command of an operator, whose reads of a list are no sign of a caller.
+    pub(super) fn is_command(&self) -> bool {
+        self.labels.get("nacos-core.command").is_some()
     }
 
     /// Return this client as the cause of a change of instances.

@@ -294,6 +294,7 @@ fn error_before_set_up(kind: &str) -> String {
         labels: Default::default(),
         last_active_ms: Default::default(),
         first_service: std::sync::OnceLock::new(),
+        dubbo_application: std::sync::OnceLock::new(),
     };
     let message = crate::grpc::payload::encode(kind, b"{}");
     let outcome = grpc::route(&mut hub.state, &client, 1, &message, Some(Sender::Trusted));

@@ -158,7 +158,7 @@ def test_request_stops_copying_contents_at_its_limit(monkeypatch: pytest.MonkeyP
     for name in "abcdef":
         run(state, publication(name, b"x" * 600))
     monkeypatch.setattr(edits, "REQUESTS_BYTES_MAX", 1000)
-    monkeypatch.setattr(edits, "_read", lambda view, plain=edits._read: read.append(view) or plain(view))
+    monkeypatch.setattr(edits, "read_version", lambda view, plain=edits.read_version: read.append(view) or plain(view))
     assert "split the change" in save(state, *(config.RemoveConfig("prod", "G", name) for name in "abcdef"))[1]
     assert len(read) == 2
 

@@ -231,19 +231,18 @@ async def test_new_leader_knows_a_crash_that_nobody_has_seen(fleet: Fleet) -> No
 
 @pytest.mark.slow
 @story
-async def test_silent_member_needs_a_person(fleet: Fleet) -> None:
+async def test_silent_member_needs_a_person_only_for_its_canaries(fleet: Fleet) -> None:
     await fleet.add()
     await fleet.start("new", steps="25")
     await fleet.until(1)
     leader = fleet.leader
     fleet.nodes.kill(leader)
     await trio.sleep(5)
-    for step in (1, 2):
-        held = await fleet.until()
-        assert (held["state"], held["step"]) == ("waiting", step)
-        assert held["reason"].startswith(f"the member {leader}:8848 does not answer")
-        await fleet.do("POST", "cs/rollout/continue")
-    assert (await fleet.until())["reason"] == "a person allowed the end without evidence"
+    held = await fleet.until()
+    assert (held["state"], held["step"]) == ("waiting", 1)
+    assert held["reason"].startswith(f"the member {leader}:8848 does not answer")
+    await fleet.do("POST", "cs/rollout/continue")
+    assert (await fleet.until())["reason"] == "all steps have passed"
 
 
 @pytest.mark.slow

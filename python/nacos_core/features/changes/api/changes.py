@@ -5,21 +5,25 @@ from functools import cache, partial
 from typing import Final
 
 import msgspec
+import trio
 
 from nacos_core import limits
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import Denied
 from nacos_core.features.change_log.reach import Reach
-from nacos_core.features.changes.api.clients import count_clients
+from nacos_core.features.changes.api.clients import count_clients, warn_of_undo
 from nacos_core.features.changes.api.rows import ChangeRow, Rights, RowBuilder
 from nacos_core.features.changes.api.undoing import Undoing, read_index
+from nacos_core.features.changes.edits import pair_edits
 from nacos_core.features.changes.index import Cursor, Index
 from nacos_core.features.changes.model import KINDS, Change, Item
 from nacos_core.features.changes.undo import Code, Obstacle
 from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.features.config.rules import read_message
+from nacos_core.features.review import differences
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.values.state import Values
 from nacos_core.replication.retention import LASTING_VERSION, find_start
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.authorization import ANY, REFUSED, author_of, may_enter, may_view
@@ -178,6 +182,8 @@ class ChangeDetails(msgspec.Struct):
     obstacle: UndoObstacle | None
     evidence: str
     """What the state of a rollout rests on; empty for other changes."""
+    warnings: list[str] = []
+    """Effects of its undo that people may not expect."""
 
 
 class NamedChange(Parameters):
@@ -194,11 +200,39 @@ async def get_whole_change(call: Call, asked: NamedChange) -> ChangeDetails:
         now_ms = rollout.round_ms if call.context.cluster.is_paused_copy else call.context.log_clock()
         details.evidence = call.context.state[Rollouts].summarize(rollout, now_ms)
     try:
-        await Undoing(call, builder.change, None, "").build()
+        details.warnings = await warn_of_undo(call, await Undoing(call, builder.change, None, "").build())
     except Obstacle as error:
         details.obstacle = UndoObstacle(error.code, str(error), error.names)
     await count_clients(call, index, [(row, builder)])
     return details
+
+
+class ChangeDifferences(msgspec.Struct):
+    """The differences of the configurations, values and resources of a change. Secrets are hidden."""
+
+    changes: list[differences.ReviewedChange]
+    missing: list[str]
+    """The names of the items whose versions are no longer kept."""
+
+
+class ItemsOfChange(NamedChange):
+    name: str = text("name", "Only the items with this name (default: all, up to 2000).")
+
+
+@endpoint(GET(*_paths("/difference")), access="permission", response=ChangeDifferences, statuses=(404,))
+async def get_differences(call: Call, asked: ItemsOfChange) -> ChangeDifferences:
+    """Return what a change has done, will do, or would have done, as far as the user may view it."""
+    _, builder = await _find(call, await read_index(call), asked.id)
+    state, found = call.context.state, ChangeDifferences([], [])
+    items = [each for each in builder.items if asked.name in ("", each.key[2])][:CHANGES_COUNT_MAX]
+    for item, edit in pair_edits(state, builder.change, items):
+        if edit is None:
+            found.missing.append(item.key[2])
+        else:
+            known = state[Values].secret_texts(edit.key[0])
+            found.changes.append(await call.compute(differences.measure(edit), differences.show, edit, False, known))
+        await trio.lowlevel.checkpoint()
+    return found
 
 
 class UndoneChange(Parameters):

@@ -3,10 +3,13 @@
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from nacos_core.common.names import Key
+from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.features.changes.api.rows import ChangeClients, ChangeRow, RowBuilder
 from nacos_core.features.changes.index import Index
+from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.receivers import count_receivers
+from nacos_core.features.namespaces.state import Namespaces
+from nacos_core.replication.commands import Command
 from nacos_core.server.authorization import may
 from nacos_core.server.call import Call
 from nacos_core.server.clients.members import ask_members
@@ -39,3 +42,17 @@ async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow
     await context.background.run_steps(index.read_fillings())
     for row, builder in rows:
         await context.background.run_steps(count(row, builder))
+
+
+async def warn_of_undo(call: Call, command: Command) -> list[str]:
+    """Return a warning if an undo removes a configuration that has listeners, or restores one without its namespace."""
+    context, warnings = call.context, list[str]()
+    changes = command.changes if isinstance(command, ApplyChanges) else []
+    if removed := [each.command.key for each in changes if each.operation == "D"]:
+        found, _ = await count_receivers("", partial(ask_members, context), context.background.for_each)
+        heard = (key for key in removed if key in found and found[key].count)
+        warnings += (f"the undo removes {'/'.join(key)}, which has listeners: {found[key].count}" for key in heard)
+    for name in sorted({each.command.namespace for each in changes if each.operation == "I"} - {DEFAULT_NAMESPACE}):
+        if context.state[Namespaces].get(name) is None:
+            warnings.append(f"the undo restores into {name}, but no such namespace exists: `nacos-core namespace add`")
+    return warnings

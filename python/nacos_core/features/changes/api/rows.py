@@ -9,7 +9,9 @@ from nacos_core.common.names import Key
 from nacos_core.features.change_log.records import Kind, State
 from nacos_core.features.changes.model import Change, Item, ItemType
 from nacos_core.features.naming.instance_log import InstanceEdit
+from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.review.visibility import Viewer
+from nacos_core.features.rollouts.cohorts import hide_names
 from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
 from nacos_core.server.call import Call
 
@@ -77,6 +79,10 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     """The comment of the reviewer, or why the rollout has its state."""
     percent: int | None
     """The step of an active rollout."""
+    due_time: int | None
+    """When a pending request is to be applied, if it has a time."""
+    is_stale: bool
+    """The base of a pending request has changed, so it will not be applied unless its author renews it."""
     request_id: int | None
     rollout_id: int | None
     """Its request and its rollout, while they are kept."""
@@ -106,6 +112,7 @@ class Rights:
 
     def __init__(self, call: Call) -> None:
         context, request = call.context, call.request
+        self.reviews = context.state[Reviews]
         self.may = partial(may, context, request)
         self.viewer = Viewer(request.user, self.may, is_administrator(context, request), may_read_all(context, request))
 
@@ -144,6 +151,7 @@ class RowBuilder:
         self._listed_filled: list[Item] = []
         self._namespaces: set[str] = set()
         self._counts = dict.fromkeys("IUD", 0)
+        self._is_partial = False
 
     def collect(self) -> Iterator[None]:
         """Add the items that are not hidden from the user, and yield after each."""
@@ -153,11 +161,15 @@ class RowBuilder:
                 self._namespaces.add(item.key[0])
                 self._counts[item.operation] += 1
                 self._list(self._listed, item)
+            else:
+                self._is_partial = True
             yield
         for key in self.change.filled:
             if self._rights.may_view(item := Item("config", key, "U")):
                 self.filled.append(key)
                 self._list(self._listed_filled, item)
+            else:
+                self._is_partial = True
             yield
 
     def _list(self, listed: list[Item], item: Item) -> None:
@@ -173,6 +185,8 @@ class RowBuilder:
         if not sees_request and change.kind == "request" and record.state != "done":
             return None
         is_active = rollout is not None and not rollout.ended_ms
+        pending = change.request if change.request and change.request.stage in PENDING else None
+        reason = hide_names(record.reason) if self._is_partial else record.reason
         return ChangeRow(
             change_id=change.id,
             id=record.released_id,
@@ -184,8 +198,10 @@ class RowBuilder:
             user=record.user,
             message=record.message,
             reviewer=record.reviewer,
-            reason=record.reason if sees_request or change.kind == "rollout" else "",
+            reason=reason if sees_request or change.kind == "rollout" else "",
             percent=(0, *rollout.steps)[rollout.step] if rollout and is_active else None,
+            due_time=pending.at_ms or None if pending else None,
+            is_stale=pending is not None and self._rights.reviews.is_stale(pending),
             request_id=change.request.id if change.request and sees_request else None,
             rollout_id=rollout.id if rollout else None,
             is_override=record.is_override,

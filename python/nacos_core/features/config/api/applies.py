@@ -115,6 +115,8 @@ class StartedChange(msgspec.Struct, rename="camel"):
     change_id: str
     id: int
     """Its rollout in `/cs/rollout/list`."""
+    warnings: list[str]
+    """The clients that its steps cannot protect."""
 
 
 @endpoint(
@@ -126,8 +128,9 @@ class StartedChange(msgspec.Struct, rename="camel"):
 async def roll_out_changes(call: Call, asked: ApplyInSteps) -> StartedChange:
     """Give a set of changes to the clients in steps, all items together, and take it back if they fail."""
     wanted = await _read_set(call, asked, PlannedChangeSet)
-    number = await _write(call, await _build_apply(call, asked, wanted), wanted.plan)
-    return StartedChange(call.context.state[ChangeLog].find_id(f"rollout-{number}"), number)
+    warnings: list[str] = []
+    number = await _write(call, await _build_apply(call, asked, wanted), wanted.plan, warnings)
+    return StartedChange(call.context.state[ChangeLog].find_id(f"rollout-{number}"), number, warnings)
 
 
 async def _read_set(call: Call, asked: Apply, kind: type[AnySet]) -> AnySet:
@@ -234,7 +237,7 @@ async def apply_checked(call: Call, command: ApplyChanges) -> ApplySummary:
     return summary
 
 
-async def _write(call: Call, command: ApplyChanges, plan: RolloutPlan | None) -> int:
+async def _write(call: Call, command: ApplyChanges, plan: RolloutPlan | None, warnings: list[str] | None = None) -> int:
     """Return the number of the apply, or of its rollout."""
     context, request = call.context, call.request
     if wants_review(request):
@@ -244,7 +247,7 @@ async def _write(call: Call, command: ApplyChanges, plan: RolloutPlan | None) ->
         command = msgspec.structs.replace(command, guards=[], counts={}, compared_event_id=None)
     auditor = context.auditor if request.user is not None and plan is None else None
     notes = [auditor.watch(request, each) for each in command.edits()] if auditor is not None else []
-    (result,) = await context.writes.apply_all([command], request, 1, plan=plan)
+    (result,) = await context.writes.apply_all([command], request, 1, plan=plan, warnings=warnings)
     if isinstance(result, CasMismatch):
         await _refuse_conflicts(call, command)
         raise RequestError(409, CONFLICT, "nothing was applied: a configuration has changed since it was read")

@@ -29,6 +29,7 @@ from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Body, Input, Parameters, composed, flag, optional_text
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
+from nacos_core.server.review_terms import read_terms
 
 _PREVIEW_NAME: Final = "preview"
 
@@ -222,7 +223,8 @@ async def set_value(call: Call, asked: SetValue) -> ChangedValue:
     )
     change = build_change(call, wanted)
     # Whether a secret has changed is never told: that would confirm a guess.
-    if old is not None and not change.is_secret:
+    # Until the time of a scheduled change, another one may change the value.
+    if old is not None and not change.is_secret and not read_terms(call.request).get("reviewAt"):
         current = old.current
         if (change.text, change.shared_with, change.base) == (current.text, current.shared_with, current.revision):
             return ChangedValue(None, *await _find_users(call, change.reference))

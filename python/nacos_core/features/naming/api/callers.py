@@ -1,12 +1,15 @@
 """The endpoint for the question who calls a service, as far as subscriptions tell."""
 
 from collections.abc import Iterable
+from itertools import zip_longest
 from typing import Final, Literal, TypeAlias
 
 import msgspec
 
 from nacos_core.features.naming.api.history import OneService, routes
 from nacos_core.features.naming.api.parameters import may_read_services
+from nacos_core.features.naming.conditions import State
+from nacos_core.features.naming.tasks.conditions import assess_services
 from nacos_core.features.naming.tasks.history import NEIGHBOURS
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.members import ask_parts
@@ -25,6 +28,8 @@ class _Part(msgspec.Struct, rename="camel"):
     callees: list[_Row]
     last_read_time: int
     complete_since: int
+    udp_ports: list[int] = []
+    """For the addresses beside this part. Members of 0.4.0 send none."""
 
 
 class Neighbour(msgspec.Struct, rename="camel"):
@@ -41,6 +46,8 @@ class Neighbour(msgspec.Struct, rename="camel"):
     """Connections that are subscribed now."""
     last_seen_time: int = 0
     """In ms."""
+    state: State = "well"
+    """That of a service."""
 
 
 class Callers(msgspec.Struct, rename="camel", kw_only=True):
@@ -52,6 +59,7 @@ class Callers(msgspec.Struct, rename="camel", kw_only=True):
     callees_count: int
     is_registered: bool
     """Whether the service exists now."""
+    state: State
     hidden_count: int
     """Callers that the user may not read."""
     last_read_time: int | None
@@ -72,11 +80,18 @@ def list_callers(call: Call, asked: OneService) -> Deferred:
     async def find() -> Callers:
         answers, missing = await ask_parts(call.context, NEIGHBOURS, asked.service, tuple[_Part, list[str]])
         parts, now_ms = [part for part, _ in answers.values()], call.context.wall_clock()
-        by_udp: list[_Row] = [(("address", "", "", ip), 1, now_ms) for _, ips in answers.values() for ip in ips]
+        # A client of 1.x polls any member, and is then a subscriber of each.
+        receivers = {each for part, ips in answers.values() for each in zip_longest(ips, part.udp_ports)}
+        by_udp: list[_Row] = [(("address", "", "", ip), 1, now_ms) for ip, _ in receivers]
         all_callers = _add_up([*by_udp, *(row for part in parts for row in part.callers)])
         callers = list(filter(is_readable, all_callers))
         callees = list(filter(is_readable, _add_up(row for part in parts for row in part.callees)))
+        services = [(each, (each.namespace_id, each.group_name, each.service_name)) for each in (*callers, *callees)]
+        now = await assess_services(call.context, {asked.service, *(key for _, key in services)}.__contains__)
+        for each, key in services:
+            each.state = now.find_state(key)
         return Callers(
+            state=now.find_state(asked.service),
             callers=callers[:NEIGHBOURS_COUNT_MAX],
             callers_count=len(callers),
             callees=callees[:NEIGHBOURS_COUNT_MAX],

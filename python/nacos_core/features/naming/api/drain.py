@@ -1,4 +1,4 @@
-"""Endpoints that drain an instance before its process stops. The code that does it is imported at its first use."""
+"""Endpoints that drain an instance before its process stops."""
 
 from typing import TYPE_CHECKING, Final
 
@@ -6,26 +6,52 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.errors import Denied
-from nacos_core.features.naming.api.parameters import IP, PORT, SERVICE, may_read_services, number
+from nacos_core.features.naming.api.parameters import (
+    GROUP_INPUT,
+    IP,
+    PORT,
+    check_services,
+    may_read_services,
+    number,
+    service_key,
+)
 from nacos_core.features.naming.drain_report import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX, DrainReport
+from nacos_core.features.naming.tasks.drain_address import join, run_each
 from nacos_core.features.naming.tasks.drain_coordinator import Drain
 from nacos_core.features.naming.tasks.drain_member import drains_of
-from nacos_core.server.authorization import REFUSED
+from nacos_core.features.naming.tasks.history import SERVICES_AT
+from nacos_core.server.authorization import ANY, REFUSED, may
 from nacos_core.server.call import Call, Deferred
+from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import DELETE, POST, endpoint
-from nacos_core.server.parameters import Parameters
-from nacos_core.server.response_styles import RequestError
-from nacos_core.server.responses import CONFLICT, JSON, VALIDATION, Reply, failure
+from nacos_core.server.parameters import Input, Parameters, composed
+from nacos_core.server.response_styles import MissingParameter, RequestError
+from nacos_core.server.responses import CONFLICT, JSON, NOT_FOUND, VALIDATION, Reply, failure
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.observations import Row
 
 _PATHS: Final = ("/nacos/v3/admin/ns/instance/drain", "/nacos/v3/client/ns/instance/drain")
+_NAMED_COUNT: Final = 50
+
+
+def _read_scope(call: Call, name: str | None, namespace: str | None, group: str | None) -> Key:
+    if name:
+        return service_key(call, namespace or "", group or "", name)
+    if name is not None:  # such as an unset variable, which must not mean all services
+        raise MissingParameter("serviceName")
+    return (namespace or "").strip(), (group or "").strip(), ""
 
 
 class DrainedAddress(Parameters):
-    service: Key = SERVICE
+    scope: Key = composed(
+        _read_scope,
+        Input("serviceName", "Only this service (default: all services of the address)."),
+        Input("namespaceId", "Namespace (default: public for one service, otherwise all)."),
+        GROUP_INPUT,
+    )
+    """An empty part stands for all."""
     ip: str = IP
     port: int = PORT
 
@@ -37,7 +63,7 @@ class TimedDrain(DrainedAddress):
 
 @endpoint(POST(*_PATHS), access="permission", response=DrainReport, statuses=(404, 409))
 def drain_instance(call: Call, asked: TimedDrain) -> Deferred:
-    """Take a registration offline, and answer with 200 once all subscribers have acknowledged a list without it."""
+    """Take an address offline, and answer with 200 once all subscribers have acknowledged a list without it."""
     timeout_seconds = TIMEOUT_SECONDS_DEFAULT if asked.timeout_seconds is None else asked.timeout_seconds
     cache_seconds = asked.cache_seconds or 0
     for name, seconds in (("timeoutSeconds", timeout_seconds), ("cacheSeconds", cache_seconds)):
@@ -45,16 +71,22 @@ def drain_instance(call: Call, asked: TimedDrain) -> Deferred:
             raise RequestError(
                 400, VALIDATION, f"Param '{name}' must be from 0 to {WAIT_SECONDS_MAX}, got {seconds:g}."
             )
-    drain = _prepare(call, asked.service, asked.ip, asked.port)
+
+    async def run_one(drain: Drain) -> DrainReport:
+        report = await drain.run(timeout_seconds, cache_seconds)
+        if _lacks_login(call) or not may_read_services(call, *drain.service):
+            report.waiting = []
+        return report
 
     async def run() -> DrainReport | Reply:
-        report = await drain.run(timeout_seconds, cache_seconds)
-        if _lacks_login(call) or not may_read_services(call, *asked.service):
-            report.waiting = []
+        drains = await _prepare_all(call, asked)
+        report = join(await run_each(drains, run_one))
+        report.services = [each.service for each in drains]
         report.waiting = [
             replace(each, service=None) if each.service and not may_read_services(call, *each.service) else each
             for each in report.waiting
         ]
+        _conclude(call, asked, report)
         return Reply(409, JSON, failure(CONFLICT, report)) if report.problems else report
 
     return call.start(run, is_waiting=True)
@@ -63,7 +95,7 @@ def drain_instance(call: Call, asked: TimedDrain) -> Deferred:
 @endpoint(DELETE(*_PATHS), access="permission", response=str, statuses=(404, 409))
 async def undo_drain(call: Call, asked: DrainedAddress) -> str:
     """Bring a drained instance online again."""
-    return await _prepare(call, asked.service, asked.ip, asked.port).undo()
+    return "; ".join(dict.fromkeys(await run_each(await _prepare_all(call, asked), Drain.undo)))
 
 
 def is_drained(call: Call, service: Key, ip: str, port: int) -> bool:
@@ -74,7 +106,8 @@ def is_drained(call: Call, service: Key, ip: str, port: int) -> bool:
 async def end_drain(call: Call, service: Key, ip: str, port: int) -> None:
     """Undo the drain of an address that an operator enables, if it has one."""
     if is_drained(call, service, ip, port):
-        await _prepare(call, service, ip, port).undo()
+        _check_sender(call, ip)
+        await Drain(call, service, ip, port).undo()
 
 
 async def answer_member(context: Context, question: str) -> "list[Row]":
@@ -82,11 +115,53 @@ async def answer_member(context: Context, question: str) -> "list[Row]":
     return drains_of(context).answer(question)
 
 
-def _prepare(call: Call, service: Key, ip: str, port: int) -> "Drain":
+async def _prepare_all(call: Call, asked: DrainedAddress) -> list[Drain]:
+    """Return a drain for each wanted service of the address that the user may write."""
+    _check_sender(call, asked.ip)
+    if asked.scope[2]:
+        return [Drain(call, asked.scope, asked.ip, asked.port)]
+    parts, _ = await ask_parts(call.context, SERVICES_AT, (asked.ip, asked.port), list[Key])
+    wanted = sorted({key for part in parts.values() for key in part if _is_within(key, asked.scope)})
+    if not (services := [key for key in wanted if may(call.context, call.request, "w", "naming", key)]):
+        check_services(call, asked.scope[0] or ANY, asked.scope[1] or ANY)  # others must not learn whether it exists
+        place = f" of {'/'.join(filter(None, asked.scope))}" if any(asked.scope) else ""
+        raise RequestError(404, NOT_FOUND, f"{asked.ip}:{asked.port} is not registered in any service{place}")
+    return [Drain(call, key, asked.ip, asked.port) for key in services]
+
+
+def _conclude(call: Call, asked: DrainedAddress, report: DrainReport) -> None:
+    """Add the other services that still list the address, and the sentence about the result."""
+    naming, address, name = call.context.hub.naming, (asked.ip, asked.port), f"{asked.ip}:{asked.port}"
+    others = sorted(set(naming.services_at(address)).difference(report.services))
+    others = [key for key in others if naming.drain_state(key, address)[1]]
+    if missed := [key for key in others if _is_within(key, asked.scope)]:
+        why = "the user may not write them, or it has registered there since"
+        report.problems.append(f"it still serves in {_name_services(call, missed)}: {why}")
+    elif others:
+        remedy = f"`nacos-core naming drain {name}` covers all its services"
+        report.warnings.append(f"{name} still serves in {_name_services(call, others)}: {remedy}")
+    if report.problems:
+        report.detail = f"it is not known to be safe to stop {name}: {'; '.join(report.problems)}"
+    else:
+        where = f" in {_name_services(call, report.services)}" if others or report.services[1:] else ""
+        report.detail = f"{name} is offline{where}; subscribers that acknowledged it: {report.acknowledged_count}"
+
+
+def _is_within(key: Key, scope: Key) -> bool:
+    return all(wanted in ("", own) for wanted, own in zip(scope, key, strict=True))
+
+
+def _name_services(call: Call, keys: list[Key]) -> str:
+    names = [key[2] for key in keys if may_read_services(call, *key)][:_NAMED_COUNT]
+    if not names:
+        return f"{len(keys)} of the services"
+    return ", ".join(names) + (f" and {len(keys) - len(names)} more" if len(keys) > len(names) else "")
+
+
+def _check_sender(call: Call, ip: str) -> None:
     if _lacks_login(call) and call.request.remote_ip != ip:
         text = f"On this path, {call.request.remote_ip} may drain only its own address, not {ip}"
         raise Denied(f"{REFUSED} {text}: use {_PATHS[0]} with a login.")
-    return Drain(call, service, ip, port)
 
 
 def _lacks_login(call: Call) -> bool:

@@ -1,16 +1,15 @@
-"""Endpoints for the history of instances, and for the services that need attention."""
+"""Endpoints for the history of instances."""
 
-from collections import Counter
-from typing import Final, Literal
+from typing import Final
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.features.naming import history
 from nacos_core.features.naming.api.instances import read_instances
-from nacos_core.features.naming.api.parameters import SERVICE, may_read_services
-from nacos_core.features.naming.history import DeparturesQuestion, Event, EventsQuestion, Part, Recorded
-from nacos_core.features.naming.tasks.history import SERVICE_CONFIGS, SUBSCRIBED_SERVICES
+from nacos_core.features.naming.api.parameters import SERVICE
+from nacos_core.features.naming.history import Event, EventsQuestion, Part, Recorded
+from nacos_core.features.naming.tasks.history import SERVICE_CONFIGS
 from nacos_core.server.authorization import may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.members import ask_parts
@@ -18,16 +17,9 @@ from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, Route, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import Parameters, text
-from nacos_core.server.scans import find_idle_services
 
-DOWN_MS: Final = 3_600_000
-"""For this long after its last instance has gone, a service counts as down."""
-FLAPPING_MS: Final = 600_000
-FLAPPING_COUNT: Final = 3
-"""An instance flaps if it has gone this often within ``FLAPPING_MS``."""
 SHOWN_COUNT_MAX: Final = 50
 """Services that need attention, and configurations of a service, in one answer."""
-_PLANNED: Final = ("registered", "deregistered", "operator", "drained")
 
 
 def routes(path: str) -> tuple[Route, ...]:
@@ -118,87 +110,3 @@ def list_configs(call: Call, asked: OneService) -> Deferred:
         return ServiceConfigs([ConfigName(*key) for key in keys[:SHOWN_COUNT_MAX]], len(keys), missing)
 
     return call.start(find)
-
-
-class TroubledService(msgspec.Struct, rename="camel"):
-    """A service that is down, or has an instance that comes and goes."""
-
-    namespace_id: str
-    group_name: str
-    service_name: str
-    state: Literal["down", "flapping"]
-    departures_count: int
-    """Within the last hour if it is down, otherwise within ten minutes."""
-    time: int | None
-    """Of the last departure, in ms. None: unknown."""
-    reason: str
-    healthy_count: int = 0
-    instances_count: int = 0
-
-
-class Attention(msgspec.Struct, rename="camel"):
-    """The services that need attention: first those that are down, then the newest."""
-
-    services: list[TroubledService]
-    total_count: int
-    missing_members: list[str]
-
-
-@endpoint(routes("attention"), access="identity", response=Attention)
-def list_troubled_services(call: Call) -> Deferred:
-    """Return the services of all namespaces that are down or flapping, as far as the user may read them."""
-
-    async def find() -> Attention:
-        down, missing = await _find_down(call.context)
-        flapping, also_missing = await _find_flapping(call.context)
-        found = [
-            TroubledService(
-                *key,
-                state="down" if key in down else "flapping",
-                departures_count=len(events),
-                time=events[0].time if events else None,
-                reason=events[0].reason if events else "",
-            )
-            for key, events in (flapping | down).items()
-            if may_read_services(call, *key)
-        ]
-        found.sort(key=lambda each: (each.state != "down", -(each.time or 0), each.service_name))
-        for each in found[:SHOWN_COUNT_MAX]:
-            listed = call.context.hub.naming.all_instances(each.namespace_id, each.group_name, each.service_name)
-            instances = read_instances(listed)
-            each.instances_count, each.healthy_count = len(instances), sum(one.healthy for one in instances)
-        return Attention(found[:SHOWN_COUNT_MAX], len(found), sorted({*missing, *also_missing}))
-
-    return call.start(find)
-
-
-async def _find_departures(
-    context: Context, within_ms: int, *, only_idle: bool
-) -> tuple[dict[Key, list[Recorded]], list[str]]:
-    question = DeparturesQuestion(max(0, context.wall_clock() - within_ms), only_idle)
-    parts, missing = await ask_parts(context, history.DEPARTURES, question, Part)
-    return history.group_by_service(history.merge(parts)), missing
-
-
-async def _find_down(context: Context) -> tuple[dict[Key, list[Recorded]], list[str]]:
-    """Return the services that are down, with their departures. One that was stopped on purpose needs a subscriber."""
-    departures, missing = await _find_departures(context, DOWN_MS, only_idle=True)
-    _, idle = await find_idle_services(context)
-    listed = {key for key, service in idle.items() if service.ip_count}
-    unhealthy = {key for key in listed if idle[key].healthy_instance_count < idle[key].ip_count}
-    failed = {key for key, events in departures.items() if events[0].reason not in _PLANNED}
-    stopped = sorted((departures.keys() | listed) - unhealthy - failed)
-    subscribed, silent = await ask_parts(context, SUBSCRIBED_SERVICES, stopped, list[Key]) if stopped else ({}, [])
-    down = unhealthy.union(failed, *subscribed.values())
-    return {key: departures.get(key, []) for key in down}, [*missing, *silent]
-
-
-async def _find_flapping(context: Context) -> tuple[dict[Key, list[Recorded]], list[str]]:
-    departures, missing = await _find_departures(context, FLAPPING_MS, only_idle=False)
-
-    def is_flapping(events: list[Recorded]) -> bool:
-        # An instance that misses its heartbeats becomes unhealthy and then leaves, so each kind counts by itself.
-        counts = Counter((each.address, each.cluster_name, each.kind) for each in events if each.kind != "disabled")
-        return max(counts.values(), default=0) >= FLAPPING_COUNT
-
-    return {key: events for key, events in departures.items() if is_flapping(events)}, missing

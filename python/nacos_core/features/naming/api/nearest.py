@@ -9,6 +9,8 @@ from nacos_core.common.names import Key
 from nacos_core.features.naming.api.parameters import (
     GROUP_INPUT,
     check_services,
+    read_hosts,
+    read_operator,
     refusal_of_core,
     service_key,
     whole_number,
@@ -20,6 +22,7 @@ from nacos_core.server.endpoint import DELETE, GET, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import VALIDATION
+from nacos_core.server.scans import list_services
 
 _PATHS: Final = ("/nacos/v3/admin/ns/nearest", "/nacos/v3/console/ns/nearest")
 
@@ -33,12 +36,14 @@ class NearestRule(msgspec.Struct, rename="camel"):
     """Clients get only the instances of their own site while at least this many of them serve. 0: they get all."""
 
 
-class NearestRules(msgspec.Struct):
+class NearestRules(msgspec.Struct, rename="camel"):
     """The minimums that apply in a namespace."""
 
     sites: list[str]
     """The sites of the cluster. The minimums have no effect without two."""
     rules: list[NearestRule]
+    divided_services: list[str]
+    """Those with a minimum and a cluster that one site lacks. Java clients there get an empty list for it."""
 
 
 def _read_scope(call: Call, name: str | None, namespace: str | None, group: str | None) -> Key:
@@ -70,7 +75,7 @@ class ChangedMinimum(NearestScope):
 
 
 @endpoint(GET(*_PATHS), access="permission", response=NearestRules)
-def list_nearest(call: Call, asked: NearestScope) -> NearestRules:
+async def list_nearest(call: Call, asked: NearestScope) -> NearestRules:
     """Return the minimums for "nearest first": all of a namespace, or those of a service and its namespace."""
     namespace, _, name = asked.key
     rules = [
@@ -78,7 +83,19 @@ def list_nearest(call: Call, asked: NearestScope) -> NearestRules:
         for key, minimum in call.context.state[Minimums].current.items()
         if key[0] == namespace and (not name or not key[2] or key == asked.key)
     ]
-    return NearestRules(list(call.context.cluster.configuration.sites), rules)
+    context, divided = call.context, list[str]()
+    minimums, sites = context.state[Minimums].current, list(context.cluster.configuration.sites)
+
+    def inspect(key: Key) -> None:
+        if key[0] == namespace and minimums.get(key, minimums.get((namespace, "", ""))):
+            hosts = read_hosts(context.hub.naming.all_instances(*key))
+            clusters = [{it["clusterName"] for it in hosts if it.get("site") == site} for site in sites]
+            if all(clusters) and any(each != clusters[0] for each in clusters):
+                divided.append(key[2])
+
+    if len(sites) > 1:
+        await context.background.for_each([asked.key] if name else await list_services(context), inspect)
+    return NearestRules(sites, rules, sorted(divided))
 
 
 @endpoint(PUT(*_PATHS), access="permission", response=str)
@@ -87,10 +104,10 @@ def set_nearest(call: Call, asked: ChangedMinimum) -> Deferred:
     if asked.minimum > NEAREST_MINIMUM_MAX:
         text = f"Param 'minimum' must be from 0 to {NEAREST_MINIMUM_MAX}, got {asked.minimum}."
         raise RequestError(400, VALIDATION, text)
-    return call.propose(SetNearest(asked.key, asked.minimum), lambda _: "ok")
+    return call.propose(SetNearest(asked.key, asked.minimum, read_operator(call)[0]), lambda _: "ok")
 
 
 @endpoint(DELETE(*_PATHS), access="permission", response=str)
 def remove_nearest(call: Call, asked: NearestScope) -> Deferred:
     """Remove the minimum of a namespace, or that of a service, which then follows its namespace."""
-    return call.propose(SetNearest(asked.key, None), lambda _: "ok")
+    return call.propose(SetNearest(asked.key, None, read_operator(call)[0]), lambda _: "ok")

@@ -246,8 +246,8 @@ def change_service(
 
 
 def read_operator(call: Call) -> tuple[str | None, str]:
-    """Return the author and the reason of a change of instances, for the list of changes."""
+    """Return the author of a change of instances, or else its address, and its reason."""
     get = call.request.parameters.get
     if len(message := get("changeMessage", "").strip()) > MESSAGE_CHARACTERS_MAX:
         raise RequestError(400, VALIDATION, f"too long changeMessage, over {MESSAGE_CHARACTERS_MAX}")
-    return author_of(call.context, call.request, get("srcUser")), message
+    return author_of(call.context, call.request, get("srcUser")) or call.request.client_ip, message

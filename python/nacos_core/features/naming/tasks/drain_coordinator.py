@@ -30,6 +30,12 @@ _CACHES: Final = (
     "Java clients subscribe, and Spring's load balancer keeps calling the instance for up to 35 s by default: wait for "
     "it with --wait-for-caches (cacheSeconds)"
 )
+_POLLS: Final = (
+    "a client without a subscription has lately read the list: wait for its next poll with --wait-for-caches"
+)
+_CLOCKS: Final = (
+    "the clocks of the members differ by {:.1f} s, so a client that changes its member may ignore new lists"
+)
 _PROTECTED: Final = "the service has reached its protection threshold, so clients also get its unhealthy instances"
 
 
@@ -38,6 +44,7 @@ class Drain:
 
     def __init__(self, call: Call, service: Key, ip: str, port: int) -> None:
         self._call, self._context = call, call.context
+        self.service = service
         self._place = service, (ip, port)
         self._name = f"{ip}:{port}"
         user = author_of(call.context, call.request, call.request.parameters.get("srcUser")) or ""
@@ -45,6 +52,7 @@ class Drain:
         self._answers: dict[str, Answer] = {}
         """By the address of the member, like ``_missing``."""
         self._missing: dict[str, str] = {}
+        self._vacated: list[str] = []
 
     async def run(self, timeout_seconds: float, cache_seconds: float) -> DrainReport:
         """Take the instance offline, wait until all subscribers have acknowledged that, then wait for their caches."""
@@ -56,10 +64,8 @@ class Drain:
             drains.coordinated.pop(self._question.drain, None)
         if not cache_seconds and any(each.has_java for each in self._answers.values()):
             report.warnings.append(_CACHES)
-        if report.problems:
-            report.detail = f"it is not known to be safe to stop {self._name}: {'; '.join(report.problems)}"
-        else:
-            report.detail = f"{self._name} is offline; subscribers that acknowledged it: {report.acknowledged_count}"
+        if not cache_seconds and any(each.has_polls for each in self._answers.values()):
+            report.warnings.append(_POLLS)
         return report
 
     async def _wait(self, timeout_seconds: float, cache_seconds: float) -> DrainReport:
@@ -135,11 +141,13 @@ class Drain:
         query = ClientQuery("clients", ("drain", msgspec.json.encode(question).decode()))
         rows = {context.cluster.node_id: await context.cluster_query.own(query)}
         rows |= await context.cluster_query.remote_by_member(query)
-        self._answers, self._missing = {}, {}
+        self._answers, self._missing, self._vacated = {}, {}, []
         members = {context.cluster.node_id: ""} | {each.node_id: each.address for each in context.cluster.members()}
         for node_id, address in members.items():
             if rows.get(node_id):
                 self._answers[address] = msgspec.json.decode(rows[node_id][0][0], type=Answer)
+            elif node_id not in rows and context.cluster.is_vacated(node_id):
+                self._vacated.append(address)
             else:
                 self._missing[address] = "has an older version" if node_id in rows else "does not answer"
         question.round += any(each.has_changed for each in self._answers.values())
@@ -149,15 +157,19 @@ class Drain:
         answers = self._answers.values()
         report = DrainReport(problems=self._describe_missing(), missing_members=list(self._missing))
         arrived = Counter(client for each in answers for client in each.arrived)
+        counted = {address for each in answers for address in each.acknowledged_by_udp}
+        report.acknowledged_count = len(counted)
         for member, answer in self._answers.items():
             left = []
             for subscriber in answer.left:
                 arrived[identify(subscriber)] -= 1
                 if arrived[identify(subscriber)] < 0:
                     left.append(subscriber)
-            report.acknowledged_count += answer.acknowledged_count
-            report.waiting_count += answer.waiting_count + len(left)
-            report.waiting += (msgspec.structs.replace(each, member=member) for each in (*answer.waiting, *left))
+            waiting = [each for each in answer.waiting if each.state != "udp" or (each.ip, each.port) not in counted]
+            counted.update((each.ip, each.port) for each in waiting if each.state == "udp")
+            report.acknowledged_count += answer.acknowledged_count - len(answer.acknowledged_by_udp)
+            report.waiting_count += answer.waiting_count - len(answer.waiting) + len(waiting) + len(left)
+            report.waiting += (msgspec.structs.replace(each, member=member) for each in (*waiting, *left))
             if answer.obstacle:
                 report.problems.append(f"member {member} {answer.obstacle}")
             elif answer.is_listed or answer.has_changed:
@@ -165,6 +177,9 @@ class Drain:
         del report.waiting[NAMED_COUNT_MAX:]
         if report.waiting_count:
             report.problems.append(f"subscribers that have not acknowledged: {report.waiting_count}")
+        report.warnings += (f"member {each} is down: its clients are taken to have moved" for each in self._vacated)
+        if lead_ms := max((each.lead_ms for each in answers), default=0):
+            report.warnings.append(_CLOCKS.format(lead_ms / 1000))
         report.warnings += [_EMPTY_LIST] if any(each.has_empty_list for each in answers) else []
         report.warnings += [_PROTECTED] if any(each.is_protected for each in answers) else []
         return report

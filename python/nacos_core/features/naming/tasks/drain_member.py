@@ -11,9 +11,13 @@ from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import Row
 from nacos_core.features.naming.drain_report import NAMED_COUNT_MAX, WaitingSubscriber
 from nacos_core.features.naming.model import Instance
+from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.server.clients.queries import APPLICATION_UNKNOWN
 from nacos_core.server.context import Context
 
+_MISSED_POLLS_COUNT: Final = 3
+"""Afterwards a subscriber over UDP has ended, or another member counts it."""
+_POLL_MS: Final = 60_000
 _FORGET_SECONDS: Final = 10.0
 """A member stops following a drain that has not asked for this long."""
 
@@ -51,6 +55,16 @@ class Answer(msgspec.Struct):
     is_protected: bool = False
     has_java: bool = False
     """A subscriber is a Java client, whose load balancer probably has a cache."""
+    has_polls: bool = False
+    """A client without a subscription has lately read the list."""
+    acknowledged_by_udp: list[tuple[str, int]] = []
+    """These clients poll any member, so several count them."""
+    lead_ms: int = 0
+    """See ``LogClock.others_lead_ms``."""
+
+
+class _Reads(msgspec.Struct, rename="camel"):
+    last_read_time: int
 
 
 class _List(msgspec.Struct, rename="camel"):
@@ -72,7 +86,11 @@ class _Survey:
         self._round: int | None = None
         """The round whose list was pushed. None: there is no such list yet."""
         self._pushed_at = 0.0
+        self._pushed_ms = 0
+        """The least ``lastRefTime`` of that list."""
         self._request_id = 0
+        reads = msgspec.json.decode(context.hub.history.neighbours(service, 0), type=_Reads)
+        self._has_polls = context.wall_clock() - reads.last_read_time < _POLL_MS
         self._first = {row[0] for row in context.hub.naming.subscriptions(service)}
         self._waiting: dict[int, tuple[str, WaitingSubscriber]] = {}
         self._left: list[WaitingSubscriber] = []
@@ -86,9 +104,10 @@ class _Survey:
             self._round = None
         if self._round is None and not answer.is_listed and not answer.has_changed:
             self._request_id, self._pushed_at = hub.connections.watch_receipts(self._service), self.asked_at
+            self._pushed_ms = self._context.wall_clock()
             if pushes.push_again(self._service):
                 self._round = round
-        answer.is_pushed = self._round is not None
+        answer.is_pushed, answer.lead_ms = self._round is not None, self._context.log_clock.others_lead_ms
         filters = self._follow_connections(answer) | self._follow_datagrams(answer)
         answer.waiting_count, answer.waiting = len(answer.waiting), answer.waiting[:NAMED_COUNT_MAX]
         answer.left, answer.arrived = self._left, list(self._arrived.values())
@@ -111,6 +130,8 @@ class _Survey:
         hub, filters, waiting = self._context.hub, set(), {}
         subscriptions = [row for row in hub.naming.subscriptions(self._service) if self._concerns(row[-1])]
         acknowledged = set(hub.connections.receipts_after(self._service, self._request_id) if answer.is_pushed else ())
+        if answer.lead_ms:
+            acknowledged -= self._find_discarding(answer, {row[0]: row[1] for row in subscriptions})
         services = dict(hub.history.registering_subscribers(self._service))
         for connection, client_id, ip, port, agent, application, clusters in subscriptions:
             filters.add(clusters)
@@ -129,13 +150,33 @@ class _Survey:
         answer.waiting += (subscriber for _, subscriber in waiting.values())
         return filters
 
+    def _find_discarding(self, answer: Answer, client_ids: dict[int, str]) -> set[int]:
+        """Return the subscribers that may have brought a later ``lastRefTime`` from a member whose clock is ahead.
+
+        They acknowledge the list, but keep their own. It is pushed again once its time is late enough for all.
+        """
+        # An id begins with the time at which its client has connected.
+        known_ms = {each: int(id.partition("_")[0]) + answer.lead_ms for each, id in client_ids.items()}
+        discarding = {each for each, time_ms in known_ms.items() if time_ms >= self._pushed_ms}
+        if discarding:
+            answer.obstacle = "has new subscribers that may discard its list, because another member's clock is ahead"
+            if max(known_ms.values()) < self._context.wall_clock():
+                self._round = None
+        return discarding
+
     def _follow_datagrams(self, answer: Answer) -> set[str]:
         """Count the subscribers over UDP. Return their cluster filters."""
         pushes = self._context.pushes
         subscribers = [each for each in pushes.udp_subscribers(self._service) if self._concerns(each.clusters)]
+        interval_seconds = self._context.state[ClusterSwitches].current.default_push_cache_millis / 1000
+        ended_at = self.asked_at - _MISSED_POLLS_COUNT * interval_seconds
+        subscribers = [each for each in subscribers if pushes.udp_list_time(self._service, each) >= ended_at]
+        answer.has_polls = self._has_polls and not subscribers  # these poll too
         for each in subscribers:
+            answer.has_java |= each.agent.startswith("Nacos-Java-Client")
             if answer.is_pushed and pushes.udp_list_time(self._service, each) >= self._pushed_at:
                 answer.acknowledged_count += 1
+                answer.acknowledged_by_udp.append(each.address)
             else:
                 answer.waiting.append(WaitingSubscriber(*each.address, APPLICATION_UNKNOWN, each.agent, "", "udp"))
         return {each.clusters for each in subscribers}

@@ -29,12 +29,17 @@ _SIGHTED_CLIENTS_COUNT: Final = 50
 """Clients per second in such a round."""
 _MINUTE_SECONDS: Final = 60.0
 
+ACTIVITIES: Final = "service-activities"
+EVENTS_OF_SERVICES: Final = "service-events"
+SERVICES_AT: Final = "services-at"
 NEIGHBOURS: Final = "neighbours"
 SERVICE_CONFIGS: Final = "service-configs"
 SUBSCRIBED_SERVICES: Final = "subscribed-services"
 SUBSCRIBER_SERVICES: Final = "subscriber-services"
 """Topics of queries between members."""
 _POLLING_IPS_COUNT_MAX: Final = 20
+_EVENTS_BYTES: Final = 512 * 1024
+"""An answer of this size takes no further service."""
 
 _logger = logging.getLogger(__name__)
 
@@ -72,6 +77,7 @@ class HistoryKeeper(Journal):
             if now >= round_begins_at:
                 place = self._history.note_sightings(place or 0, _SIGHTED_CLIENTS_COUNT, self._host.wall_clock())
                 round_begins_at = now + (SIGHTINGS_SECONDS if place is None else 0)
+            self._history.settle_departures(self._host.wall_clock())
             self._take_new()
             if now >= minute_ends_at:
                 minute_ends_at = now + _MINUTE_SECONDS
@@ -117,6 +123,9 @@ class HistoryKeeper(Journal):
             history.DeparturesQuestion,
             lambda of: own.departures(of.since_ms, history.DEPARTURES_COUNT_MAX, only_idle=of.only_idle),
         )
+        self._answer(ACTIVITIES, int, own.activities)
+        self._answer(EVENTS_OF_SERVICES, list[Key], self._list_events)
+        self._answer(SERVICES_AT, tuple[str, int], self._host.hub.naming.services_at)
         self._answer(NEIGHBOURS, tuple[str, str, str], self._find_neighbours)
         self._answer(SERVICE_CONFIGS, tuple[Key, set[str]], lambda of: self._find_configs(*of))
         self._answer(SUBSCRIBED_SERVICES, list[Key], lambda keys: [each for each in keys if own.has_subscribers(each)])
@@ -131,10 +140,19 @@ class HistoryKeeper(Journal):
 
         self._host.context.cluster_query.answer(topic, answer)
 
-    def _find_neighbours(self, service: Key) -> tuple[msgspec.Raw, list[str]]:
+    def _list_events(self, services: list[Key]) -> list[msgspec.Raw]:
+        parts, bytes_count = [], 0
+        for each in services:
+            parts.append(msgspec.Raw(self._history.events(each, None, None, 0, history.EVENTS_COUNT_MAX)))
+            if (bytes_count := bytes_count + len(parts[-1])) > _EVENTS_BYTES:
+                break
+        return parts
+
+    def _find_neighbours(self, service: Key) -> tuple[dict[str, object], list[str]]:
         """Return the answer of the core, and the addresses of the subscribers that are notified by UDP."""
-        by_udp = [each.address[0] for each in self._host.context.pushes.udp_subscribers(service)]
-        return msgspec.Raw(self._history.neighbours(service, self._host.wall_clock())), by_udp
+        by_udp = [each.address for each in self._host.context.pushes.udp_subscribers(service)]
+        found = msgspec.json.decode(self._history.neighbours(service, self._host.wall_clock()))
+        return found | {"udpPorts": [port for _, port in by_udp]}, [ip for ip, _ in by_udp]
 
     def _find_configs(self, service: Key, ips: set[str]) -> list[Row]:
         polls = self._host.context.pushes.long_polls

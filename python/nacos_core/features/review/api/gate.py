@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, Overloaded
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
@@ -25,7 +26,6 @@ from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review.api.later_rights import find_exempt_namespaces
 from nacos_core.features.review.commands import (
-    REQUEST_CHANGES_COUNT_MAX,
     Override,
     Permit,
     SaveRequest,
@@ -33,14 +33,18 @@ from nacos_core.features.review.commands import (
     ScheduleRequest,
 )
 from nacos_core.features.review.edits import USED_VALUES_VERSION, find_edits, find_plain, find_running, permission_key
+from nacos_core.features.review.merging import REQUEST_CHANGES_COUNT_MAX
+from nacos_core.features.review.planned import PLANNED_VERSION, list_used_keys
 from nacos_core.features.review.state import RESOURCES_VERSION, Protection, Reach, Reviews, explain_protection
+from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Value
 from nacos_core.replication.commands import Command, encode
-from nacos_core.replication.versions import MembersTooOld, VersionState
+from nacos_core.replication.versions import MembersTooOld, VersionState, explain_unfinished
 from nacos_core.server.authorization import ANY, REFUSED, author_of, check, may
 from nacos_core.server.background import BUSY
 from nacos_core.server.review_terms import REVIEW_HEADER, Submitted, read_terms, wants_review
 from nacos_core.server.writes import PlainWrites, Write
+from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context, Request
@@ -90,7 +94,7 @@ class ReviewGate:
     async def check_all(self, request: "Request | None", writes: Sequence[Write]) -> None:
         """Pass all parts of a bulk write on, or none. Raise ``Submitted`` if they were stored for review."""
         if request is not None and wants_review(request):
-            raise await self._submit(request, [each.command for each in writes])
+            raise await self._submit(request, writes)
         if self._reviews.protections:
             await self._context.background.for_each(writes, self.check)
 
@@ -138,13 +142,13 @@ class ReviewGate:
     async def _submit_one(self, request: "Request", write: Write) -> None:
         result: NacosCoreError
         try:
-            result = await self._submit(request, [write.command])
+            result = await self._submit(request, [write])
         except NacosCoreError as error:
             result = error.with_traceback(None)
         write.resume(result)
 
-    async def _submit(self, request: "Request", commands: Sequence[Command]) -> Submitted:
-        context, terms = self._context, read_terms(request)
+    async def _submit(self, request: "Request", writes: Sequence[Write]) -> Submitted:
+        context, terms, commands = self._context, read_terms(request), [each.command for each in writes]
         stage = terms.get("review", "")
         if stage not in ("open", "draft", "scheduled"):
             allowed = "open or draft, scheduled with reviewAt, or override without reviewAt and reviewId"
@@ -159,6 +163,7 @@ class ReviewGate:
         check_time(context, at_ms)
         message = read_message(terms.get("changeMessage")) if id else _require_message(terms, "why it is needed")
         changes: list[Command] = []
+        planned: dict[Key, str] = {}
 
         def add(command: Command) -> None:
             if isinstance(command, ChangeResource):
@@ -172,13 +177,21 @@ class ReviewGate:
             for part in parts:  # the author is shown the difference, and whether there is one
                 if not isinstance(part, Refill):
                     check(context, request, "r", "config", part.key)
-            if id or not isinstance(command, ConfigEdit) or not find_edits(context.state, [command])[0].is_empty:
+            is_kept = id or not isinstance(command, ConfigEdit) or command.key in planned
+            if is_kept or not find_edits(context.state, [command])[0].is_empty:
                 changes.append(command)
 
         await use_version(context, USED_VALUES_VERSION)
+        if at_ms:
+            await use_version(context, PLANNED_VERSION)
         await context.writes.confirm()
+        planned |= self._list_planned(id) if at_ms else {}
         await check_references(context, request, commands)  # again: this member may have lacked a change of a value
         await context.background.for_each(commands, add)
+        if planned and context.state[VersionState].used < PLANNED_VERSION:
+            for key in list_used_keys(find_edits(context.state, changes)) & planned.keys():
+                why = explain_unfinished(PLANNED_VERSION)
+                raise ConfigRefused(f"{planned[key]} changes {key[2]} too. No change can build on it, because {why}")
         encoded = list(map(encode, changes[: REQUEST_CHANGES_COUNT_MAX + 1]))
         if len(encoded) > REQUEST_CHANGES_COUNT_MAX or sum(map(len, encoded)) > REQUEST_BYTES_MAX:
             limits = f"{REQUEST_CHANGES_COUNT_MAX} configurations and {REQUEST_BYTES_MAX // 1024**2} MiB"
@@ -197,8 +210,25 @@ class ReviewGate:
         else:
             news = f"waits for a second person: nacos-core changes show {change_id}"
         name = change_id if stage == "scheduled" else f"request {saved}"  # scripts of earlier versions read the number
-        warnings = "".join(f" ({text})" for each in changes for text in warn_of_namespaces(context.state, each))
+        notes = [*self._describe_time(saved), *(text for each in writes for text in each.warnings)]
+        notes += (text for each in changes for text in warn_of_namespaces(context.state, each))
+        warnings = "".join(f" ({text})" for text in notes)
         return Submitted(saved, stage, change_id, f"{name} {news}{self._warn_of_releases(saved)}{warnings}")
+
+    def _list_planned(self, own_id: int) -> dict[Key, str]:
+        """Return the configurations and values of the schedules and rollouts, each with the id of such a change."""
+        rollouts, find_id = self._context.state[Rollouts], self._context.state[ChangeLog].find_id
+        names = {key: each.name for each in rollouts.active.values() for key in rollouts.find_keys(each)}
+        others = (each for each in self._reviews if each.is_planned and each.id != own_id)
+        names |= {edit.key: each.name for each in others for edit in each.edits if edit.action != "value.fill"}
+        return {key: find_id(name) for key, name in names.items()}
+
+    def _describe_time(self, id: int) -> list[str]:
+        if (saved := self._reviews.get(id)) is None or not saved.at_ms:
+            return []
+        keys, plan = list_used_keys(saved.edits), self._reviews.find_plan(saved)
+        earlier = dict.fromkeys(self._context.state[ChangeLog].find_id(plan[key].name) for key in plan if key in keys)
+        return [f"due at {timestamp(saved.at_ms)}" + (f"; it builds on {', '.join(earlier)}" if earlier else "")]
 
     def _warn_of_releases(self, id: int) -> str:
         saved = self._context.state[Reviews].get(id)

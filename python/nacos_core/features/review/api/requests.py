@@ -13,10 +13,9 @@ from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.extractions import find_suspect
 from nacos_core.features.config.rules import read_message
-from nacos_core.features.review.api import differences
+from nacos_core.features.review import differences
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
-from nacos_core.features.review.api.used_values import show_values
 from nacos_core.features.review.commands import (
     ApproveRequest,
     RejectRequest,
@@ -25,7 +24,9 @@ from nacos_core.features.review.commands import (
     WithdrawRequest,
 )
 from nacos_core.features.review.edits import find_running
+from nacos_core.features.review.planned import settle
 from nacos_core.features.review.state import PENDING, Request, Reviews, Stage
+from nacos_core.features.review.used_values import show_values
 from nacos_core.features.review.visibility import Viewer, find_own_edits
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_read_all
@@ -144,7 +145,7 @@ async def get_request(call: Call, asked: OneRequest) -> ShownRequest:
             known = values.secret_texts(each.key[0])
             changes.append(await call.compute(differences.measure(each), differences.show, each, asked.reveal, known))
             reads = all(may(call.context, call.request, action, "config", each.key) for action in ("r", "w"))
-            changes[-1].used_values = show_values(values, each, own, reads=reads)
+            changes[-1].used_values = show_values(values, settle(call.context.state[ChangeLog], each), own, reads=reads)
         elif _viewer(call).may_view(each):
             changes.append(differences.show(each, reveals=True))
         else:

@@ -1,8 +1,7 @@
 """Drives the rollouts: every member reports its clients, and the leader surveys them and proposes its decisions."""
 
 import logging
-from collections import Counter
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import msgspec
 import trio
@@ -10,12 +9,14 @@ import trio
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.rollouts.cohorts import COHORTS_VERSION
 from nacos_core.features.rollouts.commands import BeginRound, DecideWithEvidence, NoteRollout, name_of
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
 from nacos_core.features.rollouts.gathering import gather
 from nacos_core.features.rollouts.judge import Judge
 from nacos_core.features.rollouts.state import Rollout, Rollouts, find_interference
 from nacos_core.features.rollouts.survey import Report, Survey, combine
+from nacos_core.features.rollouts.tasks.instances import Instances, scan_instances
 from nacos_core.features.rollouts.tasks.probes import Prober
 from nacos_core.features.rollouts.tasks.reports import Reporter
 from nacos_core.features.rollouts.verdicts import Readings, Sample, choose_sample
@@ -23,39 +24,19 @@ from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.feature import Host
 
-if TYPE_CHECKING:
-    from nacos_core.common.names import Key
-
 _TOPIC: Final = "rollout"
 SURVEY_SECONDS: Final = 1.0
 """Pause between surveys."""
 _SECONDS_PER_CLIENT: Final = 1 / 20_000
 """The pause grows with each listener and instance, so that surveys take a small share of the time."""
-_SCANNED_SERVICES_COUNT: Final = 16
 
 _logger = logging.getLogger(__name__)
-
-
-class _Instance(msgspec.Struct, gc=False):
-    ip: str
-    port: int
-    healthy: bool
-    enabled: bool
-
-
-class _Instances(msgspec.Struct):
-    """The healthy and enabled instances of all services."""
-
-    counts: Counter[str] = msgspec.field(default_factory=Counter)
-    """By address."""
-    by_service: list[tuple[str, list[_Instance]]] = []
-    """With the names of their services. Empty unless a rollout has a health path."""
 
 
 class _Watch(msgspec.Struct):
     """The leader's objects for one round, so that each round starts without memories."""
 
-    judge: Judge = msgspec.field(default_factory=Judge)
+    judge: Judge
     prober: Prober | None = None
 
 
@@ -86,14 +67,15 @@ class RolloutDriver:
 
     def _keep_watches(self, rollouts: list[Rollout]) -> None:
         ended, rounds = self._watches, [(each.id, each.round) for each in rollouts]
-        self._watches = {round: ended.pop(round, _Watch()) for round in rounds}
+        staged = self._rollouts.staged
+        self._watches = {round: ended.pop(round, _Watch(Judge(staged.get(round[0])))) for round in rounds}
         for each in ended.values():
             if each.prober is not None:
                 each.prober.stop()
 
     async def _drive_all(self) -> int:
         """Survey each rollout once. Return the number of listeners and instances that this has scanned."""
-        instances = await self._scan_instances()
+        instances = await scan_instances(self._context)
         rollouts = list(self._rollouts.active.values())
         self._keep_watches(rollouts)
         async with trio.open_nursery() as nursery:
@@ -101,7 +83,7 @@ class RolloutDriver:
                 nursery.start_soon(self._drive, each, instances)
         return instances.counts.total() + sum(each.baseline.listeners_count for each in rollouts)
 
-    async def _drive(self, rollout: Rollout, instances: _Instances) -> None:
+    async def _drive(self, rollout: Rollout, instances: Instances) -> None:
         command = await self._decide(rollout, instances)
         if command is None:
             return
@@ -114,13 +96,13 @@ class RolloutDriver:
         if (after.phase, after.round) != (rollout.phase, rollout.round):
             self._record("step" if after.round != rollout.round else after.phase, after)
 
-    async def _decide(self, rollout: Rollout, instances: _Instances) -> Command | None:
+    async def _decide(self, rollout: Rollout, instances: Instances) -> Command | None:
         context, watch = self._context, self._watches[rollout.id, rollout.round]
         unchanged = NoteRollout(rollout.key, rollout.id, rollout.revision, rollout.selected, rollout.others)
         if find_interference(context.state, rollout):  # any command ends the rollout
             return unchanged
         stored = self._rollouts.find_evidence(rollout)
-        survey = await self._survey(rollout, instances.counts)
+        survey = await self._survey(rollout, instances)
         readings = await self._read_checks(rollout, stored, survey, instances) if stored.checks.kinds else None
         evidence = await context.background.run_in_thread(gather, rollout, stored, survey, readings)
         # Judges count in stamps, which no correction of the time moves.
@@ -137,17 +119,17 @@ class RolloutDriver:
         return DecideWithEvidence(decision or unchanged, evidence, good_targets)
 
     async def _read_checks(
-        self, rollout: Rollout, evidence: Evidence, survey: Survey, instances: _Instances
+        self, rollout: Rollout, evidence: Evidence, survey: Survey, instances: Instances
     ) -> Readings | None:
         """Return the latest readings of this round, and choose the instances for the next."""
         checks, watch = evidence.checks, self._watches[rollout.id, rollout.round]
 
         def choose() -> Sample:
             locations: dict[str, set[str]] = {}
-            for name, listed in instances.by_service:
-                if checks.health_path and checks.health_service in ("", name):
-                    for each in listed:
-                        locations.setdefault(each.ip, set()).add(checks.locate_instance(each.ip, each.port))
+            for ip, services in instances.ports.items():
+                for (_, _, name), ports in services.items():
+                    if checks.health_path and checks.health_service in ("", name):
+                        locations.setdefault(ip, set()).update(checks.locate_instance(ip, each) for each in ports)
             return choose_sample(rollout, survey, locations, set(evidence.good_before))
 
         sample = await self._context.background.run_in_thread(choose)
@@ -169,39 +151,19 @@ class RolloutDriver:
         if context.auditor is not None and context.authenticator is not None:
             context.auditor.note(None, f"rollout.{action}", name_of(rollout.key), text)
 
-    async def _survey(self, rollout: Rollout, healthy_counts: Counter[str]) -> Survey:
+    async def _survey(self, rollout: Rollout, instances: Instances) -> Survey:
         cluster, text = self._context.cluster, msgspec.json.encode(rollout.key).decode()
         answers = await self._context.cluster_query.remote_by_member(ClientQuery("clients", (_TOPIC, text)))
         answers[cluster.node_id] = await self._reporter.report(text)
         members = {each.node_id: each.address for each in cluster.members()}
         down = {each for each in members if cluster.state_of(each) != "UP"}
+        vacated, keys = frozenset(filter(cluster.is_vacated, down)), self._rollouts.find_keys(rollout)
+        has_cohorts = self._context.state[VersionState].allows(COHORTS_VERSION, cluster.founding_version)
 
         def build() -> Survey:
             found = {each: msgspec.json.decode(rows[0][0], type=Report) for each, rows in answers.items() if rows}
             reports = {each: found[each] for each in sorted(found) if found[each].round == rollout.round}
-            return combine(reports, members, down, healthy_counts)
+            survey = msgspec.structs.replace(combine(reports, members, down, instances.counts), vacated=vacated)
+            return survey.with_cohorts(keys, reports, instances.ports) if has_cohorts else survey
 
         return await self._context.background.run_in_thread(build)
-
-    async def _scan_instances(self) -> _Instances:
-        """Return the healthy and enabled instances. Every member knows all instances."""
-        naming, found, rollouts = self._context.hub.naming, _Instances(), self._rollouts
-        are_probed = any(rollouts.find_evidence(each).checks.health_path for each in rollouts.active.values())
-        services: list[Key] = []
-        place: int | None = 0
-
-        def scan() -> bool:
-            nonlocal place, services
-            if services:
-                service = services.pop()
-                listed = msgspec.json.decode(naming.all_instances(*service), type=list[_Instance])
-                serving = [each for each in listed if each.healthy and each.enabled]
-                found.counts.update(each.ip for each in serving)
-                if are_probed:
-                    found.by_service.append((service[2], serving))
-            elif place is not None:
-                services, place = naming.service_keys(place, _SCANNED_SERVICES_COUNT)
-            return place is None and not services
-
-        await self._context.background.run_in_slices(scan)
-        return found

@@ -1,6 +1,7 @@
 """The part of every member in a rollout: it notes what its clients do, and reports them to the leader."""
 
 from collections import Counter
+from collections.abc import Sequence
 from typing import Final
 
 import msgspec
@@ -51,21 +52,13 @@ class Reporter:
     async def report(self, text: str) -> list[Row]:
         """Return the clients of this node for the configuration with this key in JSON."""
         context, key = self._context, msgspec.json.decode(text, type=Key)
-        rollout, polls = self._rollouts.active.get(key), context.pushes.long_polls
+        rollout = self._rollouts.active.get(key)
         if rollout is None or not context.is_serving():
             return []
-        notes, keys, deliveries = self._notes.find(rollout), self._rollouts.find_keys(rollout), list[bytes]()
-
-        def list_listeners(each: Key) -> None:
-            deliveries.append(context.hub.configs.deliveries(*each, polls=polls.find_requests(*each)))
-
-        await context.background.for_each(keys, list_listeners)
-        addresses = await context.background.run_in_thread(
-            group_listeners, key[1], key[2], deliveries, sorted(notes.broken_polls)
-        )
-        if any(each.current_count < each.listeners_count for each in addresses):
+        notes, keys = self._notes.find(rollout), self._rollouts.find_keys(rollout)
+        report = await self.list_clients(keys, rollout.round, sorted(notes.broken_polls))
+        if any(each.current_count < each.listeners_count for each in report.addresses):
             await context.background.for_each(keys, context.cluster_query.remind_listeners)
-        report = Report(rollout.round, context.cluster.incarnation, addresses, await self._find_aliases())
         self._update_notes()
         await self._add_readers(report, rollout, notes)
         for each in keys:
@@ -74,12 +67,25 @@ class Reporter:
         report.was_disturbed, report.is_unsettled = notes.was_disturbed, self._notes.is_unsettled(now)
         return [(msgspec.json.encode(report, order="deterministic").decode(),)]  # simulations compare the bytes
 
+    async def list_clients(self, keys: list[Key], round: int = 0, broken_polls: Sequence[str] = ()) -> Report:
+        """Return the listeners of the configurations of a rollout, which need not have begun."""
+        context, polls, deliveries = self._context, self._context.pushes.long_polls, list[bytes]()
+
+        def list_listeners(each: Key) -> None:
+            deliveries.append(context.hub.configs.deliveries(*each, polls=polls.find_requests(*each)))
+
+        await context.background.for_each(keys, list_listeners)
+        addresses, listeners = await context.background.run_in_thread(
+            group_listeners, keys[0][1], keys[0][2], deliveries, broken_polls
+        )
+        return Report(round, context.cluster.incarnation, addresses, await self._find_aliases(), listeners=listeners)
+
     async def _add_readers(self, report: Report, rollout: Rollout, notes: RoundNotes) -> None:
         """Add the clients that have got the new version, but are not in the baseline."""
         known_ips = {each.ip for each in rollout.baseline.addresses}
         listening = {each.ip for each in report.addresses if each.listeners_count}
         connections = {it for each in (*rollout.baseline.addresses, *report.addresses) for it in each.connections}
-        selected = {each.ip for each in report.addresses if each.position < rollout.threshold} - known_ips
+        selected = {each.ip for each in report.addresses if rollout.share.selects(each.position)} - known_ips
         deaths = Counter({ip: count for ip, count in notes.broken_polls.items() if ip in selected})
 
         def add(reader: tuple[str, str]) -> None:

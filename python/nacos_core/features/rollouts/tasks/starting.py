@@ -2,14 +2,17 @@
 
 from collections.abc import Sequence
 
+from nacos_core.common.names import Key
 from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.rollouts.checks import Checks, validate
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.plan import parse_plan
+from nacos_core.features.rollouts.staging import build_releases
+from nacos_core.features.rollouts.tasks.forecast import foresee
 from nacos_core.features.rollouts.tasks.probes import check_reach
 from nacos_core.server.context import Context
-from nacos_core.server.review_terms import wants_review
+from nacos_core.server.review_terms import read_terms, wants_review
 from nacos_core.server.writes import Write
 
 
@@ -28,6 +31,19 @@ async def start_planned(context: Context, writes: Sequence[Write]) -> None:
             apply = write.command
             assert isinstance(apply, ApplyChanges), "only the handlers of applies take a plan"
             command = StartChangeRollout(apply, *await read_plan(context, write.plan), apply.message)
-            if write.request is not None and wants_review(write.request):
+            assert write.request is not None, "only requests pass this stage"
+            is_later = bool(read_terms(write.request).get("reviewAt"))
+            if wants_review(write.request) and not is_later:
                 command.prepare(context.state)  # its reviewer must not be the first to learn of a refusal
+            keys = _list_keys(context, apply, is_later=is_later)
+            removed = [each.command.key for each in apply.changes if each.operation == "D"]
+            write.warnings += tuple(await foresee(context, write.request, keys, removed, command.steps[0]))
             write.command = command
+
+
+def _list_keys(context: Context, apply: ApplyChanges, *, is_later: bool) -> list[Key]:
+    """Return the configurations that get a release. Until a later time, a value may have got another text."""
+    users = context.hub.configs.find_users({each.reference for each in apply.values}) if is_later else []
+    if users and not apply.changes and not apply.find_refills(context.state):
+        return list(dict.fromkeys(each[:3] for each in users))
+    return [release.key for release, _ in build_releases(context.state, apply)]

@@ -1,5 +1,6 @@
 //! Finds publications that contain the same instance: equal service, ip, port and cluster.
 
+use super::super::history::Place;
 use super::super::key::NameHash;
 use super::super::model::Instance;
 use hashbrown::HashTable;
@@ -65,6 +66,12 @@ impl InstanceIndex {
         self.of(self.hash_of(service, instance))
     }
 
+    /// Return the publications that may have the instance at a place.
+    pub(super) fn links_at(&self, service: u32, place: &Place) -> impl Iterator<Item = u32> {
+        let hash = self.hash.of((service, &*place.ip, place.port, place.cluster.as_str()));
+        self.table.iter_hash(hash).filter(move |entry| entry.hash == hash).map(|entry| entry.link)
+    }
+
     /// Return the hashes that changed and that have or had more than one entry. Each appears once, although a
     /// publication can repeat an instance thousands of times.
     pub(super) fn changed_duplicates(&self) -> Vec<u64> {
@@ -73,11 +80,6 @@ impl InstanceIndex {
 
     pub(super) fn take_changed_duplicates(&mut self) -> Vec<u64> {
         unique(std::mem::take(&mut self.changed_duplicates))
-    }
-
-    pub(super) fn clear(&mut self) {
-        self.table = HashTable::new();
-        self.changed_duplicates.clear();
     }
 
     /// Release memory after most entries were removed.

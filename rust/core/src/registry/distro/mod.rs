@@ -153,12 +153,6 @@ impl Distro {
         of_owner.map(|(link, _)| super::links::id(link))
     }
 
-    /// Return whether all records belong to this incarnation and no other owner can appear. Then two records never
-    /// contain the same instance of different owners.
-    fn has_single_owner(&self) -> bool {
-        self.is_standalone && self.owners.count() == 1
-    }
-
     /// Adjust times after the wall clock was set forward by `by_ms`, or back if negative.
     pub(super) fn clock_stepped(&mut self, by_ms: i64) {
         self.removals.clock_stepped(by_ms);

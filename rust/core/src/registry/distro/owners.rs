@@ -81,10 +81,6 @@ impl Owners {
         self.0.iter().map(|(slot, _)| id(slot))
     }
 
-    pub(super) fn count(&self) -> usize {
-        self.0.len()
-    }
-
     /// Return how many more owners can be added.
     pub(super) fn free_count(&self) -> usize {
         DISTRO_OWNERS_COUNT_MAX - self.0.len()

@@ -116,9 +116,6 @@ impl Registry {
             && distro.owners.get(slot).records == 0
         {
             distro.owners.remove(slot);
-            if distro.has_single_owner() {
-                distro.instance_index.clear();
-            }
         }
         dropped.len()
     }

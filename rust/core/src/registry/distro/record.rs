@@ -88,9 +88,6 @@ impl Registry {
         if let Some((key, record)) = digests {
             owner.tree.subtract(key, record);
         }
-        if distro.has_single_owner() {
-            return false;
-        }
         for (entry, at) in entries.iter().zip(0..) {
             distro.instance_index.remove(publication.subject, &entry.instance, link, at);
         }
@@ -115,10 +112,8 @@ impl Registry {
         if distro.stamps.len() <= link as usize {
             distro.stamps.resize(link as usize + 1, Stamp::default());
         }
-        if !distro.has_single_owner() {
-            for (entry, at) in entries.iter().zip(0..) {
-                distro.instance_index.insert(publication.subject, &entry.instance, link, at);
-            }
+        for (entry, at) in entries.iter().zip(0..) {
+            distro.instance_index.insert(publication.subject, &entry.instance, link, at);
         }
         let instances = entries.len();
         distro.records_bytes += estimate_bytes(&self.services.get(publication.subject).key, entries);

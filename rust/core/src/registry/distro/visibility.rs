@@ -8,6 +8,7 @@
 //! Publications of two connections to the same node are both shown, as without a cluster.
 
 use super::super::Registry;
+use super::super::history::Place;
 use super::super::links::Links;
 use super::super::publication::{Entry, Publication, shown_digest};
 use super::Distro;
@@ -62,6 +63,15 @@ impl Registry {
             *side = *side + self.placed(of, digest);
         }
         change
+    }
+
+    /// Return the publications that have the instance at a place, also hidden ones.
+    pub(in super::super) fn links_at(&self, service: u32, place: &Place) -> Vec<u32> {
+        let has_place = |link: &u32| self.instances_in(*link).any(|instance| place.is(instance));
+        match &self.distro {
+            Some(distro) => distro.instance_index.links_at(service, place).filter(has_place).collect(),
+            None => self.publications.of_subject(service).filter(has_place).collect(),
+        }
     }
 
     /// Return the time of the newest registration by another owner of any instance in this publication.

@@ -18,8 +18,6 @@ pub(in super::super) struct Track {
     kept_count: u32,
     /// The number of its next event.
     next_number: u32,
-    /// The publisher of its last arrival on this node.
-    pub(in super::super) holder: Option<u32>,
     /// When it left with its member, if that is its last event.
     pub(in super::super) lost_ms: Option<u64>,
 }
@@ -67,7 +65,7 @@ impl ServiceEvents {
         removed_ms
     }
 
-    fn insert(&mut self, mut event: Event, holder: Option<u32>) {
+    fn insert(&mut self, mut event: Event) {
         let position = self.events.partition_point(|other| other.serial < event.serial);
         if self.events.get(position).is_some_and(|other| other.serial == event.serial) {
             return; // a file may have an event twice
@@ -78,7 +76,6 @@ impl ServiceEvents {
         event.number = event.number.max(if position == self.events.len() { track.next_number } else { 0 });
         track.next_number = track.next_number.max(event.number.saturating_add(1));
         track.kept_count += 1;
-        track.holder = holder.or(track.holder);
         track.lost_ms = (event.origin.reason == Reason::MemberLost).then_some(event.time_ms);
         let flapping = (track.kept_count > INSTANCE_EVENTS_COUNT_MAX).then(|| Arc::clone(&event.place));
         self.size_bytes += event.size_bytes();
@@ -136,30 +133,30 @@ pub(in super::super) struct Events {
 }
 
 impl Events {
-    /// Add events of one service. Each has the publisher of its instance, if that has arrived.
+    /// Add events of one service.
     pub(in super::super) fn add(
         &mut self,
         key: &ResourceKey,
-        events: impl IntoIterator<Item = (Place, Kind, Option<u32>)>,
+        events: impl IntoIterator<Item = (Place, Kind)>,
         origin: &Arc<Origin>,
         time_ms: u64,
     ) {
         let mut serial = self.last_serial;
         self.unsaved.insert(key.clone());
         self.change(key, |service| {
-            for (place, kind, holder) in events {
+            for (place, kind) in events {
                 serial += 1;
                 let (place, origin) = (Arc::new(place), Arc::clone(origin));
-                service.insert(Event { serial, time_ms, number: 0, kind, place, origin }, holder);
+                service.insert(Event { serial, time_ms, number: 0, kind, place, origin });
             }
         });
         self.last_serial = serial;
         self.make_room();
     }
 
-    pub(super) fn insert(&mut self, key: &ResourceKey, event: Event, holder: Option<u32>) {
+    pub(super) fn insert(&mut self, key: &ResourceKey, event: Event) {
         self.last_serial = self.last_serial.max(event.serial);
-        self.change(key, |service| service.insert(event, holder));
+        self.change(key, |service| service.insert(event));
         self.make_room();
     }
 

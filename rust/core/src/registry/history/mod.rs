@@ -17,6 +17,7 @@ use event::Event;
 use events::{Events, view};
 use serde::Serialize;
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]
 pub struct History {
@@ -50,6 +51,9 @@ pub struct FoundEvents<'a> {
     pub total_count: usize,
     pub complete_since: u64,
 }
+
+/// A service, the time of its last event, and that of its last departure for each reason.
+pub type Activity<'a> = (KeyParts<'a>, u64, BTreeMap<Reason, u64>);
 
 impl<'a> FoundEvents<'a> {
     /// Keep the newest of these events, which are in the order of their recording.
@@ -105,6 +109,21 @@ impl History {
         found.sort_unstable_by_key(|(.., event)| event.serial);
         let events = found.into_iter().map(|(.., key, event)| view(key, event, 0)).collect();
         FoundEvents { total_count, ..FoundEvents::new(events, count_max, self.events.complete_since_ms) }
+    }
+
+    /// Return a summary of each service that has had events since a time.
+    pub fn activities(&self, since_ms: u64) -> Vec<Activity<'_>> {
+        let mut found = Vec::new();
+        for (key, service) in &self.events.services {
+            let recent = service.events.iter().rev().take_while(|event| event.time_ms >= since_ms);
+            let Some(last_ms) = recent.clone().map(|event| event.time_ms).max() else { continue };
+            let mut departures = BTreeMap::new();
+            for event in recent.filter(|event| event.kind.is_departure()) {
+                departures.entry(event.origin.reason).or_insert(event.time_ms);
+            }
+            found.push((key.parts(), last_ms, departures));
+        }
+        found
     }
 
     /// Return the departures that `take_unsaved` has not returned yet.

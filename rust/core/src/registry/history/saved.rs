@@ -67,7 +67,7 @@ impl History {
             for _ in 0..reader.count(1)? {
                 let event = read_event(&mut reader)?;
                 self.has_lost |= event.origin.reason == Reason::MemberLost;
-                self.events.insert(&key, event, None);
+                self.events.insert(&key, event);
                 self.events.saved_serial = self.events.last_serial;
             }
             if let Some(service) = self.events.services.get_mut(&key) {

@@ -58,6 +58,7 @@ impl GrpcConnection {
                 labels: Arc::default(),
                 last_active_ms: AtomicU64::new(now_ms),
                 first_service: OnceLock::new(),
+                dubbo_application: OnceLock::new(),
             }),
             stream: None,
             pending: HashMap::new(),
@@ -213,6 +214,7 @@ impl GrpcConnection {
             labels: Arc::new(Labels::new(pairs.clone())),
             last_active_ms: AtomicU64::new(state.now_ms),
             first_service: OnceLock::new(),
+            dubbo_application: OnceLock::new(),
         });
         state.stores.write().clients.add(Arc::clone(&self.client));
         state.events.push(Event::ConnectionReady(ConnectionReady {

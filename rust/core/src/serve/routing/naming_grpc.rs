@@ -132,6 +132,7 @@ fn publish(
 ) -> Result<(), Refusal> {
     let publisher = Publisher::Connection(call.client.connection);
     state.admit_instances((&publisher, service.key()), instances.len(), &call.client.remote_ip)?;
+    call.client.note_application(service.key(), &instances);
     state.publish(call.client.actor(Reason::Registered), &publisher, service.key(), instances)?;
     call.client.first_service.get_or_init(|| ResourceKey::new(service.key()));
     Ok(())
@@ -239,7 +240,8 @@ pub(crate) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
     };
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     state.body.extend_from_slice(b",\"serviceInfo\":");
-    if state.stores.registry.subscription(call.client.connection, service.key()).is_none() {
+    if state.stores.registry.subscription(call.client.connection, service.key()).is_none() && !call.client.is_command()
+    {
         state.stores.registry.note_read(service.key(), state.now_ms);
     }
     let view = View { clusters, healthy_only: request.healthy_only, form: Form::Grpc };

@@ -14,7 +14,7 @@ class ReviewedValue(msgspec.Struct, rename="camel"):
     is_secret: bool
     value: str | None
     """Its text when the request was made or renewed. Null for a secret, for users who may not edit the configuration,
-    if the request sets it, and if that text is no longer kept."""
+    if the request or an earlier scheduled change sets it, and if that text is no longer kept."""
     has_changed: bool
     """It has changed since, which outdates a pending request."""
 
@@ -34,5 +34,5 @@ def show_values(values: Values, edit: Edit, own: dict[str, bool], *, reads: bool
         is_secret, text = own.get(reference, value is not None and value.is_secret), None
         if reads and version is not None and not is_secret and reference not in own:
             text = version.text if edit.key[0] in (namespace, *version.shared_with) else None
-        shown.append(ReviewedValue(namespace, name, is_secret, text, revision != values.find_revision(reference)))
+        shown.append(ReviewedValue(namespace, name, is_secret, text, 0 <= revision != values.find_revision(reference)))
     return shown

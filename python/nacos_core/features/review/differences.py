@@ -11,9 +11,9 @@ from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import rules
 from nacos_core.features.config import hiding
 from nacos_core.features.config.difference import unified
-from nacos_core.features.review.api.used_values import ReviewedValue
 from nacos_core.features.review.edits import DATA_KEY, Action, Edit, Version
 from nacos_core.features.review.resources import read_files
+from nacos_core.features.review.used_values import ReviewedValue
 
 _MCP_GROUPS: Final = (rules.VERSIONS_GROUP, rules.SPECIFICATIONS_GROUP, rules.TOOLS_GROUP, rules.RESOURCES_GROUP)
 

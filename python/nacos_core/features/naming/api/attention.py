@@ -1,0 +1,85 @@
+"""Endpoints for the services that are in trouble."""
+
+from typing import Final
+
+import msgspec
+
+from nacos_core.common.names import Key
+from nacos_core.features.naming.api.history import SHOWN_COUNT_MAX, OneService, routes
+from nacos_core.features.naming.api.instances import read_instances
+from nacos_core.features.naming.api.parameters import grouped, may_read_services
+from nacos_core.features.naming.conditions import DismissService, State
+from nacos_core.features.naming.tasks.conditions import Assessment, assess_services
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.endpoint import DELETE, endpoint
+from nacos_core.server.parameters import Parameters, text
+from nacos_core.server.response_styles import RequestError
+from nacos_core.server.responses import NOT_FOUND
+
+_PATHS: Final = ("/nacos/v3/admin/ns/attention", "/nacos/v3/console/ns/attention")
+
+
+class TroubledService(msgspec.Struct, rename="camel"):
+    """A service that is down, has lost much of its capacity, or has an instance that keeps failing."""
+
+    namespace_id: str
+    group_name: str
+    service_name: str
+    state: State
+    departures_count: int
+    """Failures within an hour if it is down, otherwise within ten minutes."""
+    time: int | None
+    """Of the last departure, in ms. None: unknown."""
+    reason: str
+    healthy_count: int
+    instances_count: int
+    lost_count: int
+    """Instances that have failed and were not replaced."""
+    expected_count: int
+    """Serving instances if none had been lost."""
+
+
+class Attention(msgspec.Struct, rename="camel"):
+    """The services that need attention: the worst first, then the newest."""
+
+    services: list[TroubledService]
+    total_count: int
+    missing_members: list[str]
+
+
+class FindTroubled(Parameters):
+    name: str = text("name", "Only the services with this name.")
+
+
+@endpoint(routes("attention"), access="identity", response=Attention)
+async def list_troubled_services(call: Call, asked: FindTroubled) -> Attention:
+    """Return the services of all namespaces that are down, degraded or flapping, as far as the user may read them."""
+    now = await assess_services(call.context, lambda key: asked.name in ("", key[2]) and may_read_services(call, *key))
+    keys = now.list_troubled()
+    return Attention([_describe(call, now, key) for key in keys[:SHOWN_COUNT_MAX]], len(keys), now.missing_members)
+
+
+@endpoint(DELETE(*_PATHS), access="permission", response=str, statuses=(404,))
+async def dismiss_service(call: Call, asked: OneService) -> Deferred:
+    """Accept a service in trouble as it is, for example because it is retired. Its next failure counts again."""
+    key = asked.service
+    now = await assess_services(call.context, lambda each: each == key)
+    if not now.list_troubled():
+        raise RequestError(404, NOT_FOUND, f"no service {grouped(key)} is in trouble in namespace {key[0]}")
+    until_ms = max(call.context.wall_clock(), now.facts[key].last_event_ms)
+    return call.propose(DismissService(key, until_ms), lambda _: "ok")
+
+
+def _describe(call: Call, now: Assessment, key: Key) -> TroubledService:
+    condition, instances = now.found[key], read_instances(call.context.hub.naming.all_instances(*key))
+    return TroubledService(
+        *key,
+        state=condition.state,
+        departures_count=condition.departures_count,
+        time=condition.departed_ms or None,
+        reason=condition.reason,
+        healthy_count=sum(each.healthy for each in instances),
+        instances_count=len(instances),
+        lost_count=condition.lost_count,
+        expected_count=condition.expected_count,
+    )

@@ -1,0 +1,147 @@
+"""Collects the facts for the states of services from all members. The leader also stores the results."""
+
+from collections import defaultdict
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Final, TypeVar
+
+import msgspec
+import trio
+
+from nacos_core.common.names import Key
+from nacos_core.errors import NacosCoreError
+from nacos_core.features.naming import conditions, history
+from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions, State
+from nacos_core.features.naming.model import Instance
+from nacos_core.features.naming.tasks.history import ACTIVITIES, EVENTS_OF_SERVICES, SUBSCRIBED_SERVICES
+from nacos_core.replication.versions import VersionState
+from nacos_core.server.clients.members import ask_parts
+from nacos_core.server.context import Context
+from nacos_core.server.feature import Host
+from nacos_core.server.scans import find_idle_services
+
+T = TypeVar("T")
+
+LOOK_SECONDS: Final = 5.0
+_PAUSE_FACTOR: Final = 20
+"""The pause after a look is this multiple of its duration, within ``_PAUSE_SECONDS_MAX``."""
+_PAUSE_SECONDS_MAX: Final = 15.0
+_NOTED_COUNT: Final = 500
+"""Services in one command."""
+
+_read_instances: Final = msgspec.json.Decoder(list[Instance]).decode
+
+
+class Assessment:
+    """The conditions of the services that may be in trouble. All others are well."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self.stored = defaultdict(Condition, context.state[Conditions].stored)
+        self.facts = defaultdict[Key, Facts](Facts)
+        self.found: dict[Key, Condition] = {}
+        self.missing_members: list[str] = []
+
+    def find_state(self, key: Key) -> State:
+        """Return the state of a service."""
+        return self.found.get(key, Condition()).state
+
+    def list_troubled(self) -> list[Key]:
+        """Return the services that are not well: the worst first, then the newest."""
+        newest = sorted(self.found, key=lambda key: -self.found[key].departed_ms)
+        return [key for state in conditions.TROUBLES for key in newest if self.found[key].state == state]
+
+    async def collect(self, is_wanted: Callable[[Key], bool]) -> None:
+        """Ask the members, and fill ``found``."""
+        context, facts, now_ms = self._context, self.facts, self._context.wall_clock()
+        since_ms = max(0, now_ms - conditions.RECENT_MS)
+        for part in (await self._ask(ACTIVITIES, since_ms, list[tuple[Key, int, dict[str, int]]])).values():
+            await context.background.for_each(part, lambda each: self._add_activity(*each))
+        existing, idle = await find_idle_services(context)
+        failed = {key for key, each in facts.items() if each.has_new_failure(self.stored.get(key, Condition()))}
+        listed = {key for key, each in idle.items() if each.ip_count}
+        stopped = {key for key in facts if key in idle or key not in existing}
+        keys = sorted(filter(is_wanted, failed.union(listed, stopped, self.stored)))
+
+        await self._add_events([key for key in keys if key in failed])
+        await context.background.for_each(keys, self._count_instances)
+        if unserved := [key for key in keys if not facts[key].serving_count]:
+            for key in set[Key]().union(*(await self._ask(SUBSCRIBED_SERVICES, unserved, list[Key])).values()):
+                facts[key].has_subscribers = True
+
+        def assess(key: Key) -> None:
+            self.found[key] = conditions.assess(self.stored[key], facts[key], now_ms)
+            facts[key].events = ()
+
+        await context.background.for_each(keys, assess)
+
+    async def _ask(self, topic: str, question: object, kind: type[T]) -> dict[str, T]:
+        parts, missing = await ask_parts(self._context, topic, question, kind)
+        self.missing_members = sorted({*self.missing_members, *missing})
+        return parts
+
+    def _add_activity(self, key: Key, last_event_ms: int, departures_ms: dict[str, int]) -> None:
+        facts = self.facts[key]
+        facts.last_event_ms = max(facts.last_event_ms, last_event_ms)
+        for reason, time_ms in departures_ms.items():
+            facts.departures_ms[reason] = max(time_ms, facts.departures_ms.get(reason, 0))
+
+    async def _add_events(self, keys: list[Key]) -> None:
+        while keys:  # each member answers for as many services as fit into a message
+            answers = await self._ask(EVENTS_OF_SERVICES, keys, list[history.Part])
+            count = min(map(len, answers.values()))
+            for number, key in enumerate(keys[:count]):
+                self.facts[key].events = history.merge({name: each[number] for name, each in answers.items()})[::-1]
+                await trio.lowlevel.checkpoint()
+            keys = keys[count:]
+
+    def _count_instances(self, key: Key) -> None:
+        facts, listed = self.facts[key], _read_instances(self._context.hub.naming.all_instances(*key))
+        enabled = [each for each in listed if each.enabled]
+        facts.listed_count, facts.unhealthy_count = len(listed), sum(not each.healthy for each in enabled)
+        facts.serving_count = len({(it.ip, it.port, it.cluster) for it in enabled if it.healthy and it.weight > 0})
+
+
+async def assess_services(context: Context, is_wanted: Callable[[Key], bool]) -> Assessment:
+    """Return the present conditions of some services. This needs no leader."""
+    assessment = Assessment(context)
+    await assessment.collect(is_wanted)
+    return assessment
+
+
+def stores_conditions(context: Context) -> bool:
+    """Return whether the version of the cluster allows that."""
+    return context.state[VersionState].allows(conditions.CONDITIONS_VERSION, context.cluster.founding_version)
+
+
+async def watch_conditions(host: Host) -> None:
+    """On the leader, store what two looks in a row have found: events and instances arrive by different ways."""
+    context, pause_seconds = host.context, LOOK_SECONDS
+    before: dict[Key, Condition] = {}
+    await context.cluster.wait_resumed()
+    while True:
+        await trio.sleep(pause_seconds)
+        if not (host.raft.replica.is_leader and context.standing.is_current and stores_conditions(context)):
+            before = {}
+            continue
+        started_at = trio.current_time()
+        now = await assess_services(context, lambda _: True)
+        pause_seconds = min(max(LOOK_SECONDS, (trio.current_time() - started_at) * _PAUSE_FACTOR), _PAUSE_SECONDS_MAX)
+        changes, before = _list_changes(now, before, context.wall_clock()), now.found
+        with suppress(NacosCoreError):  # the next look finds them again
+            for first in range(0, len(changes), _NOTED_COUNT):
+                await host.proposer.apply(NoteConditions(changes[first : first + _NOTED_COUNT]))
+
+
+def _list_changes(now: Assessment, before: dict[Key, Condition], now_ms: int) -> list[tuple[Key, Condition, Condition]]:
+    changes = []
+    for key in sorted(now.found.keys() & before.keys()):
+        old, new = now.stored[key], now.found[key]
+        if new != before[key]:  # its counts still move, as in a crash loop
+            has_lasted = old.state not in (new.state, before[key].state)
+            new = msgspec.structs.replace(old, state=new.state, reason=new.reason) if has_lasted else old
+        elif not conditions.is_needed(new, now.facts[key], now_ms):
+            new = Condition()
+        if new != old:
+            changes.append((key, old, new))
+    return changes

@@ -1,0 +1,61 @@
+"""Refuses a scheduled change at once if it, or another one, is already known to fail at its time."""
+
+from typing import TYPE_CHECKING
+
+from nacos_core.errors import CommandRefused
+from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.review.edits import Edit
+from nacos_core.features.review.planned import PLANNED_VERSION, Planned, list_used_keys
+from nacos_core.features.review.state import Request, Reviews
+from nacos_core.features.rollouts.commands import StartChangeRollout, StartRollout
+from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.replication.versions import VersionState
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+
+
+def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None:
+    """Raise ``CommandRefused`` unless a request, as it is about to be stored, fits between the other changes."""
+    if state[VersionState].used < PLANNED_VERSION or request.at_ms <= now_ms:
+        return
+    reviews, find_id = state[Reviews], state[ChangeLog].find_id
+    keys, plan = list_used_keys(request.edits), reviews.find_plan(request)
+    for edit in request.edits:
+        if edit.key in plan and _changes_access(edit, plan[edit.key]):
+            what = f"{edit.key[2]} first, with another secrecy or sharing"
+            raise CommandRefused(f"{find_id(plan[edit.key].name)} changes {what}: schedule this after it is applied")
+        if (rollout := state[Rollouts].find_active(edit.key)) is not None:
+            rest_ms = (len(rollout.steps) - rollout.step) * rollout.pause_seconds * 1000
+            step_end_ms = max(now_ms, rollout.round_ms + rollout.pause_seconds * 1000)
+            if rollout.id not in state[Rollouts].staged or step_end_ms + rest_ms >= request.at_ms:
+                raise CommandRefused(f"{find_id(rollout.name)} rolls out {edit.key[2]}: wait for its end, or abort it")
+
+    earlier = {each.name for key, each in plan.items() if key in keys}
+    old = reviews.get(request.id)
+    is_displaced = old is not None and not reviews.is_stale(old) and reviews.is_stale(request)
+    for other in reviews:
+        if other.id == request.id or not other.is_planned or keys.isdisjoint(list_used_keys(other.edits)):
+            continue
+        if other.stage == "open" and other.author != request.author:  # its approval is checked
+            continue
+        id, is_stale = find_id(other.name), reviews.is_stale(other)
+        if other.name in earlier and is_stale:
+            raise CommandRefused(f"{id} comes before this change, but is outdated: renew or withdraw it first")
+        if other.name in earlier and _find_end_ms(reviews, other) >= request.at_ms:
+            raise CommandRefused(f"{id} changes the same, and is not done before this time: choose a later one")
+        if is_displaced or (not is_stale and reviews.is_stale(other, beside=request)):
+            remedy = "withdraw it, and schedule the changes in the order of their times"
+            raise CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
+
+
+def _changes_access(edit: Edit, earlier: Planned) -> bool:
+    """Return whether a change of a value may undo a planned one unasked: it takes omitted fields from the present."""
+    first, second = earlier.edit.after, edit.after
+    return edit.is_of_value and first is not None and second is not None and first.fields != second.fields
+
+
+def _find_end_ms(reviews: Reviews, request: Request) -> int:
+    """Return the earliest time at which a scheduled request has taken effect."""
+    starts = (each for each in reviews.decode(request) if isinstance(each, StartRollout | StartChangeRollout))
+    return request.at_ms + sum(len(each.steps) * each.pause_seconds * 1000 for each in starts)

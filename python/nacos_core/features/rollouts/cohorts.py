@@ -1,0 +1,109 @@
+"""The groups in which a rollout counts its risk: the listeners of each configuration, and each service among them."""
+
+from collections import Counter, defaultdict
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from typing import Final, TypeAlias
+
+import msgspec
+from msgspec.structs import replace
+
+from nacos_core.common.names import Key
+from nacos_core.common.printable import to_line
+
+COHORTS_VERSION: Final = 5
+"""The first cluster version that stores cohorts. Before it, all listeners of a rollout count together."""
+_CONCERNS: Final = "; this concerns "
+_NAMED_COUNT: Final = 5
+
+Listener: TypeAlias = tuple[str, str]
+"""The address of a client, and its application if it names one."""
+Ports: TypeAlias = Mapping[str, Mapping[Key, set[int]]]
+"""The ports of the serving instances, by address and service."""
+
+
+class Cohort(msgspec.Struct, frozen=True, array_like=True):
+    """Addresses that must not all fail together."""
+
+    config: Key
+    service: Key | None
+    """None: all listeners of the configuration. An application that registers nothing is a service without a group."""
+    ips: tuple[str, ...]
+    size: int
+    """Its instances, or else its clients."""
+    addresses_count: int = 0
+    """In a baseline: how many addresses it had when the step began. ``ips`` may also have their replacements."""
+
+    @property
+    def name(self) -> str:
+        """Its name for people. A service of another namespace may be hidden from them."""
+        if self.service is not None and self.service[0] == self.config[0]:
+            return to_line(self.service[2])
+        return f"{self.config[1]}/{self.config[2]}"
+
+
+def find_cohorts(
+    listeners: Mapping[Key, Sequence[Listener]], ports: Ports, aliases: Iterable[tuple[str, str]]
+) -> list[Cohort]:
+    """Return the cohorts of these configurations. A client belongs to the services at its address and its aliases."""
+    other_ips = defaultdict[str, list[str]](list)
+    for ip, alias in aliases:
+        other_ips[ip].append(alias)
+    addresses_counts = Counter(service for services in ports.values() for service in services)
+
+    cohorts: list[Cohort] = []
+    for config, clients in listeners.items():
+        ips, sizes = defaultdict[Key, set[str]](set), Counter[Key]()
+        for ip, application in sorted(set(clients)):
+            own = [each for place in (ip, *other_ips[ip]) for each in ports.get(place, {}).items()]
+            if application and not own:
+                own = [((config[0], "", application), {0})]
+            for service, numbers in [each for each in own if ip not in ips[each[0]]]:
+                ips[service].add(ip)
+                sizes[service] += len(numbers)
+        # One instance of a larger service probably only shares its machine with the listener.
+        services = [each for each in ips if sizes[each] > 1 or addresses_counts[each] <= 1]
+        cohorts += _drop_twins(Cohort(config, each, tuple(sorted(ips[each])), sizes[each]) for each in services)
+        if clients:
+            cohorts.append(Cohort(config, None, tuple(sorted({ip for ip, _ in clients})), len(clients)))
+    return cohorts
+
+
+def _drop_twins(services: Iterable[Cohort]) -> Iterable[Cohort]:
+    """Keep one of the services that have the same addresses: for Dubbo the application, not its interfaces."""
+    kept: dict[tuple[str, ...], Cohort] = {}
+    for each in sorted(services, key=lambda it: (-it.size, ":" in it.name, it.service)):
+        kept.setdefault(each.ips, each)
+    return kept.values()
+
+
+def narrow(cohorts: Iterable[Cohort], ips: Container[str]) -> list[Cohort]:
+    """Return the cohorts with only these addresses. Those of the same configuration and service become one."""
+    found: dict[tuple[Key, Key | None], Cohort] = {}
+    for each in cohorts:
+        first = found.get((each.config, each.service), each)
+        if kept := {ip for ip in (*first.ips, *each.ips) if ip in ips}:
+            count = min(first.addresses_count or len(first.ips), len(kept))
+            found[each.config, each.service] = replace(first, ips=tuple(sorted(kept)), addresses_count=count)
+    return list(found.values())
+
+
+def drop_covered(cohorts: Sequence[Cohort]) -> Iterator[Cohort]:
+    """Yield the services, and the configurations that have further listeners."""
+    covered = {(each.config, ip) for each in cohorts if each.service for ip in each.ips}
+    return (each for each in cohorts if each.service or any((each.config, ip) not in covered for ip in each.ips))
+
+
+def name_all(cohorts: Iterable[Cohort]) -> str:
+    """Return the first few names, those of services first."""
+    names = list(dict.fromkeys(each.name for each in sorted(cohorts, key=lambda it: it.service is None)))
+    return ", ".join(names[:_NAMED_COUNT]) + (f" and {len(names) - _NAMED_COUNT} more" if names[_NAMED_COUNT:] else "")
+
+
+def add_names(finding: str, cohorts: Sequence[Cohort]) -> str:
+    """Return a finding with the services and configurations that it is about."""
+    return f"{finding}{_CONCERNS}{name_all(cohorts)}" if cohorts else finding
+
+
+def hide_names(reason: str) -> str:
+    """Undo ``add_names``, for a user who may view only a part of the change."""
+    return reason.partition(_CONCERNS)[0]
