@@ -216,7 +216,7 @@ def test_rollout_is_aborted_from_its_link(guarded: NodeProcess, accounts: Accoun
     started = user.do("POST", "/nacos/v3/admin/cs/rollout", **KEY | {"namespaceId": namespace}, content="port: 2\n")
     page = open_view(f"change?id=rollout-{started['id']}", guarded)
     log_in(page, ann)
-    expect(page.get_by_label("New version")).to_have_text("port: 2")
+    expect(page.locator(".removed, .added")).to_have_text(["-port: 1", "+port: 2"])
     expect(page.locator(".gray-notice li")).to_have_text([re.compile("gray release beta will not get this change")])
     page.get_by_role("button", name="Abort").click()
     page.locator("dialog").get_by_role("button", name="Abort").click()

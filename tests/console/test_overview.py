@@ -158,3 +158,21 @@ def test_bookmark_of_the_former_first_page_keeps_its_list(node: NodeProcess, ope
     expect(page.get_by_role("link", name="Overview")).to_have_attribute("aria-current", "page")
     page.get_by_role("navigation").get_by_role("link", name="Configurations").click()
     expect(page.get_by_role("table").get_by_role("link")).to_have_count(2)
+
+
+def test_lost_capacity_is_shown_everywhere_until_it_is_dismissed(tmp_path: Path, open_view: OpenView) -> None:
+    with NodeProcess(tmp_path) as node, Applications(node) as shop:
+        page, console = open_view("locks"), f"http://{node.address}/nacos/ui"
+        for each in [shop.start("search", f"10.75.0.{number}") for number in range(4)][1:]:
+            each.close()
+        page.goto(f"{console}/services?namespace={shop.namespace}&state=trouble")
+        expect(page.locator(".tag.warn")).to_have_text(["Degraded", "1 of 4 serving"])
+        page.goto(f"{console}/{shop.page_of('search', 'map')}")
+        expect(page.locator(".box.centre")).to_have_text("search Degraded")
+        page.goto(f"{console}/overview")
+        line = lines(page, "Services in trouble")
+        expect(line).to_contain_text("3 of 4 instances lost")
+        line.get_by_role("button", name="Dismiss").click()
+        page.get_by_role("dialog").get_by_role("button", name="Dismiss").click()
+        expect(line).to_have_count(0)
+        page.goto("about:blank")

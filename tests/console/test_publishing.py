@@ -187,7 +187,7 @@ def test_change_is_taken_back_in_steps(node: NodeProcess, open_view: OpenView) -
     page.get_by_role("button", name="Take back").click()
     page.get_by_label("In steps").check()
     page.get_by_role("button", name="Start rollout").click()
-    expect(page.get_by_label("New version")).to_have_text("port: 1")
+    expect(page.locator(".removed, .added")).to_have_text(["-port: 2", "+port: 1"])
     assert published(node, namespace, "a.yaml")["content"] == "port: 2"
 
 

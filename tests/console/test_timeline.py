@@ -175,3 +175,14 @@ def test_change_is_not_named_for_other_losses(
 
 def test_instance_without_its_departure_is_unknown(node: NodeProcess, open_view: OpenView) -> None:
     expect(show_events(node, open_view, ARRIVAL).locator(".phase")).to_have_class(["phase is-unknown"])
+
+
+def test_deployment_after_a_change_is_no_finding(node: NodeProcess, open_view: OpenView) -> None:
+    with Applications(node) as shop:
+        old = shop.start("orders", "10.76.0.1", listens=["orders.yaml"])
+        publish(node, shop.namespace, "orders.yaml")
+        shop.send(old, "InstanceRequest", phrases.deregister("orders", ip="10.76.0.1"))
+        page = open_view(shop.page_of("orders", "timeline"))
+        expect(page.locator(".finding")).to_have_count(1)
+        shop.start("orders", "10.76.0.2", listens=["orders.yaml"])
+        expect(page.locator(".finding")).to_have_count(0)

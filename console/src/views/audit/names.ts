@@ -78,6 +78,7 @@ export const ACTIONS: Record<string, Name> = {
   "token.remove": "tokenRemove",
   "lock.release": "lockRelease",
   "nearest.set": "nearestSet",
+  "service.dismiss": "serviceDismiss",
   "switch.set": "switchSet",
   "logger.set": "loggerSet",
   "backup.read": "backupRead",

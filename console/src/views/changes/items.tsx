@@ -8,8 +8,9 @@ import { Difference } from "../../components/editor";
 import { Comparison } from "../configs/comparison";
 import { loadDifference } from "../history/differences";
 import { Operation } from "../history/operation";
+import { Patch } from "../review/request";
 import { VALUE } from "../values/values";
-import { type Change, type Item, keyOfItem } from "./changes";
+import { CHANGE, type Change, type Item, keyOfItem } from "./changes";
 import { t } from "./texts";
 
 /** Further differences are loaded when the user opens them. */
@@ -56,6 +57,7 @@ function Entry({ change, item, isOpenAtFirst, hasNamespace }: EntryProps) {
       </summary>
       {isOpen && (
         <div>
+          {change.state !== "done" && <Proposed change={change} item={item} />}
           {type === "config" && <Config change={change} item={item} />}
           {type === "value" && <Value change={change} item={item} />}
           {type === "instance" && <Instance item={item} />}
@@ -65,24 +67,32 @@ function Entry({ change, item, isOpenAtFirst, hasNamespace }: EntryProps) {
   );
 }
 
-/** Return the event of an item. Until a rollout has finished, that is the start of its gray release. */
-async function findEvent({ changeId, rolloutId }: Change, item: Item, signal: AbortSignal): Promise<number | undefined> {
-  if (item.eventId || !rolloutId) return item.eventId;
-  const events = await api.get("/nacos/v3/console/cs/history/versions", keyOfItem(item), signal);
-  return events.find((each) => each.changeId === changeId && each.operation === "I")?.id;
+/** The difference of a rollout that runs, or has ended without effect. The history has no event for it. */
+function Proposed({ change, item: { namespaceId, groupName, name } }: { change: Change; item: Item }) {
+  const found = useData((signal) => api.get(`${CHANGE}/difference`, { id: change.changeId, name }, signal), []);
+  return (
+    <Show of={found}>
+      {({ changes }) => {
+        const own = changes.find((each) => each.namespaceId === namespaceId && each.groupName === groupName);
+        if (!own) return <p class="muted">{t("versionsNotKept")}</p>;
+        return (
+          <div class="review-change">
+            <Patch change={own} />
+          </div>
+        );
+      }}
+    </Show>
+  );
 }
 
 function Config({ change, item }: { change: Change; item: Item }) {
   const { namespaceId: namespace, groupName: group, name, eventId: id, grayName } = item;
-  const load = async (signal: AbortSignal) => {
-    const found = await findEvent(change, item, signal);
-    return found ? loadDifference(keyOfItem(item), { id: found, grayName }, signal) : null;
-  };
-  const sides = useData(load, [id]);
+  const hasEvent = id > 0 && change.state === "done";
+  const sides = useData(async (signal) => (hasEvent ? loadDifference(keyOfItem(item), { id, grayName }, signal) : null), [id, hasEvent]);
   return (
     <>
       <Show of={sides}>
-        {(both) => both && <Comparison labels={[t("before"), t(change.state === "done" ? "after" : "proposed")]} {...both} />}
+        {(both) => both && <Comparison labels={[t("before"), t("after")]} {...both} />}
       </Show>
       <a href={href("versions", { namespace, group, name, change: id || undefined })}>{t("versions")}</a>
     </>

@@ -1,5 +1,6 @@
 /** The state of a change, and the clients that have it. */
 
+import { fullTime } from "../../components/time";
 import type { Change } from "./changes";
 import { t } from "./texts";
 
@@ -17,14 +18,16 @@ const STATES = {
 } as const;
 
 /** A change that is simply in effect has no tag. */
-export function State({ change: { state, percent, undoneBy } }: { change: Change }) {
+export function State({ change: { state, percent, undoneBy, dueTime, isStale } }: { change: Change }) {
   if (undoneBy) return <span class="tag warn">{t("takenBack")}</span>;
   if (state === "done") return null;
   const [text, tone] = STATES[state];
   return (
-    <span class={`tag ${tone}`}>
+    <span class={`tag ${isStale ? "bad" : tone}`}>
       {t(text)}
       {Boolean(percent) && ` · ${percent} %`}
+      {dueTime ? ` · ${fullTime(dueTime)}` : null}
+      {isStale && ` · ${t("outdated")}`}
     </span>
   );
 }

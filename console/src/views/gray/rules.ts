@@ -35,7 +35,7 @@ export function ruleOf(release: Release): Rule {
 
 /** Return whether a rollout has made a release, which only that rollout should change. */
 export function isStep(release: Release): boolean {
-  return release.kind === "step";
+  return release.kind === "step" || (release.kind === "percent" && release.rule.includes("~"));
 }
 
 /** Describe the clients of a release. The rule of a step starts with its percentage. */

@@ -4,6 +4,7 @@ import { useId, useMemo } from "preact/hooks";
 import { href } from "../../address";
 import type { Data } from "../../api/client";
 import { namespaceName, readsAll } from "../../session";
+import { ConditionTag } from "../services/condition";
 import type { ServiceKey } from "../services/types";
 import { formatMoment } from "../timeline/words";
 import { arrange, type Box, type Sizes } from "./layout";
@@ -13,12 +14,13 @@ export type Neighbour = Data<"/nacos/v3/console/ns/callers">["callers"][number];
 
 interface GraphProps {
   centre: ServiceKey;
+  state: Neighbour["state"];
   callers: readonly Neighbour[];
   callees: readonly Neighbour[];
   sizes: Sizes;
 }
 
-export function ServiceGraph({ centre, callers, callees, sizes }: GraphProps) {
+export function ServiceGraph({ centre, state, callers, callees, sizes }: GraphProps) {
   const id = useId();
   const places = useMemo(() => arrange(callers.length, callees.length, sizes), [callers.length, callees.length, ...Object.values(sizes)]);
   const sides = [
@@ -37,8 +39,10 @@ export function ServiceGraph({ centre, callers, callees, sizes }: GraphProps) {
           )),
         )}
       </svg>
-      <div class="box centre" style={inPixels(places.centre)} title={centre.serviceName}>
-        <b>{centre.serviceName}</b>
+      <div class="box centre" data-state={state} style={inPixels(places.centre)} title={centre.serviceName}>
+        <b>
+          {centre.serviceName} <ConditionTag state={state} />
+        </b>
       </div>
       {sides.map((side) => (
         <ul key={side.label} aria-label={side.label}>
@@ -71,11 +75,12 @@ function NeighbourBox({ row, centre }: { row: Neighbour; centre: ServiceKey }) {
       ? [namespaceId !== centre.namespaceId && namespaceName(namespaceId ?? ""), groupName !== centre.groupName && groupName]
       : [t(kind === "application" ? "application" : "address")];
   const facts = origin.filter(Boolean).map((each) => ` · ${each}`).join("");
-  const props = { class: subscribersCount ? "box" : "box past", title: name + facts };
+  const props = { class: subscribersCount ? "box" : "box past", title: name + facts, "data-state": row.state };
   const content = (
     <>
       <b>{name}</b>{" "}
       <small>
+        <ConditionTag state={row.state} />{" "}
         {subscribersCount ? t("subscribers", { count: subscribersCount }) : [t("lastSeen"), formatMoment(lastSeenTime)]}
         {facts}
       </small>

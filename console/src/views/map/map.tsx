@@ -83,15 +83,15 @@ function Content({ centre, found, width }: { centre: ServiceKey; found: Data<typ
             <SideHead side={callees} />
           </div>
           <div style={{ marginLeft: callers.shown.length ? 0 : `${wide.neighbourWidth + wide.gap}px` }}>
-            <ServiceGraph centre={centre} callers={callers.shown} callees={callees.shown} sizes={wide} />
+            <ServiceGraph centre={centre} state={found.state} callers={callers.shown} callees={callees.shown} sizes={wide} />
           </div>
         </>
       ) : (
         <>
           <SideHead side={callers} />
-          {callers.shown.length > 0 && <ServiceGraph centre={centre} callers={callers.shown} callees={[]} sizes={narrow} />}
+          {callers.shown.length > 0 && <ServiceGraph centre={centre} state={found.state} callers={callers.shown} callees={[]} sizes={narrow} />}
           <SideHead side={callees} />
-          {callees.shown.length > 0 && <ServiceGraph centre={centre} callers={[]} callees={callees.shown} sizes={narrow} />}
+          {callees.shown.length > 0 && <ServiceGraph centre={centre} state={found.state} callers={[]} callees={callees.shown} sizes={narrow} />}
         </>
       )}
       <p class="muted">

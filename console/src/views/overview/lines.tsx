@@ -10,10 +10,10 @@ import { type Trouble, TroubleText } from "../../shell/troubles";
 import { type Change, hrefOf, namesOf } from "../changes/changes";
 import { State } from "../changes/tags";
 import { translateReason } from "../rollouts/reasons";
+import { ConditionTag, describeLoss, DismissButton, type Troubled } from "../services/condition";
 import { describeReason } from "../timeline/words";
 import { t } from "./texts";
 
-type Service = Data<"/nacos/v3/console/ns/attention">["services"][number];
 type Config = Data<"/nacos/v3/console/cs/config/delivery/list">["items"][number];
 type Request = Data<"/nacos/v3/console/review/request/list">["pageItems"][number];
 
@@ -43,9 +43,10 @@ interface LineProps {
   group?: string;
   facts: readonly (string | null)[];
   timeMs: number | null;
+  action?: ComponentChildren;
 }
 
-function Line({ name, link, tag, namespaces, group, facts, timeMs }: LineProps) {
+function Line({ name, link, tag, namespaces, group, facts, timeMs, action }: LineProps) {
   const place = [namespaces.map(namespaceName).join(", "), group !== "DEFAULT_GROUP" && group];
   return (
     <li>
@@ -54,7 +55,9 @@ function Line({ name, link, tag, namespaces, group, facts, timeMs }: LineProps) 
         {tag}
         <span class="muted">{place.filter(Boolean).join(" · ")}</span>
       </span>
-      <span class="facts">{facts.filter(Boolean).join(" · ")}</span>
+      <span class="facts">
+        {facts.filter(Boolean).join(" · ")} {action}
+      </span>
       {timeMs ? <Time ms={timeMs} /> : null}
     </li>
   );
@@ -65,22 +68,23 @@ export function TroubleLine({ trouble }: { trouble: Trouble }) {
   return <li class="of-cluster">{readsAll() ? <a href={href("cluster")}>{text}</a> : text}</li>;
 }
 
-export function ServiceLine({ service }: { service: Service }) {
+export function ServiceLine({ service, reload }: { service: Troubled; reload: () => void }) {
   const { namespaceId, groupName, serviceName, healthyCount, instancesCount, departuresCount } = service;
-  const isDown = service.state === "down";
+  const health = !instancesCount ? "noInstances" : service.state === "down" ? "noneServing" : "healthyOf";
   return (
     <Line
       name={serviceName}
       link={href("service", { namespace: namespaceId, group: groupName, name: serviceName, tab: "timeline" })}
-      tag={<span class={isDown ? "tag bad" : "tag warn"}>{t(isDown ? "down" : "flapping")}</span>}
+      tag={<ConditionTag state={service.state} />}
       namespaces={[namespaceId]}
       group={groupName}
       facts={[
-        t(!instancesCount ? "noInstances" : isDown ? "noneServing" : "healthyOf", { healthy: healthyCount, count: instancesCount }),
-        isDown ? null : t("departures", { count: departuresCount }),
+        service.state === "degraded" ? describeLoss(service) : t(health, { healthy: healthyCount, count: instancesCount }),
+        service.state === "flapping" ? t("departures", { count: departuresCount }) : null,
         describeReason(service.reason),
       ]}
       timeMs={service.time}
+      action={<DismissButton service={service} onDone={reload} />}
     />
   );
 }

@@ -38,7 +38,7 @@ export default function Overview() {
     {
       name: "services",
       sources: [services],
-      lines: services.data?.services.map((each) => <ServiceLine service={each} />) ?? [],
+      lines: services.data?.services.map((each) => <ServiceLine service={each} reload={services.reload} />) ?? [],
       gap: services.data && (describeSilent(services.data.missingMembers) || describeRest(services.data.totalCount, services.data.services)),
     },
     {

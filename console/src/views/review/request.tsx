@@ -170,11 +170,6 @@ function StepDialog({ step, request, onClose }: { step: Step; request: Request; 
 }
 
 function Change({ change }: { change: Shown["changes"][number] }) {
-  const lines = [
-    ...change.fields.flatMap(({ name, before, after }) => [before && `-[${name}] ${before}`, after && `+[${name}] ${after}`]),
-    ...change.difference.split("\n").slice(change.resourceType ? 0 : 2), // a resource has several files, so their names stay
-  ].filter(Boolean);
-  const kind = (line: string) => ({ "+": "added", "-": "removed", " ": "" })[line.charAt(0)] ?? "muted";
   const place = change.resourceType ? kindName(change.resourceType) : change.groupName;
   const name = place ? `${place} / ${change.dataId}` : change.dataId; // values have no group
   return (
@@ -185,15 +180,26 @@ function Change({ change }: { change: Shown["changes"][number] }) {
         <span class="tag">{[t(ACTIONS[change.action]), change.grayName].join(" ").trim()}</span>
         {change.existed !== change.remains && <span class={change.remains ? "tag good" : "tag bad"}>{t(change.remains ? "new" : "removed")}</span>}
       </header>
-      {lines.length > 0 && (
-        <pre>
-          {lines.map((line, number) => (
-            <span key={number} class={kind(line)}>
-              {line.replace(UNSEEN, (found) => (found === "\r" ? "␍" : `<U+${found.codePointAt(0)?.toString(16).toUpperCase()}>`))}
-            </span>
-          ))}
-        </pre>
-      )}
+      <Patch change={change} />
     </section>
+  );
+}
+
+/** The changed attributes and lines of an item, for an element with the class `review-change`. */
+export function Patch({ change }: { change: Shown["changes"][number] }) {
+  const lines = [
+    ...change.fields.flatMap(({ name, before, after }) => [before && `-[${name}] ${before}`, after && `+[${name}] ${after}`]),
+    ...change.difference.split("\n").slice(change.resourceType ? 0 : 2), // a resource has several files, so their names stay
+  ].filter(Boolean);
+  const kind = (line: string) => ({ "+": "added", "-": "removed", " ": "" })[line.charAt(0)] ?? "muted";
+  if (!lines.length) return null;
+  return (
+    <pre>
+      {lines.map((line, number) => (
+        <span key={number} class={kind(line)}>
+          {line.replace(UNSEEN, (found) => (found === "\r" ? "␍" : `<U+${found.codePointAt(0)?.toString(16).toUpperCase()}>`))}
+        </span>
+      ))}
+    </pre>
   );
 }

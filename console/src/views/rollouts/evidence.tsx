@@ -26,6 +26,7 @@ export function Evidence({ rollout: { selected, others, evidence } }: { rollout:
   const rows: Row[] = [
     [t("selected"), selected.count > 0 && <Addresses group={selected} />],
     [t("others"), others.count > 0 && <Addresses group={others} />],
+    [t("withoutCanary"), evidence.withoutCanary],
     [t("watched"), selected.count ? watched.filter(Boolean).join(" · ") : warning(t("noClient"))],
     [t("reports"), appliedCount || rejectedCount ? t("reported", { appliedCount, rejectedCount }) : t("none")],
     [t("rejection"), evidence.rejection],

@@ -4,6 +4,10 @@ import { language } from "../../texts";
 
 /** Longer phrases come before their parts. The tests of rollouts check that no English remains. */
 const PHRASES: readonly (readonly [RegExp, string])[] = [
+  [/this concerns ([^;]+) and (\d+) more/g, "涉及 `$1` 及另外 $2 项"],
+  [/this concerns ([^;]+)/g, "涉及 `$1`"],
+  [/no client listens, so it was applied without a test/g, "没有客户端在监听，因此未经验证即已应用"],
+  [/new listeners have had no canary/g, "新的监听者尚无灰度实例"],
   [/all steps have passed/g, "所有步骤均已通过"],
   [/a person allowed the end without evidence/g, "已由人工在无依据的情况下允许完成"],
   [/a person paused it/g, "已由人工暂停"],

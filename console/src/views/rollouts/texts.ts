@@ -39,7 +39,7 @@ export const t = textsOf({
   selected: ["New version", "新版本"],
   steps: ["Steps in percent", "步骤（百分比）"],
   stepsCount: ["{count} {step|steps}", "{count} 个步骤"],
-  "taken-back": ["Taken back", "已回退"],
+  "taken-back": ["Taken back", "已撤销"],
   title: ["Rollout", "分批发布"],
   unhealthyCount: ["{count} with failed instances", "{count} 个实例异常"],
   unheard: ["Read without listening", "已读取但未监听"],
@@ -49,4 +49,5 @@ export const t = textsOf({
   waiting: ["Waits for a person", "等待人工处理"],
   watched: ["Watched", "已观察"],
   well: ["{count} of {all} addresses are healthy", "{all} 个地址中有 {count} 个正常"],
+  withoutCanary: ["No canary, so last", "无灰度实例，最后更新"],
 });

@@ -24,9 +24,10 @@ export function StateTag({ instance }: { instance: State & Pick<Instance, "metad
   return <span class="tag good">{t("serving")}</span>;
 }
 
-/** How many instances of a service or cluster get requests. */
-export function ServingTag({ count, servingCount }: { count: number; servingCount: number }) {
-  if (!count) return <span class="tag warn">{t("unused")}</span>;
+/** How many instances of a service or cluster get requests. Lost ones count although they are no longer listed. */
+export function ServingTag({ count: listedCount, servingCount, lostCount = 0 }: { count: number; servingCount: number; lostCount?: number }) {
+  const count = Math.max(listedCount, servingCount + lostCount);
+  if (!count) return <span class="tag">{t("unused")}</span>;
   const kind = servingCount === count ? "good" : servingCount ? "warn" : "bad";
   return (
     <span class={`tag ${kind}`} title={t("servingHelp")}>

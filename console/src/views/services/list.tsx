@@ -11,6 +11,7 @@ import { Icon } from "../../components/icons";
 import { useRemoteRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { may } from "../../session";
+import { ConditionTag } from "./condition";
 import { ServiceForm } from "./form";
 import { ServingTag } from "./health";
 import { NearestButton } from "./nearest";
@@ -23,6 +24,7 @@ const REFRESH_SECONDS = 5;
 export default function ServiceList() {
   const where = namespace();
   const [isCreating, setIsCreating] = useState(false);
+  const [missing, setMissing] = useState("");
   const [name, group, state] = [queryValue("name"), queryValue("group"), queryValue("state")];
   const rows = useRemoteRows<Service>(
     async (page, signal) => {
@@ -30,11 +32,13 @@ export default function ServiceList() {
         namespaceId: where,
         serviceNameParam: name,
         groupNameParam: group,
+        onlyAttention: state === "trouble",
         onlyTrouble: state === "unhealthy",
         ignoreEmptyService: state === "used",
         ...page,
       };
       const found = await api.get("/nacos/v3/console/ns/service/overview", query, signal);
+      setMissing(found.missingMembers?.join(", ") ?? "");
       return { count: found.count, rows: found.serviceList };
     },
     [where, name, group, state],
@@ -56,6 +60,7 @@ export default function ServiceList() {
           </button>
         )}
       </header>
+      {missing && <p class="notice">{t("missingMembers", { members: missing })}</p>}
       <Filters count={rows.count}>
         <SearchField label={t("name")} value={name} onSearch={filter("name")} isMain />
         <SearchField label={t("group")} value={group} onSearch={filter("group")} />
@@ -65,7 +70,8 @@ export default function ServiceList() {
           onChange={filter("state")}
           options={[
             { value: "", text: t("allServices") },
-            { value: "unhealthy", text: t("inTrouble") },
+            { value: "trouble", text: t("inTrouble") },
+            { value: "unhealthy", text: t("notAllServing") },
             { value: "used", text: t("withInstances") },
           ]}
         />
@@ -107,10 +113,10 @@ function columns(): Column<Service>[] {
     {
       name: "health",
       title: t("state"),
-      width: "minmax(140px, 1.5fr)",
+      width: "minmax(190px, 1.5fr)",
       cell: (row) => (
         <>
-          <ServingTag count={row.ipCount} servingCount={row.servingCount} />{" "}
+          <ConditionTag state={row.state} /> <ServingTag count={row.ipCount} servingCount={row.servingCount} lostCount={row.lostCount ?? 0} />{" "}
           {row.triggerFlag === "true" && row.healthyInstanceCount > 0 && row.healthyInstanceCount < row.ipCount && (
             <span class="tag warn" title={t("protectedHelp")}>
               {t("protected")}

@@ -13,6 +13,7 @@ import { currentTab, Tabs } from "../../components/tabs";
 import { may } from "../../session";
 import { Timeline } from "../timeline/timeline";
 import { ClusterTable } from "./clusters";
+import { ATTENTION, ConditionTag } from "./condition";
 import { ServiceForm, type ServiceDetail } from "./form";
 import { countServing, ServingTag } from "./health";
 import { InstanceTable } from "./instances";
@@ -48,6 +49,22 @@ function Page({ serviceKey }: { serviceKey: ServiceKey }) {
     <Show of={service}>
       {(detail) => <Show of={instances}>{(all) => <Service service={detail} serviceKey={serviceKey} instances={all} reload={reload} />}</Show>}
     </Show>
+  );
+}
+
+/** `count` is null if the service does not exist. */
+function Tags({ serviceKey: key, count, servingCount }: { serviceKey: ServiceKey; count: number | null; servingCount: number }) {
+  const found = useData((signal) => api.get(ATTENTION, { name: key.serviceName }, signal), [servingCount], { refreshSeconds: DETAIL_SECONDS });
+  const own = found.data?.services.find((each) => each.namespaceId === key.namespaceId && each.groupName === key.groupName);
+  return (
+    <>
+      <ConditionTag state={own?.state} />
+      {count === null ? (
+        <span class="tag warn">{t("absent")}</span>
+      ) : (
+        <ServingTag count={count} servingCount={servingCount} lostCount={own?.lostCount ?? 0} />
+      )}
+    </>
   );
 }
 
@@ -123,7 +140,7 @@ function Service({ service, serviceKey, instances, reload }: ServiceProps) {
         <h1>{serviceName}</h1>
         <CopyButton text={serviceName} />
         <span class="muted">{groupName}</span>
-        {service ? <ServingTag count={instances.length} servingCount={servingCount} /> : <span class="tag warn">{t("absent")}</span>}
+        <Tags serviceKey={serviceKey} count={service && instances.length} servingCount={servingCount} />
         <span class="space" />
         <NearestButton scope={serviceKey} />
         {mayWrite && service && (

@@ -37,6 +37,15 @@ function findLosses({ events }: Lane): InstanceEvent[] {
   });
 }
 
+/** Return whether instances have stopped in order, and as many others have arrived after them and stayed. */
+function isDeployment(losses: readonly InstanceEvent[], lanes: readonly Lane[]): boolean {
+  const stopped = lanes.filter(({ events }) => events.some((each) => losses.includes(each)));
+  const arrivedMs = Math.max(...stopped.map(({ events: [first] }) => (first?.kind === "arrived" ? first.time : 0)));
+  const isReplacement = (event: InstanceEvent | undefined) =>
+    event?.kind === "arrived" && event.time > arrivedMs && losses.some(({ time }) => Math.abs(event.time - time) < SOON_MS);
+  return !losses.some(isFailure) && lanes.filter(({ events }) => isReplacement(events.at(-1))).length >= losses.length;
+}
+
 /** Assign each loss to the last change before it. `changes` and the result have the newest first. */
 export function findLossesAfter(changes: readonly TimedChange[], lanes: readonly Lane[]): Finding[] {
   const found = new Map(changes.map((each): [TimedChange, InstanceEvent[]] => [each, []]));
@@ -51,7 +60,7 @@ export function findLossesAfter(changes: readonly TimedChange[], lanes: readonly
     }
   }
   return [...found]
-    .filter(([, losses]) => losses.length)
+    .filter(([, losses]) => losses.length && !isDeployment(losses, lanes))
     .map(([after, losses]) => {
       const times = losses.map((each) => each.time);
       return { after, losses, firstMs: Math.min(...times), lastMs: Math.max(...times) };
