@@ -35,7 +35,7 @@ PROGRAMS = {
     "nacos-core": "/opt/nacos-core/bin/python /clients/python/own_client.py",
 }
 PORTS = {name: 7000 + number for number, name in enumerate(PROGRAMS)}
-_POD = {
+POD = {
     "apiVersion": "v1",
     "kind": "Pod",
     "metadata": {"name": "applications"},
@@ -71,7 +71,7 @@ class Observations:
 
 def start_pod(release: Release) -> None:
     """Start the pod `applications`, which has the clients and the command `/opt/nacos-core/bin/nacos-core`."""
-    release.type(f"kubectl apply --filename - <<<{shlex.quote(json.dumps(_POD))}")
+    release.type(f"kubectl apply --filename - <<<{shlex.quote(json.dumps(POD))}")
     release.type("kubectl wait --for condition=Ready --timeout 400s pod/applications")
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, wait
 from typing import TYPE_CHECKING
 
@@ -10,6 +11,7 @@ import pytest
 from framework_site import Site, open_site
 from harness import START_TIMEOUT_S
 from scenarios import wait_until
+from support.guide_hook import finish_hook, start_hook
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 
@@ -143,3 +145,28 @@ def test_second_application_is_called_until_it_shuts_down(shop: Shop) -> None:
     service = shop.service if shop.mode == "interface" else "outlet"
     wait_until(lambda: port not in shop.site.listed(service), PATIENCE_S, "the instance is removed")
     shop.wait_answering(*shop.ports)
+
+
+def test_no_call_fails_while_the_hook_replaces_every_provider(tmp_path) -> None:
+    """One consumer discovers the application, and the other its interface."""
+    with open_site("dubbo", "DubboApplication", tmp_path, is_guarded=False) as site, ThreadPoolExecutor() as pool:
+        shop, by_interface = Shop(site, ""), site.start(DUBBO_MODE="interface")
+        assert by_interface.answer(by_interface.send("consume"), START_TIMEOUT_S)
+
+        def replace_all() -> None:
+            for old, port, new_port in zip(shop.providers, shop.ports, free_ports(2), strict=True):
+                (ip,) = {each["ip"] for each in site.ask("GET", "ns/instance/list", serviceName="shop")}
+                shop.provide("shop", new_port)
+                report = finish_hook(start_hook(site.node.address, ip, port, cache_seconds=10))
+                assert {name for *_, name in report["services"]} == {"shop", f"providers:{INTERFACE}::"}
+                old.kill()
+
+        replacing, answers = pool.submit(replace_all), Counter()
+        while not wait([replacing], timeout=0.02).done:
+            answers.update((each, each.call("greet")) for each in (shop.consumer, by_interface))
+        replacing.result()
+        answers.update((each, each.call("greet")) for each in (shop.consumer, by_interface) * 12)
+        assert len(answers) == 2 * 4, "each consumer has reached the old and the new providers"
+        assert site.ask("GET", "ns/attention")["services"] == []
+        callers = site.ask("GET", "ns/callers", serviceName=f"providers:{INTERFACE}::")["callers"]
+        assert "shop" not in [each["name"] for each in callers]

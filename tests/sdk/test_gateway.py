@@ -24,6 +24,7 @@ from spring_application import SpringApplication
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, wait_for_administrator
 from support.cluster_process import ClusterProcess, is_running, wait_until
 from support.commands import Commands
+from support.guide_hook import finish_hook, start_hook
 from support.patience import PATIENCE_S
 from support.reviews import User
 from support.tools import need
@@ -38,7 +39,6 @@ NAMING = "/nacos/v3/admin/ns"
 USER, PASSWORD = "shop", "password of shop"
 ROUTES = {"orders": "/call/stock", "stock": "/greeting"}
 ARRIVED = "arrived registered"
-WAIT_FOR_CACHES = ("--wait-for-caches", 35)
 
 
 class Site:
@@ -55,7 +55,7 @@ class Site:
         wait_for_administrator(self.nodes)
         accounts = Accounts(self.nodes[0].port)
         accounts.add(USER, public="rw")
-        self._token = accounts.add("ann", public="rw")
+        self.token = accounts.add("ann", public="rw")
         self.commands = Commands(
             f"http://{self.nodes[0].address}", "--username", "ann", "--password", "password of ann"
         )
@@ -64,7 +64,7 @@ class Site:
 
     def ask(self, path: str, service: str, method: str = "GET", member: int = 0, **fields: Any) -> Any:
         """Send a request of the operator."""
-        return User(self.nodes[member].port, self._token).do(method, f"{NAMING}/{path}", serviceName=service, **fields)
+        return User(self.nodes[member].port, self.token).do(method, f"{NAMING}/{path}", serviceName=service, **fields)
 
     def start_spring(self, name: str, member: int) -> SpringApplication:
         own = unique(name)
@@ -93,7 +93,7 @@ class Site:
     def register_over_http(self, service: str, port: int) -> None:
         """Register an ephemeral instance that sends no heartbeats."""
         fields = {"serviceName": service, "ip": "127.0.0.1", "port": port}
-        User(self.nodes[1].port, self._token).do("POST", "/nacos/v3/client/ns/instance", **fields)
+        User(self.nodes[1].port, self.token).do("POST", "/nacos/v3/client/ns/instance", **fields)
 
     def expect(self, service: str, port: int, *expected: str) -> None:
         """Wait until every running member tells exactly these events of the instance."""
@@ -192,12 +192,13 @@ def test_providers_are_replaced_without_a_failure_and_each_end_has_its_reason(tm
             new = {"orders": site.start_spring("orders", 2), "stock": site.start_spring("stock", 1)}
             for name, application in old.items():
                 site.expect(name, new[name].wait_ready().port, ARRIVED)
-                site.commands.ok("naming", "drain", name, f"127.0.0.1:{application.port}", *WAIT_FOR_CACHES)
+                finish_hook(start_hook(site.nodes[0].address, "127.0.0.1", application.port, token=site.token))
                 application.end()
                 site.expect(name, application.port, ARRIVED, "disabled drained ann", "left deregistered")
                 wait_for_answers(answers)
         assert [service for service, greeting in answers if greeting == "failed"] == [], answers
         assert len(answers) == 4, "each route has reached the old and the new stock"
+        assert {each["serviceName"] for each in site.ask("attention", "")["services"]} == {"reports", "database"}
 
         for port, events in reports.items():
             site.expect("reports", port, ARRIVED, *events)
