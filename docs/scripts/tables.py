@@ -69,6 +69,9 @@ NEWER_COMMANDS = {
     ),
     "a minimum for [nearest first](sites-discovery.md#nearest-first)": "nearest.set",
     "a [history that lasts](history.md) for the retention time": "history.forget",
+    "keeping and dismissing the [state of a service](discovery.md#the-state-of-a-service)": (
+        "services.note service.dismiss"
+    ),
 }
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
 

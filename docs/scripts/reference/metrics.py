@@ -21,7 +21,7 @@ SECTIONS = {
     "State of the node": "up info current trouble task_* thread_*",
     "Requests": "http_server_* grpc_server_* request* budget_* unsent_*",
     "Clients": "connections grpc_clients *subscriptions config_listeners long_polls push* *_publishers",
-    "Configurations and services": "config* batched_* unchanged_* gray_* services instances beats_* health_*",
+    "Configurations and services": "config* batched_* unchanged_* gray_* services* instances beats_* health_*",
     "Cluster": "members raft_* distro_* cluster_* site_* standby_* clock_* compared_* repairs_* failed_commands_*",
     "Disk and memory": "disk_* stored_* history_* memory_*",
     "Backups, encryption and webhooks": "backup* encryption_* tls_* token_* webhook_*",
