@@ -40,7 +40,9 @@ async def _list(source: Source, kind: str, namespace: str, among: Keys | None) -
         case "quotas":
             return [(each.group,) for each in await source.load_quotas([namespace]) if each.namespace == namespace]
         case "services" | "instances":
-            return await _list_registry(source.server, kind, namespace) if isinstance(source, RunningServer) else []
+            if not isinstance(source, RunningServer):
+                return []
+            return await _list_registry(source.server, kind, namespace, among)
         case "users" | "roles" | "permissions":
             return (await source.accounts()).keys_of(kind)
     return await _list_resources(source, kind, namespace, among)
@@ -57,14 +59,19 @@ async def _list_configs(source: Source, namespace: str, among: Keys | None) -> l
     return sorted(wanted - {key for key, exists in zip(others, answers, strict=True) if not exists})
 
 
-async def _list_registry(server: Server, kind: str, namespace: str) -> Keys:
+async def _list_registry(server: Server, kind: str, namespace: str, among: Keys | None) -> Keys:
     keys = [key async for page in services.list_services(server, namespace) for key in page]
     if kind == "services":
         return keys
     await server.correct_kinds()
     lists = await run_all(partial(services.list_instances, server, namespace), keys)
-    found = ((key, each) for key, instances in zip(keys, lists, strict=True) for each in instances)
-    return [each.item(namespace, key).key for key, each in found if not each.ephemeral]
+    wanted, persistent = set(among or ()), list[tuple[str, ...]]()
+    for key, instances in zip(keys, lists, strict=True):
+        for each in instances:
+            item = each.item(namespace, key)
+            if not each.ephemeral or (item.key in wanted and await services.find_persistent(server, item)):
+                persistent.append(item.key)
+    return persistent
 
 
 async def _list_resources(source: Source, kind: str, namespace: str, among: Keys | None) -> Keys:
@@ -185,11 +192,8 @@ class Inspector:
 
     async def _read_instance(self, item: Item) -> Held | None:
         place = self._target, item.namespace, item.pair
-        await self._target.correct_kinds()  # this run may have changed another instance
-        for each in await services.list_instances(*place):
-            if each.item(item.namespace, item.pair) == item and not each.ephemeral:
-                return Held(each.digest(), partial(services.deregister, *place, each))
-        return None
+        found = await services.find_persistent(self._target, item)
+        return None if found is None else Held(found.digest(), partial(services.deregister, *place, found))
 
     async def _read_account(self, item: Item) -> Held | None:
         found = self._accounts = self._accounts or await accounts.load_accounts(self._target)

@@ -9,7 +9,7 @@ import anyio
 import msgspec
 
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
-from nacos_core.migration.model import NO_CHECKER, Cluster, Instance, Key, Service, digest_of
+from nacos_core.migration.model import NO_CHECKER, Cluster, Instance, Item, Key, Service, digest_of
 from nacos_core.migration.server import Server, run_all
 
 _SERVICE: Final = {3: "/nacos/v3/admin/ns/service", 1: "/nacos/v1/ns/service"}
@@ -129,6 +129,22 @@ async def list_instances(server: Server, namespace: str, key: Key) -> list[Insta
         return instances
     except NotFound:
         return []
+
+
+async def find_persistent(server: Server, item: Item) -> Instance | None:
+    """Return a persistent instance, even just after a change of its service.
+
+    Nacos 2.0 confuses the kinds half a second after a change, which may be after the correction. So an instance counts
+    as ephemeral only if a second reading agrees.
+    """
+    for _ in range(2):
+        await server.correct_kinds()
+        listed = await list_instances(server, item.namespace, item.pair)
+        same = [each for each in listed if each.item(item.namespace, item.pair) == item]
+        found = next((each for each in same if not each.ephemeral), None)
+        if found or not same:
+            break
+    return found
 
 
 async def load_cluster(server: Server, namespace: str, key: Key, cluster: str) -> list[Any]:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import itertools
 import sqlite3
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from msgspec.structs import replace
 
 from nacos_core.client.errors import AccessDenied, ServerRefused
+from nacos_core.migration import services
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import default_path
 from nacos_core.tools import migrate
@@ -319,3 +322,30 @@ def test_archive_does_not_name_the_rest_of_the_target(node: Node, tmp_path: Path
     for name in "ab":
         node.post("cs/config", groupName="G", dataId=name, content="text")
     node.migrate(save(tmp_path, pack({"G/a": "text"})))
+
+
+def confuse_kinds(monkeypatch, readings_count, *, is_own):
+    """List persistent instances as ephemeral, as Nacos 2.0.4 does half a second after a change of their service."""
+    list_instances, readings = services.list_instances, itertools.count()
+
+    async def confused(server, *place):
+        found = await list_instances(server, *place)
+        is_wrong = server.is_own == is_own and next(readings) < readings_count
+        return [replace(each, ephemeral=is_wrong) for each in found]
+
+    monkeypatch.setattr(services, "list_instances", confused)
+
+
+@with_copies
+def test_instance_with_a_wrong_kind_on_the_source_is_not_removed(old, new, monkeypatch):
+    confuse_kinds(monkeypatch, 2, is_own=False)  # for the copy, and for the check of what is missing
+    assert (named(run(old, new), "removed"), sorted(new.instances())) == ({}, [1, 2])
+
+
+@with_copies
+def test_instance_with_a_wrong_kind_on_the_target_is_removed(old, new, monkeypatch):
+    for port in (1, 2):
+        old.instance("DELETE", port)
+    confuse_kinds(monkeypatch, 1, is_own=True)
+    run(old, new)
+    assert not new.instances()
