@@ -25,7 +25,7 @@ from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import DELETE, POST, endpoint
-from nacos_core.server.parameters import Input, Parameters, composed
+from nacos_core.server.parameters import OTHER_NAMESPACE_NAMES, Input, Parameters, composed
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import CONFLICT, JSON, NOT_FOUND, VALIDATION, Reply, failure
 
@@ -48,7 +48,7 @@ class DrainedAddress(Parameters):
     scope: Key = composed(
         _read_scope,
         Input("serviceName", "Only this service (default: all services of the address)."),
-        Input("namespaceId", "Namespace (default: public for one service, otherwise all)."),
+        Input("namespaceId", "Namespace (default: public for one service, otherwise all).", also=OTHER_NAMESPACE_NAMES),
         GROUP_INPUT,
     )
     """An empty part stands for all."""
