@@ -14,6 +14,8 @@ from reference.metrics import list_metrics
 from nacos_core.features.accounts.commands import BindRole, PermitRole
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, Transaction
 from nacos_core.features.locks.commands import ReleaseLock
+from nacos_core.features.rollouts.commands import BeginRound
+from nacos_core.features.rollouts.state import Baseline, Tally
 from nacos_core.features.webhooks.commands import AddTarget, Announce
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import Target
@@ -94,6 +96,9 @@ NEWER_FIELDS: dict[str, list[Command]] = {
     "freeing a `REENTRANT` or `NON_REENTRANT` lock as an administrator": [ReleaseLock("a", kind="REENTRANT")],
     "the webhook event [`client.rejected`](delivery.md)": [Announce(Event("client.rejected", 0, "", ""))],
     "the `--groups` of a [webhook](webhooks.md)": [AddTarget(Target("a", "", "standard", ""), ("G",))],
+    "canaries for each service in a [rollout](rollouts.md); until then all clients count together": [
+        BeginRound(_KEY, 1, 1, Tally(), Tally(), step=1, threshold=1, baseline=Baseline(), exceptions=(2,))
+    ],
 }
 """The same for fields, with examples. Each definition of ``needed_version`` is here."""
 
