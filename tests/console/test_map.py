@@ -35,7 +35,7 @@ def test_map_is_followed_by_keyboard(node: NodeProcess, open_view: OpenView) -> 
         shop.start("checkout", "10.75.0.4", calls=["orders"]).close()
         page = open_view(shop.page_of("orders", "map"))
         expect(side(page, "Callers")).to_have_text(
-            ["gateway 2 subscribers", re.compile(r"checkout last seen: .*\d\d:\d\d:\d\d")]
+            ["gateway 2 subscribers", re.compile(r"checkout Down last seen: .*\d\d:\d\d:\d\d")]
         )
         expect(side(page, "It calls")).to_have_text(["payments 1 subscriber"])
         expect(page.locator(".edge")).to_have_class(["edge", "edge past", "edge"])

@@ -109,7 +109,8 @@ def test_config_set_reads_arguments_files_and_stdin(tool: Tool) -> None:
     tool.run_ok("config", "set", "a", "grüß dich")
     assert tool.run_ok("config", "get", "a") == "grüß dich"
     (tool.folder / "b.yaml").write_text("a: 1\n")
-    tool.run_ok("config", "set", "b", "--file", "b.yaml", "--type", "yaml", "--group", "G", "--namespace", "dev")
+    done = tool.run("config", "set", "b", "--file", "b.yaml", "--type", "yaml", "--group", "G", "--namespace", "dev")
+    assert (done.returncode, done.stderr) == (0, "nacos-core config set: published, but there is no namespace dev\n")
     shown = tool.json("config", "get", "b", "--group", "G", "--namespace", "dev")
     assert (shown["content"], shown["type"], shown["isStale"]) == ("a: 1\n", "yaml", False)
     assert tool.run("config", "get", "b", "--group", "G", NACOS_CORE_NAMESPACE="dev").stdout == "a: 1\n"

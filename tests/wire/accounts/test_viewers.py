@@ -118,7 +118,8 @@ def test_no_route_gives_a_viewer_a_secret_or_confirms_a_guess(node: NodeThread, 
     connection.close()
     assert get(node, viewer, "config/version").status == 200, "the login was valid until the end"
     views = ("config/version", "config/gray/versions", "history/change", "history/pair")
-    assert {each for each in shown if "/review" not in each} == {f"{CONSOLE}/{each}" for each in views}
+    differences = {f"/nacos/v3/{each}/change/difference" for each in ("admin", "console")}
+    assert {each for each in shown if "/review" not in each} == {f"{CONSOLE}/{each}" for each in views} | differences
     assert any("/review" in each for each in shown)
 
 

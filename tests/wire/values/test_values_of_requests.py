@@ -164,7 +164,7 @@ class Orders:
         return publish_template(self.team.ann, self.build_template(name), dataId=data_id)
 
     def request(self, name, data_id):
-        later = {"reviewAt": self.now_ms + 10_000}
+        later = {"reviewAt": self.now_ms + 10_000 + self.number}  # each can build on the earlier ones
         terms = OPEN | self.random.choice([{}, later, later | {"review": "scheduled"}])
         answer = publish_template(self.team.ann, self.build_template(name), dataId=data_id, **terms)
         if answer.status == 202:
@@ -227,7 +227,7 @@ class Orders:
 @pytest.mark.parametrize("seed", range(3))
 def test_no_order_of_operations_gives_away_a_secret(server, team, seed):
     orders = Orders(server, team, seed)
-    for _ in range(300):
+    for _ in range(400):
         orders.step()
     assert min(orders.counts.values()) > 0, orders.counts
     assert orders.counts["applied"]

@@ -101,7 +101,8 @@ def test_text_that_one_reader_changes_gets_a_warning(name, content, text):
 )
 def test_env_gets_the_quotes_that_need_no_escape(line, text, finished):
     assert fill(line.replace("§", "${{ v }}"), "env", text) == finished
-    assert check("a", line, text, "env") == []
+    readers_differ = "$" in text or "\n" in text
+    assert [each.is_warning for each in check("a", line, text, "env")] == [True] * readers_differ
 
 
 @pytest.mark.parametrize("line", ["A=§", "A='§'", 'A="§"', "A=x§ # c"])
