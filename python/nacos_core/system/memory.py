@@ -19,9 +19,14 @@ LARGE_BUFFER_BYTES: Final = 1024 * 1024
 
 
 class LoadWatch:
-    """Ends a load of stored data with a message before the system ends the process without one."""
+    """Ends a load of stored data with a message before the system ends the process without one.
 
-    def __init__(self) -> None:
+    Args:
+        loaded_bytes: the data that is already in memory, which the message must include.
+    """
+
+    def __init__(self, loaded_bytes: int = 0) -> None:
+        self._loaded_bytes = loaded_bytes
         self._first_used_bytes = _find_use()[0]
         self._checked_bytes = 0
 
@@ -29,7 +34,7 @@ class LoadWatch:
         """Raise DataTooLarge unless ``copies_count`` copies of data with ``bytes_count`` bytes fit."""
         used, limit = _find_use()
         if bytes_count > _UNWATCHED_BYTES and used + copies_count * bytes_count + _find_margin(limit) > limit:
-            raise _refuse(used, bytes_count, limit)
+            raise _refuse(used - self._loaded_bytes, self._loaded_bytes + bytes_count, limit)
 
     def check(self, done_bytes: int, whole_bytes: int) -> None:
         """Raise DataTooLarge if the memory runs short after ``done_bytes`` of a snapshot."""
@@ -50,7 +55,7 @@ class LoadWatch:
         """Return the error. It assumes that the rest needs as much memory per byte as the first ``done_bytes``."""
         used, limit = _find_use()
         data_bytes = max(whole_bytes, (used - self._first_used_bytes) * whole_bytes // done_bytes)
-        return _refuse(self._first_used_bytes, data_bytes, limit)
+        return _refuse(self._first_used_bytes - self._loaded_bytes, self._loaded_bytes + data_bytes, limit)
 
 
 def _find_use() -> tuple[int, int]:

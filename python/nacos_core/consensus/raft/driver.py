@@ -1,7 +1,6 @@
 """Raft on trio: runs a replica with its log, timer, peers and slow jobs."""
 
 import logging
-from bisect import bisect_left
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
@@ -19,6 +18,7 @@ from nacos_core.consensus.raft.job_driver import JobDriver, KeepChanges
 from nacos_core.consensus.raft.jobs import Job
 from nacos_core.consensus.raft.messages import Forward, ForwardRefused, Heartbeat, HeartbeatResponse, InstallSnapshot
 from nacos_core.consensus.raft.pending_writes import WRITE_WAIT_SECONDS, PendingWrite
+from nacos_core.consensus.raft.replay_watch import ReplayWatch
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.visibility import Visibility
 from nacos_core.consensus.troubles import DISK_HANGS, OLD_FOLDER, OTHER_HISTORY, OUTDATED
@@ -148,9 +148,8 @@ class RaftDriver:
         self._has_leader = True
         self._leadership: tuple[str, object, tuple[str, ...]] | None = None
         """The leader's id, this node's own leadership and its peers, as ``_visibility`` knows them."""
-        self._replay: LoadWatch | None = LoadWatch()
+        self._replay: ReplayWatch | None = ReplayWatch(replica, self._log)
         """Watches the memory until this node has caught up."""
-        self._restored_bytes = replica.applied_bytes
         self._has_lost_entries = False
         self._stores_commit_at = inf
         self.completed_write_applied_at = 0.0
@@ -544,6 +543,8 @@ class RaftDriver:
         before = replica.last_applied
         self._is_applying = True
         self._applying_since = self._now()
+        if self._replay is not None:
+            self._replay.check_before()
         try:
             replica.apply_some(self._applying_since)
         except (LogError, ApplyFailed):
@@ -551,7 +552,7 @@ class RaftDriver:
         except Exception as error:
             raise ApplyFailed(f"cannot apply the log entries after index {before}: {error!r}") from error
         if self._replay is not None:
-            self._watch_replay(self._replay)
+            self._replay.check_after()
         for job in replica.take_jobs():
             assert self._nursery is not None, "entries are applied only while run is active"
             self._nursery.start_soon(self._supervisor.run, "snapshots", self._run_job, job)
@@ -571,15 +572,6 @@ class RaftDriver:
         is_awaited = self.replica.machine.leading is not None or bool(self._invisible_outcomes) or self._has_listeners()
         self._visibility.applied(self.replica.last_applied, now, is_awaited=is_awaited)
         self._wake_waiters()
-
-    def _watch_replay(self, watch: LoadWatch) -> None:
-        """Raise DataTooLarge if the entries that remain would exhaust the memory."""
-        replica, log = self.replica, self._log
-        done_bytes = replica.applied_bytes - self._restored_bytes
-        if watch.is_short(done_bytes):
-            last, applied = log.last_index, replica.last_applied
-            left_bytes = bisect_left(range(2**48), True, key=lambda size: log.index_leaving(last, size) <= applied)
-            raise watch.explain(done_bytes, done_bytes + left_bytes)
 
     def _wake_waiters(self) -> None:
         if self._applied is not None:

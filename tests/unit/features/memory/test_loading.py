@@ -91,3 +91,19 @@ async def test_too_large_folder_names_its_need_and_stays_whole(
                 pass
     async with open_node(port=None, data=tmp_path) as node:
         assert node.hub.configs.count("public") == COUNT
+
+
+@pytest.mark.thorough
+async def test_no_entry_is_applied_if_the_snapshot_has_taken_the_room(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr("nacos_core.features.memory.tasks.transition.HISTORY_BYTES_MAX", 1024 * MIB)
+    monkeypatch.setattr("nacos_core.features.replicas.tasks.checkpoints.REPLAY_SECONDS", 3600)
+    async with open_node(port=None, data=tmp_path) as node:
+        await publish_all(node)
+        await node._raft.snapshot()
+        await node.config.publish("later", os.urandom(MIB).hex())
+    monkeypatch.setattr(resources, "memory_use", lambda: (60 * MIB, 64 * MIB))
+    monkeypatch.setattr("nacos_core.system.memory.LoadWatch.check", lambda *_: None)  # the snapshot just fits
+    monkeypatch.delattr("nacos_core.consensus.raft.replica.Replica.apply_some")
+    with pytest.raises(DataTooLarge, match="needs about 14 MiB"):
+        async with open_node(port=None, data=tmp_path):
+            pass
