@@ -108,7 +108,8 @@ class Kind(NamedTuple):
 KINDS = {
     "2-MB-configurations": Kind(partial(write_config, 2_000_000), 3),
     "encrypted-2-MB": Kind(partial(write_config, 2_000_000), 3),
-    "10-MB-versions": Kind(lambda _: write_config(10_000_000, 0)),
+    # Old versions are never the cause of a refusal, so new configurations follow when they have filled the room.
+    "10-MB-versions": Kind(lambda number: write_config(10_000_000, max(number, 12))),
     "small-configurations": Kind(partial(write_config, 100), 300, 128),
     "persistent-instances": Kind(write_instance, 300, 128),
     "large-skills": Kind(partial(write_skill, 4, 1_000_000)),
