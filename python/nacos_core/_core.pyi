@@ -935,7 +935,7 @@ class History:
     def departures(self, since_ms: int, count_max: int, *, only_idle: bool) -> str:
         """Return the newest departures of all services, or of those without a serving instance."""
     def activities(self, since_ms: int) -> str:
-        """Return each service with the time of its last event, and that of its last departure for each reason."""
+        """For each service with departures, return the times of its last event and its last departure by reason."""
     def settle_departures(self, now_ms: int) -> None:
         """Record the instances whose registrations have ended at several members at once. Call this every second."""
     def note_sightings(self, place: int, count: int, now_ms: int) -> int | None:

@@ -1,6 +1,7 @@
 """Scans of the stores that endpoints of several features need. They run in slices."""
 
 from collections import Counter
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -66,28 +67,33 @@ async def find_readable_ids(
 async def list_services(context: "Context") -> list[Key]:
     """Return the services of all namespaces."""
     found: list[Key] = []
+    await _scan_services(context, found.extend)
+    return found
+
+
+async def _scan_services(context: "Context", take: Callable[[list[Key]], None]) -> None:
     place: int | None = 0
 
     def scan() -> bool:
         nonlocal place
         keys, place = context.hub.naming.service_keys(place or 0, _SCANNED_SERVICES_COUNT)
-        found.extend(keys)
+        take(keys)
         return place is None
 
     await context.background.run_in_slices(scan)
-    return found
 
 
 async def count_services(context: "Context") -> Counter[str]:
     """Return the number of services by namespace."""
-    return Counter(namespace for namespace, _, _ in await list_services(context))
+    counts = Counter[str]()
+    await _scan_services(context, lambda keys: counts.update(key[0] for key in keys))
+    return counts
 
 
-async def find_idle_services(context: "Context") -> tuple[set[Key], dict[Key, IdleService]]:
-    """Return all services, and those of them that have no instance which gets requests."""
-    existing = set(await list_services(context))
+async def find_idle_services(context: "Context") -> dict[Key, IdleService]:
+    """Return the services that have no instance which gets requests."""
     idle: dict[Key, IdleService] = {}
-    for namespace in sorted({key[0] for key in existing}):
+    for namespace in sorted(await count_services(context)):
         search = _core.ServiceSearch(
             namespace, "", "", with_empty=True, page_no=1, page_size=2**31 - 1, only_unhealthy=True, trouble_first=True
         )
@@ -95,4 +101,4 @@ async def find_idle_services(context: "Context") -> tuple[set[Key], dict[Key, Id
         for each in msgspec.json.decode(search.to_json(), type=_Page).service_list:
             if not each.serving_count:
                 idle[namespace, each.group_name, each.name] = each
-    return existing, idle
+    return idle

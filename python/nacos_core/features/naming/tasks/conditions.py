@@ -57,14 +57,15 @@ class Assessment:
         since_ms = max(0, now_ms - conditions.RECENT_MS)
         for part in (await self._ask(ACTIVITIES, since_ms, list[tuple[Key, int, dict[str, int]]])).values():
             await context.background.for_each(part, lambda each: self._add_activity(*each))
-        existing, idle = await find_idle_services(context)
+        idle = await find_idle_services(context)
         failed = {key for key, each in facts.items() if each.has_new_failure(self.stored.get(key, Condition()))}
         listed = {key for key, each in idle.items() if each.ip_count}
-        stopped = {key for key in facts if key in idle or key not in existing}
+        stopped = {key for key in facts if key in idle or context.hub.naming.service_detail(*key) is None}
         keys = sorted(filter(is_wanted, failed.union(listed, stopped, self.stored)))
 
         await self._add_events([key for key in keys if key in failed])
         await context.background.for_each(keys, self._count_instances)
+        await self._add_events([key for key in keys if key not in failed and self._has_regained(key)])
         if unserved := [key for key in keys if not facts[key].serving_count]:
             for key in set[Key]().union(*(await self._ask(SUBSCRIBED_SERVICES, unserved, list[Key])).values()):
                 facts[key].has_subscribers = True
@@ -91,9 +92,16 @@ class Assessment:
             answers = await self._ask(EVENTS_OF_SERVICES, keys, list[history.Part])
             count = min(map(len, answers.values()))
             for number, key in enumerate(keys[:count]):
-                self.facts[key].events = history.merge({name: each[number] for name, each in answers.items()})[::-1]
+                facts = self.facts[key]
+                facts.events = history.merge({name: each[number] for name, each in answers.items()})[::-1]
+                facts.last_event_ms = max([facts.last_event_ms, *(each.time for each in facts.events[-1:])])
                 await trio.lowlevel.checkpoint()
             keys = keys[count:]
+
+    def _has_regained(self, key: Key) -> bool:
+        """Return whether lost instances were replaced. Members report no activity that consists only of arrivals."""
+        stored = self.stored[key]
+        return stored.lost_count > max(0, stored.expected_count - self.facts[key].serving_count)
 
     def _count_instances(self, key: Key) -> None:
         facts, listed = self.facts[key], _read_instances(self._context.hub.naming.all_instances(*key))

@@ -71,8 +71,8 @@ async def _find_reasons(host: "Host", down: list[Key]) -> tuple[str, ...]:
 async def _scan(host: "Host") -> tuple[set[Key], set[Key]]:
     """Return the reported services that serve again, and all services that do not serve."""
     naming = host.hub.naming
-    existing, found = await find_idle_services(host.context)
-    idle = set(found)
+    existing = {key for key in host.context.state[Webhooks].down_services if _exists(naming, key)}
+    idle = set(await find_idle_services(host.context))
     known = host.context.state[Webhooks].down_services
     # An empty service may have been removed during the scan.
     return {key for key in known if key in existing and key not in idle and _exists(naming, key)}, idle

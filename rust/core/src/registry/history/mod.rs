@@ -111,7 +111,7 @@ impl History {
         FoundEvents { total_count, ..FoundEvents::new(events, count_max, self.events.complete_since_ms) }
     }
 
-    /// Return a summary of each service that has had events since a time.
+    /// Return a summary of each service that has had departures since a time.
     pub fn activities(&self, since_ms: u64) -> Vec<Activity<'_>> {
         let mut found = Vec::new();
         for (key, service) in &self.events.services {
@@ -121,7 +121,9 @@ impl History {
             for event in recent.filter(|event| event.kind.is_departure()) {
                 departures.entry(event.origin.reason).or_insert(event.time_ms);
             }
-            found.push((key.parts(), last_ms, departures));
+            if !departures.is_empty() {
+                found.push((key.parts(), last_ms, departures));
+            }
         }
         found
     }
