@@ -343,7 +343,7 @@ class Accounts:
     # --- helpers
 
     def _bindings(self) -> list[tuple[str, str]]:
-        return [(name, user) for name, role in self._roles.items() for user in role.users]
+        return [(name, user) for name, role in self._roles.items() for user in sorted(role.users)]
 
     def _drop_if_unused(self, name: str) -> None:
         role = self._roles.get(name)
