@@ -67,7 +67,7 @@ def let_authors_approve(patch: pytest.MonkeyPatch) -> None:
 
 
 def ignore_changed_bases(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(Reviews, "is_stale", lambda self, request: False)
+    patch.setattr(Reviews, "is_stale", lambda self, request, **_: False)
 
 
 def reject_closed_requests(patch: pytest.MonkeyPatch) -> None:
