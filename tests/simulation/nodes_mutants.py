@@ -312,6 +312,7 @@ def compare_local_state(patch: pytest.MonkeyPatch) -> None:
         frozen, digests = original(self), {"local": bytes([self is seen[0]])}
         return SimpleNamespace(
             encode=frozen.encode,
+            stores=frozen.stores,
             stream=frozen.stream,
             measure=frozen.measure,
             digests=lambda: frozen.digests() | digests,
