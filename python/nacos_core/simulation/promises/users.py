@@ -80,9 +80,12 @@ class Users:
             self.live_ips = {*beating_ips, *(application.ip for application in self.applications)}
             nursery.start_soon(self._publish_regularly)
             task_status.started()
-            while True:
-                self._look()
-                await trio.sleep(LOOK_SECONDS)
+            try:
+                while True:
+                    self._look()
+                    await trio.sleep(LOOK_SECONDS)
+            finally:
+                self.live_ips = set()  # the applications deregister when they end
 
     async def publish(self, process: Process) -> bool:
         """Publish the next value of the counter at one member. Return whether it was acknowledged."""
