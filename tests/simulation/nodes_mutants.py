@@ -307,15 +307,18 @@ def compare_local_state(patch: pytest.MonkeyPatch) -> None:
     original = StateMachine.freeze
     seen: list[StateMachine] = []
 
+    def digest_local(machine: StateMachine) -> dict[str, bytes]:
+        seen.append(machine)
+        return {"local": bytes([machine is seen[0]])}
+
     def freeze(self: StateMachine) -> Any:
-        seen.append(self)
-        frozen, digests = original(self), {"local": bytes([self is seen[0]])}
+        frozen = original(self)
         return SimpleNamespace(
             encode=frozen.encode,
             stores=frozen.stores,
             stream=frozen.stream,
             measure=frozen.measure,
-            digests=lambda: frozen.digests() | digests,
+            digests=lambda: frozen.digests() | digest_local(self),
         )
 
     patch.setattr(StateMachine, "freeze", freeze)
