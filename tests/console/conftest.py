@@ -97,7 +97,7 @@ def open_view(browser: Browser, kept_pages: dict[str, Page], node: NodeProcess) 
         opened.append((address, page))
         width, height = SMALL if is_small else WIDE
         page.set_viewport_size({"width": width, "height": height})
-        page.emulate_media(color_scheme="dark" if is_dark else "light")
+        page.emulate_media(color_scheme="dark" if is_dark else "light", reduced_motion="no-preference")
         page.on("pageerror", note_error)
         page.on("console", note_message)
         page.goto(f"http://{address}/nacos/ui/{path}")
@@ -147,6 +147,7 @@ def watch_traces(page: Page) -> Callable[[str], list[str]]:
 
 def accessibility_errors(page: Page) -> list[str]:
     """Return the violations of accessibility rules (WCAG 2.2 AA) that a person with a disability would notice."""
+    page.emulate_media(reduced_motion="reduce")  # a text that fades in does not have its own colour yet
     if not page.evaluate("'axe' in window"):
         page.evaluate(AXE)
     # The selectors of the elements are not shown, and half of the processor time would be theirs.

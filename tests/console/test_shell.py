@@ -29,6 +29,7 @@ def log_in(page: Page, user: str, password: str) -> None:
 
 def test_login_leads_to_the_requested_view(guarded: NodeProcess, open_view: OpenView) -> None:
     page = open_view("configs?namespace=dev&name=abc", guarded)
+    expect(page.get_by_label("Password")).to_be_visible()
     assert accessibility_errors(page) == []
     log_in(page, "nacos", "wrong")
     expect(page.get_by_text("User or password is wrong.")).to_be_visible()
