@@ -11,12 +11,12 @@ import pytest
 from nacos_core import ServerRefused
 from nacos_core.client import own_writes
 from nacos_core.client.admin import Admin
+from nacos_core.client.any_server import configs
+from nacos_core.client.any_server.model import Config
+from nacos_core.client.any_server.server import open_server
 from nacos_core.client.location import is_before
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
-from nacos_core.migration import configs
-from nacos_core.migration.model import Config
-from nacos_core.migration.server import open_server
 from nacos_core.tools.config import apply as config_apply
 from support.folders import delete_config
 from support.patience import PATIENCE_S

@@ -15,7 +15,7 @@ from nacos_core.node.features import FEATURES
 
 SOURCE = Path(nacos_core.__file__).parent
 LAYERS = (
-    "errors limits common",
+    "errors limits common results",
     "system",
     "options settings",
     "replication",

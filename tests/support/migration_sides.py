@@ -13,10 +13,11 @@ import pytest
 from anyio.from_thread import BlockingPortal, start_blocking_portal
 
 from nacos_core.client.admin import Admin
+from nacos_core.client.any_server import configs
+from nacos_core.client.any_server import server as servers
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
-from nacos_core.migration import configs, resources
-from nacos_core.migration import server as servers
+from nacos_core.migration import resources
 from nacos_core.migration.follow import Event, Follower
 from nacos_core.migration.state import State
 from nacos_core.tools import migrate

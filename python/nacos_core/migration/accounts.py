@@ -2,9 +2,9 @@
 
 from typing import Final
 
+from nacos_core.client.any_server.model import Accounts
+from nacos_core.client.any_server.server import Server
 from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
-from nacos_core.migration.model import Accounts
-from nacos_core.migration.server import Server
 
 _AUTH: Final = {3: "/nacos/v3/auth", 1: "/nacos/v1/auth"}
 _PAGE_COUNT: Final = 100

@@ -5,10 +5,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
-from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.common.content_types import DEFAULT_TYPE
-from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.migration.configs import (
+from nacos_core.client.any_server.configs import (
     Changed,
     create_configs,
     get_config,
@@ -18,10 +15,13 @@ from nacos_core.migration.configs import (
     publish,
     remove_config,
 )
+from nacos_core.client.any_server.model import Config, DecryptedConfig, Key, Listed, is_from_template, stored_type
+from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.errors import AccessDenied, ServerRefused
+from nacos_core.common.content_types import DEFAULT_TYPE
+from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options
-from nacos_core.migration.model import Config, DecryptedConfig, Key, Listed, is_from_template, stored_type
 from nacos_core.migration.report import Report
-from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import Source, hidden_attributes
 from nacos_core.migration.state import Base, State
 

@@ -12,14 +12,9 @@ from typing import Any, Final, Self
 
 import anyio.to_thread
 
-from nacos_core.common.content_types import DEFAULT_TYPE
-from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.features.config.attributes import COLUMNS
-from nacos_core.migration import resource_tables
-from nacos_core.migration.accounts import normalize_resource
-from nacos_core.migration.configs import read_gray
-from nacos_core.migration.default_namespace import join_tenants
-from nacos_core.migration.model import (
+from nacos_core.client.any_server.configs import read_gray
+from nacos_core.client.any_server.default_namespace import join_tenants
+from nacos_core.client.any_server.model import (
     Accounts,
     Config,
     Event,
@@ -33,6 +28,11 @@ from nacos_core.migration.model import (
     Row,
     Service,
 )
+from nacos_core.common.content_types import DEFAULT_TYPE
+from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.features.config.attributes import COLUMNS
+from nacos_core.migration import resource_tables
+from nacos_core.migration.accounts import normalize_resource
 from nacos_core.migration.resources import Found
 
 _KEY: Final = ("tenant_id", "group_id", "data_id")

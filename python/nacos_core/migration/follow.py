@@ -6,15 +6,15 @@ from typing import Any, Final, NamedTuple
 
 import anyio
 
+from nacos_core.client.any_server.model import Key, Listed, Namespace
+from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import NacosCoreError
 from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.ledger import Options
-from nacos_core.migration.model import Key, Listed, Namespace
 from nacos_core.migration.registry_bridge import BEAT_SECONDS, CopyEvent, RegistryBridge
 from nacos_core.migration.report import Report
-from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import Base, State
 

@@ -5,13 +5,14 @@ from contextlib import suppress
 from functools import partial
 from typing import NamedTuple, TypeAlias
 
+from nacos_core.client.any_server import configs, services
+from nacos_core.client.any_server.model import Accounts, Config, Item, Key, Remark, digest_of
+from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource
-from nacos_core.migration import accounts, configs, services
-from nacos_core.migration.model import Accounts, Config, Item, Key, Remark, digest_of
+from nacos_core.migration import accounts
 from nacos_core.migration.resources import KIND as RESOURCES
 from nacos_core.migration.resources import VERSIONS, digest_resource, find_resource
-from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import RunningServer, Source
 from nacos_core.migration.state import State
 

@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Final, TypeAlias
 
+from nacos_core.client.any_server import services
+from nacos_core.client.any_server.model import Instance, Item
+from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.migration import services
-from nacos_core.migration.model import Instance, Item
-from nacos_core.migration.server import Server
 from nacos_core.migration.state import MARKED, UNKNOWN, Base, State
 
 Listing: TypeAlias = dict[Item, Instance]

@@ -6,11 +6,11 @@ from typing import Final, NamedTuple, TypeAlias
 
 import anyio
 
+from nacos_core.client.any_server.model import Item
+from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.migration.inventory import list_held
-from nacos_core.migration.model import Item
 from nacos_core.migration.report import Report
-from nacos_core.migration.server import Server
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import MARKED, UNKNOWN, Base, State
 

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Mapping
 from contextlib import closing
 from typing import Any, Final
 
+from nacos_core.client.any_server.model import Row
 from nacos_core.common.text_files import NotText
 from nacos_core.errors import SettingsError
 from nacos_core.migration.database_address import MYSQL, DatabaseAddress, parse_address
-from nacos_core.migration.model import Row
 from nacos_core.system.authorities import trusting
 
 _CONNECT_SECONDS: Final = 10

@@ -5,23 +5,23 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.client.any_server import configs
+from nacos_core.client.any_server.default_namespace import SERVED_CONFLICT
+from nacos_core.client.any_server.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, Item, Namespace, Quota, Remark
+from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.migration import configs
 from nacos_core.migration.account_copying import AccountCopier
 from nacos_core.migration.copying import ConfigCopier
-from nacos_core.migration.default_namespace import SERVED_CONFLICT
 from nacos_core.migration.ledger import Ledger, Options
-from nacos_core.migration.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, Item, Namespace, Quota, Remark
 from nacos_core.migration.removals import Remover
 from nacos_core.migration.resource_copying import ResourceCopier
-from nacos_core.migration.server import run_all
 from nacos_core.migration.service_copying import ServiceCopier
 from nacos_core.migration.source import RunningServer
 
 if TYPE_CHECKING:
+    from nacos_core.client.any_server.server import Server
     from nacos_core.migration.report import Report
-    from nacos_core.migration.server import Server
     from nacos_core.migration.source import Source
     from nacos_core.migration.state import State
 

@@ -12,13 +12,13 @@ from typing import Final, NamedTuple, TypeAlias
 import anyio
 import msgspec
 
+from nacos_core.client.any_server import services
+from nacos_core.client.any_server.model import Instance, Item, Key
+from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.any_server.services import LOSS_COUNT_MIN, MARK, OWN_MARK
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.errors import NacosCoreError
-from nacos_core.migration import services
 from nacos_core.migration.lasting_instances import LastingInstances, Listing
-from nacos_core.migration.model import Instance, Item, Key
-from nacos_core.migration.server import Server, run_all
-from nacos_core.migration.services import LOSS_COUNT_MIN, MARK, OWN_MARK
 from nacos_core.migration.state import MARKED, Base, State
 
 Place: TypeAlias = tuple[str, int, str]

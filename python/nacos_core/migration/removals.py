@@ -7,6 +7,8 @@ from collections import Counter
 from collections.abc import Callable, Collection
 from typing import Final
 
+from nacos_core.client.any_server.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, UNTOLD, Item
+from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.accounts.identity import ADMINISTRATOR
@@ -14,10 +16,8 @@ from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.inventory import Held, Inspector, list_held
 from nacos_core.migration.ledger import Ledger
-from nacos_core.migration.model import ACCOUNT_KINDS, ALL_KINDS, REGISTRY_KINDS, UNTOLD, Item
 from nacos_core.migration.resources import KIND as RESOURCES
 from nacos_core.migration.resources import VERSIONS
-from nacos_core.migration.server import Server
 from nacos_core.migration.source import RunningServer, Source
 from nacos_core.migration.state import MARKED, UNKNOWN, Base
 

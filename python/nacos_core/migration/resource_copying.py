@@ -9,6 +9,8 @@ from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
+from nacos_core.client.any_server.model import Item, Key, Remark, digest_of
+from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.errors import InvalidParameter
@@ -18,10 +20,8 @@ from nacos_core.features.ai.lifecycle import AI_TEXT_CHARACTERS_MAX
 from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.inventory import list_held
 from nacos_core.migration.ledger import REMOVED_HERE, Ledger
-from nacos_core.migration.model import Item, Key, Remark, digest_of
 from nacos_core.migration.report import Report
 from nacos_core.migration.resources import KIND, UNREADABLE, VERSIONS, Resource, Version, digest_resource, find_resource
-from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import RunningServer, Source
 from nacos_core.migration.state import Base
 

@@ -4,9 +4,9 @@ import hashlib
 import re
 from typing import Final
 
+from nacos_core.client.any_server.model import Key
 from nacos_core.features.ai.cards import service_name
 from nacos_core.features.ai.prompts import LATEST_GROUP
-from nacos_core.migration.model import Key
 
 CARDS_GROUP: Final = "agent"
 """The lists of versions until Nacos 3.2."""

@@ -8,6 +8,8 @@ from typing import Any, Final, TypeAlias
 
 import msgspec
 
+from nacos_core.client.any_server.model import Key, Remark
+from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.features.ai import documents, prompts, rules
@@ -17,8 +19,6 @@ from nacos_core.features.ai.package_cards import Card
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind
 from nacos_core.features.ai.state import Files
 from nacos_core.migration import resource_keys
-from nacos_core.migration.model import Key, Remark
-from nacos_core.migration.server import Server, run_all
 
 KIND: Final = "AI resources"
 """Their line in the report."""

@@ -4,10 +4,10 @@ from functools import partial
 
 import msgspec
 
-from nacos_core.migration import services
+from nacos_core.client.any_server import services
+from nacos_core.client.any_server.model import Instance, Item, Service
+from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.migration.ledger import Ledger
-from nacos_core.migration.model import Instance, Item, Service
-from nacos_core.migration.server import Server, run_all
 from nacos_core.migration.source import RunningServer, Source
 
 

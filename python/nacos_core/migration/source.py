@@ -5,9 +5,8 @@ from typing import Protocol
 
 import msgspec
 
-from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.migration import accounts, configs, services
-from nacos_core.migration.model import (
+from nacos_core.client.any_server import configs, services
+from nacos_core.client.any_server.model import (
     Accounts,
     Config,
     Event,
@@ -20,8 +19,10 @@ from nacos_core.migration.model import (
     Remark,
     Service,
 )
+from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.migration import accounts
 from nacos_core.migration.resources import Found, load_resources
-from nacos_core.migration.server import Server, run_all
 
 
 class Source(Protocol):

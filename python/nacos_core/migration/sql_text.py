@@ -7,9 +7,9 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final
 
+from nacos_core.client.any_server.model import Remark, Row
 from nacos_core.errors import SettingsError
 from nacos_core.migration.files import open_dump
-from nacos_core.migration.model import Remark, Row
 from nacos_core.migration.sql.script import CONFIG_TABLE, Script
 from nacos_core.migration.sql.statements import Splitter, Unreadable
 from nacos_core.migration.sql.tables import Table, open_storage

@@ -15,8 +15,8 @@ from copy import copy
 from pathlib import Path
 from typing import Final, NamedTuple, Self
 
+from nacos_core.client.any_server.model import ALL_KINDS, Item, Key
 from nacos_core.errors import SettingsError
-from nacos_core.migration.model import ALL_KINDS, Item, Key
 
 _WITHOUT_IDS: Final = "configs"
 """The table for two sides without ids. Version 0.1.0 used it for all."""

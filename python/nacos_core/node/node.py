@@ -76,7 +76,7 @@ if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
     from nacos_core.consensus.peers.network import Listener
     from nacos_core.consensus.raft.configuration import Configuration
-    from nacos_core.features.encryption.status import EncryptionStatus
+    from nacos_core.results.cluster import EncryptionStatus
 
 CLOSE_SECONDS: Final = 0.8
 """Keeps the total time of a clean stop below 1 s."""

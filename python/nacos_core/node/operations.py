@@ -8,7 +8,7 @@ from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication.versions import VERSION
 
 if TYPE_CHECKING:
-    from nacos_core.features.encryption.status import EncryptionStatus
+    from nacos_core.results.cluster import EncryptionStatus
     from nacos_core.server.context import Context
 
 

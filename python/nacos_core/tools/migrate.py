@@ -19,8 +19,8 @@ from nacos_core.tools.shared.parser import Parser
 
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
+    from nacos_core.client.any_server.server import Server
     from nacos_core.migration.report import Report
-    from nacos_core.migration.server import Server
     from nacos_core.migration.source import Source
     from nacos_core.migration.state import State
 
@@ -119,10 +119,10 @@ def main(arguments: list[str]) -> int:
 
 
 async def _migrate(args: argparse.Namespace) -> int:
+    from nacos_core.client.any_server.server import open_server
     from nacos_core.migration.ledger import Options
     from nacos_core.migration.migration import Migration
     from nacos_core.migration.report import Report
-    from nacos_core.migration.server import open_server
     from nacos_core.migration.source import RunningServer
     from nacos_core.migration.state import State, default_path
 
@@ -241,8 +241,8 @@ async def _open_source(args: argparse.Namespace, stack: AsyncExitStack, report: 
     if args.database and "://" in args.source:
         raise SettingsError("--database is for dumps: an address names its database itself")
     if args.source.startswith(_SERVERS):
-        from nacos_core.migration.configs import list_tenant
-        from nacos_core.migration.server import open_server
+        from nacos_core.client.any_server.configs import list_tenant
+        from nacos_core.client.any_server.server import open_server
         from nacos_core.migration.source import RunningServer
 
         admin = await stack.enter_async_context(_source_admin(args))

@@ -13,7 +13,7 @@ import httpx
 import pytest
 
 import nacos_core.testing
-from nacos_core.migration import configs
+from nacos_core.client.any_server import configs
 from nacos_core.tools import migrate
 from support.migration_sides import Side, named, open_http, treat_as_nacos
 from support.node_thread import NodeThread
@@ -229,7 +229,7 @@ def test_migrate_copies_history_of_new_configurations(node: Node, capsys: pytest
 
 
 def test_gray_release_is_counted_once_with_many_pages(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nacos_core.migration.configs.PAGE_COUNT", 1)
+    monkeypatch.setattr("nacos_core.client.any_server.configs.PAGE_COUNT", 1)
     for name in "abc":
         node.post("cs/config", dataId=name, groupName="G", content="1")
     node.post("cs/config", {"betaIps": "10.0.0.1"}, dataId="a", groupName="G", content="2")
@@ -266,8 +266,8 @@ def test_terminal_shows_the_progress(
 
 def test_port_of_the_console_gets_a_hint(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
     with nacos_core.testing.server(auth=True) as console:  # it also refuses the first request
-        monkeypatch.setattr("nacos_core.migration.server._CONSOLE_PORT", httpx.URL(console.url).port)
-        monkeypatch.setattr("nacos_core.migration.server._is_own", AsyncMock(return_value=False))
+        monkeypatch.setattr("nacos_core.client.any_server.server._CONSOLE_PORT", httpx.URL(console.url).port)
+        monkeypatch.setattr("nacos_core.client.any_server.server._is_own", AsyncMock(return_value=False))
         assert "its API on 8848" in node.migrate(console.url, code=2)
 
 

@@ -10,10 +10,10 @@ import httpx
 import pytest
 
 import nacos_core
+from nacos_core.client.any_server.model import Config, Gray, Quota
 from nacos_core.errors import SettingsError
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.migration.database import TABLES, Database
-from nacos_core.migration.model import Config, Gray, Quota
 from nacos_core.migration.sql_text import read_rows
 from support.patience import PATIENCE_S
 

@@ -9,10 +9,11 @@ import anyio
 import pytest
 
 from nacos_core.client.admin import Admin
+from nacos_core.client.any_server import services
+from nacos_core.client.any_server.model import Namespace
+from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import ServerRefused
-from nacos_core.migration import follow, registry_bridge, services
-from nacos_core.migration.model import Namespace
-from nacos_core.migration.server import Server
+from nacos_core.migration import follow, registry_bridge
 from support.migration_sides import Side, named, open_bridge, run, treat_as_nacos
 from support.patience import PATIENCE_S
 from unit.migration.test_migrate import new, node, old, other_server, server  # noqa: F401 - fixtures

@@ -17,10 +17,10 @@ import httpx
 import pytest
 
 from nacos_core.client.admin import Admin
+from nacos_core.client.any_server.server import open_server
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.migration.follow import Event, Follower
-from nacos_core.migration.server import open_server
 from nacos_core.migration.state import State
 from nacos_core.tools import migrate
 from support.node_thread import NodeThread

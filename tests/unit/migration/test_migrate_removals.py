@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from msgspec.structs import replace
 
+from nacos_core.client.any_server import services
 from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.migration import services
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import default_path
 from nacos_core.tools import migrate

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from nacos_core.client.any_server.model import Remark, Row
 from nacos_core.errors import SettingsError
 from nacos_core.migration.database import TABLES
-from nacos_core.migration.model import Remark, Row
 from nacos_core.migration.sql_text import read_rows
 
 if TYPE_CHECKING:

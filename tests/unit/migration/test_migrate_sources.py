@@ -17,11 +17,11 @@ import pytest
 from anyio.from_thread import start_blocking_portal
 
 from nacos_core.client.admin import Admin
+from nacos_core.client.any_server.server import open_server
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.errors import SettingsError
 from nacos_core.migration.database_address import parse_address
-from nacos_core.migration.server import open_server
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import default_path
 from nacos_core.node import run_node

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from nacos_core.migration.model import Config
+from nacos_core.client.any_server.model import Config
 from nacos_core.tools.value import places as value_places
 from nacos_core.tools.value.places import (
     HAS_PLACEHOLDER,

@@ -8,6 +8,7 @@ import trio
 from nacos_core.consensus.raft.configuration import Configuration, Member, RemoveMember, ResumeCopy
 from nacos_core.errors import MembershipRefused, NacosCoreError, OutcomeUnknown
 from nacos_core.replication.versions import FIRST_EXPLICIT_VERSION
+from nacos_core.results.cluster import FollowerState, RaftState
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -19,43 +20,6 @@ if TYPE_CHECKING:
     from nacos_core.system.supervision import Starter
 
 _RESUME_SECONDS: Final = 5.0
-
-
-class FollowerState(msgspec.Struct, frozen=True, rename="camel"):
-    """Replication state of another member, as the leader sees it."""
-
-    node_id: str
-    address: str
-    match_index: int
-    """Last entry up to which its log is known to equal the log of the leader."""
-    lag: int
-    """Number of missing entries."""
-    pace: str
-    """probe, replicate or snapshot."""
-    heard_ms_ago: int | None
-    """None: not since the leader was elected."""
-
-
-class RaftState(msgspec.Struct, frozen=True, rename="camel"):
-    """Raft state of a node."""
-
-    cluster_id: str
-    node_id: str
-    role: str
-    term: int
-    leader_id: str
-    """Empty: none is known."""
-    last_log_index: int
-    synced_index: int
-    commit_index: int
-    last_applied: int
-    first_log_index: int
-    snapshot_index: int
-    configuration_index: int
-    voters: tuple[str, ...]
-    is_removed: bool
-    followers: list[FollowerState]
-    """Only a leader knows them."""
 
 
 class ClusterView:

@@ -16,7 +16,8 @@ from nacos_core.errors import Denied
 from nacos_core.features.ai.archives import is_executable
 from nacos_core.features.ai.kind import Actor, Kind, check_word, rank
 from nacos_core.features.ai.rules import Reason, Refused
-from nacos_core.features.ai.state import Files, Modes, Resource, Status, Version
+from nacos_core.features.ai.state import Files, Modes, Resource, Version
+from nacos_core.results.ai import Status
 
 AI_VERSIONS_COUNT_MAX: Final = 1000
 """Versions of one resource."""

@@ -50,8 +50,9 @@ from nacos_core.features.ai.release import (
     write_files,
 )
 from nacos_core.features.ai.rules import SPECIFICATIONS_GROUP, Reason, Refused, specification_data_id
-from nacos_core.features.ai.state import Files, Resource, Resources, Status, Version
+from nacos_core.features.ai.state import Files, Resource, Resources, Version
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
+from nacos_core.results.ai import Status
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -1,12 +1,13 @@
 """Replicated state of the AI registry. It is outside the configurations, so their API cannot reach it."""
 
 from collections.abc import Iterator
-from typing import Final, Literal, TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
+from nacos_core.results.ai import Scope, Status
 
 AI_RESOURCES_COUNT_MAX: Final = 20_000
 """Resources of all kinds and namespaces. All members must use the same limits, because they affect the log."""
@@ -19,8 +20,6 @@ Files: TypeAlias = dict[str, bytes]
 """Contents by path."""
 Modes: TypeAlias = dict[str, bool]
 """Whether a file is executable, by path. Files that are not listed are executable if they begin with ``#!``."""
-Status: TypeAlias = Literal["draft", "online", "offline"]
-Scope: TypeAlias = Literal["PUBLIC", "PRIVATE"]
 
 
 class Version(msgspec.Struct, frozen=True, array_like=True):

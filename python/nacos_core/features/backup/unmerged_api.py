@@ -2,20 +2,11 @@
 
 from typing import Final
 
-import msgspec
-
-from nacos_core.common.names import Key
 from nacos_core.features.backup.unmerged import TOPIC, Part, Question, Unmerged
-from nacos_core.features.backup.unmerged_comparison import Comparison, Now, is_shared
+from nacos_core.features.backup.unmerged_comparison import Comparison, is_shared
 from nacos_core.features.backup.unmerged_files import Report, list_due_reports
-from nacos_core.features.backup.unmerged_list import (
-    RELEASED,
-    KeptChange,
-    KeptValue,
-    UnmergedChange,
-    Version,
-    keep_latest,
-)
+from nacos_core.features.backup.unmerged_list import RELEASED, KeptChange, KeptValue, Version, keep_latest
+from nacos_core.results.cluster import ComparedChange, UnmergedChange, UnmergedChanges
 from nacos_core.server import responses
 from nacos_core.server.applications import needs_no_login
 from nacos_core.server.authorization import is_administrator
@@ -26,35 +17,6 @@ from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.response_styles import RequestError
 
 _PATH: Final = "/nacos/v3/admin/core/cluster/unmerged"
-
-
-class ComparedChange(UnmergedChange, frozen=True):
-    """The last change of one thing, compared with the cluster."""
-
-    now: Now = ""
-    """`differs`: repeating it reverts nothing. `conflict`: both sides have changed it. Empty: it was not compared."""
-    value: tuple[str, str] | None = None
-    """Namespace and name, if it has set a value."""
-    is_revocation: bool = False
-    """Whether it has taken access away, which the cluster may allow again."""
-
-
-class UnmergedChanges(msgspec.Struct, rename="camel"):
-    """The changes that members have kept."""
-
-    changes: list[ComparedChange]
-    """The last change of each thing: the revocations and then all others, each with the oldest first."""
-    equal: list[Key]
-    """The configurations among them that the cluster has in the same state."""
-    is_complete: bool
-    """False: there may be further changes, for the reasons in `gaps`."""
-    backups: dict[str, str]
-    """By member: its folder with a backup of all that it had."""
-    silent: list[str]
-    """The members that have not answered. They may have further changes."""
-    gaps: list[str]
-    damaged: dict[str, str]
-    """By member: its folder with a damaged log."""
 
 
 @endpoint(GET(_PATH), access="reader", response=UnmergedChanges)

@@ -1,7 +1,7 @@
 """Reads the versions of items and the access in a state, and compares kept changes with them."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.consensus.raft.eras import Takeover
 from nacos_core.features.accounts.state import Accounts
@@ -11,12 +11,12 @@ from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import encode, md5
 from nacos_core.replication.log_time import LogTime
+from nacos_core.results.cluster import Now
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
     from nacos_core.replication.state_machine import StateMachine
 
-Now: TypeAlias = Literal["", "equal", "differs", "conflict"]
 
 _PAGE_COUNT: Final = 8
 _UNCERTAIN: Final = "uncertain: it may instead be new since the promotion"

@@ -9,6 +9,7 @@ from typing import Final, Literal
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.results.cluster import UnmergedChange
 
 CHANGES_COUNT_MAX: Final = 20_000
 """Changes in the list of one member. The backup has the older ones."""
@@ -46,21 +47,6 @@ class Mark(msgspec.Struct, frozen=True, array_like=True):
     time_ms: int
     digest: str
     """Of the content with all attributes; empty for a removal. That of a secret must never reach a client."""
-
-
-class UnmergedChange(msgspec.Struct, frozen=True, rename="camel"):
-    """The last change of one thing, in the words of the audit log."""
-
-    time_ms: int
-    action: str
-    object: str
-    detail: str = ""
-    user: str | None = None
-    """Known for configurations and values. The audit log names the users of the other changes."""
-    key: Key | None = None
-    """Namespace, group and data id, if it is a configuration."""
-    md5: str = ""
-    """Of the content of a configuration; empty if it was removed."""
 
 
 class KeptChange(UnmergedChange, frozen=True, omit_defaults=True):

@@ -2,9 +2,10 @@
 
 from typing import TYPE_CHECKING, Any, get_args
 
-from nacos_core.features.change_log.records import RECORDS_VERSION, BulkKind, Kind
+from nacos_core.features.change_log.records import RECORDS_VERSION
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.replication.commands import Command, Parts, RawOutcome, encode
+from nacos_core.results.changes import BulkKind, Kind
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -1,29 +1,15 @@
 """The record of a change: who made it, why, its state, and its items. Contents are in the history, not here."""
 
-from typing import Final, Literal, TypeAlias
+from typing import Final
 
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.results.changes import Kind, State
 
 RECORDS_VERSION: Final = 4
 """The first cluster version that records every change, and gives it a number."""
 
-BulkKind: TypeAlias = Literal["import", "clone", "removal"]
-Kind: TypeAlias = Literal["config", "gray", "apply", "value", "request", "rollout", BulkKind, "instance"]
-State: TypeAlias = Literal[
-    "done",
-    "draft",
-    "open",
-    "scheduled",
-    "rejected",
-    "withdrawn",
-    "running",
-    "paused",
-    "waiting",
-    "taken-back",
-    "aborted",
-]
 OPEN_STATES: Final = ("draft", "open", "scheduled", "running", "paused", "waiting")
 
 _RECORD_BYTES: Final = 300

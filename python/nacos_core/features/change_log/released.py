@@ -10,8 +10,9 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.records import BulkKind, ConfigItem, InstanceItems, Record, ValueItem
+from nacos_core.features.change_log.records import ConfigItem, InstanceItems, Record, ValueItem
 from nacos_core.replication.commands import encode
+from nacos_core.results.changes import BulkKind
 
 LIMITS: Final = {"apply": (200, 20_000), "bulk": (200, 20_000), "instance": (1000, 2 * 1024 * 1024)}
 """By the prefix of the id: the number of records, and the sum of ``_measure``."""

@@ -9,18 +9,11 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.features.change_log import released
-from nacos_core.features.change_log.records import (
-    RECORDS_VERSION,
-    ConfigItem,
-    InstanceItems,
-    Kind,
-    Record,
-    State,
-    ValueItem,
-)
+from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem, InstanceItems, Record, ValueItem
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.retention import LASTING_VERSION
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.changes import Kind, State
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -1,18 +1,17 @@
 """A change as people see it: its record, with its items and the working state of its review or its rollout."""
 
 from collections.abc import Callable, Iterable
-from typing import Final, Literal, TypeAlias, get_args
+from typing import Final, get_args
 
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.records import Kind, Record
+from nacos_core.features.change_log.records import Record
 from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import Request
 from nacos_core.features.rollouts.state import Rollout
-
-ItemType: TypeAlias = Literal["config", "value", "instance", "resource"]
+from nacos_core.results.changes import ItemType, Kind
 
 KINDS: Final[tuple[Kind, ...]] = get_args(Kind)
 

@@ -1,7 +1,7 @@
 """Builds the one command that takes a change back, or finds what prevents that."""
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.change_log.records import ConfigItem, InstanceItems
@@ -17,13 +17,13 @@ from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.changes import build_reversal
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command
+from nacos_core.results.changes import Code
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent
     from nacos_core.common.names import Key
     from nacos_core.replication.state_machine import StateMachine
 
-Code: TypeAlias = Literal["changed", "expired", "undone", "no-effect", "too-large", "unsupported", "denied", "refused"]
 
 NAMED_COUNT_MAX: Final = 10
 _WITHOUT_EFFECT: Final = {

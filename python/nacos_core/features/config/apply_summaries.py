@@ -2,59 +2,8 @@
 
 from collections.abc import Iterable
 
-import msgspec
-
 from nacos_core.features.change_log.records import ConfigItem, Record, ValueItem
-
-
-class AppliedConfig(msgspec.Struct, rename="camel"):
-    """A change of an apply."""
-
-    namespace_id: str
-    group_name: str
-    data_id: str
-    operation: str
-    """I (created), U (changed) or D (removed)."""
-    event_id: int
-    """Its event in the history."""
-
-
-class AppliedValue(msgspec.Struct, rename="camel"):
-    """A change of a named value in an apply."""
-
-    namespace_id: str
-    name: str
-    operation: str
-    """I (created), U (changed) or D (removed)."""
-
-
-class ApplySummary(msgspec.Struct, rename="camel"):
-    """An apply, as far as the user may view its configurations."""
-
-    id: int
-    time: int
-    user: str | None
-    message: str
-    namespaces: list[str]
-    created_count: int
-    changed_count: int
-    removed_count: int
-    undoes: int | None
-    """The apply that this one has taken back."""
-    undone_by: int | None
-    """The apply that has taken this one back."""
-    values_count: int
-    change_id: str
-    warnings: list[str] = []
-    """Only in the response to the apply: namespaces of its values that do not exist."""
-
-
-class ApplyDetails(msgspec.Struct, rename="camel"):
-    """An apply with its changes."""
-
-    summary: ApplySummary
-    changes: list[AppliedConfig]
-    values: list[AppliedValue]
+from nacos_core.results.applies import AppliedConfig, AppliedValue, ApplyDetails, ApplySummary
 
 
 def describe_apply(

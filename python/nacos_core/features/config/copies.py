@@ -8,6 +8,7 @@ import msgspec
 
 from nacos_core.common.partial_writes import explain_stop
 from nacos_core.errors import AlreadyExists, ConfigRefused, InvalidParameter, NacosCoreError, OverQuota
+from nacos_core.results.config import BulkResult, Name
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -50,35 +51,6 @@ class Runner(Protocol):
 
     async def for_each(self, items: "Iterable[Item]", do: "Callable[[Item], None]") -> None:
         """Call ``do`` for each item, in slices."""
-
-
-class Name(msgspec.Struct, rename="camel", omit_defaults=True, frozen=True, gc=False):
-    """A configuration in a result, with a message if the reason is not obvious."""
-
-    data_id: str
-    group: str
-    message: str = ""
-
-
-class BulkResult(msgspec.Struct, rename="camel", omit_defaults=True):
-    """Result of a bulk write, in the format of the protocol.
-
-    A failed configuration has a message, unless it failed because the configuration exists.
-    """
-
-    succ_count: int
-    skip_count: int
-    fail_data: list[Name] = msgspec.field(default_factory=list)
-    skip_data: list[Name] = msgspec.field(default_factory=list)
-    unrecognized_count: int = 0
-    unrecognized_data: list[dict[str, str]] = msgspec.field(default_factory=list)
-    converted_data: list[Name] = msgspec.field(default_factory=list)
-    """Files of an archive that had a byte-order mark. Nacos does not have this field."""
-
-    def skip(self, name: Name) -> None:
-        """Add a configuration that was not written."""
-        self.skip_count += 1
-        self.skip_data.append(name)
 
 
 def taken_from(items: list[Item]) -> Iterator[Item]:

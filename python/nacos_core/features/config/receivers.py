@@ -2,13 +2,14 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Row
 from nacos_core.features.config.reports import ClientReport, keep_latest
+from nacos_core.results.config import ListeningClient
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs
@@ -19,36 +20,9 @@ UNREPORTED: Final = "config-unreported"
 REJECTED_VERSIONS: Final = "config-rejected-versions"
 """Topics of queries between members. ``tasks/reports.py`` answers them; members of 0.2.0 return no rows."""
 
-State: TypeAlias = Literal["behind", "received", "applied", "rejected"]
 Ask: TypeAlias = Callable[[ClientQuery], Awaitable[tuple[list[Row], int]]]
 """Returns the rows of all members, and the number of members that did not respond."""
 ForEach: TypeAlias = Callable[[Iterable[Any], Callable[[Any], object]], Awaitable[None]]
-
-
-class ListeningClient(msgspec.Struct, rename="camel"):
-    """A client that listens to a configuration."""
-
-    client_ip: str
-    md5: str
-    """Version that the client has; empty for none."""
-    current_md5: str
-    """Version that it should have."""
-    is_selected: bool
-    """The planned gray release selects the client."""
-    client_id: str | None = None
-    """Null for clients that poll over HTTP, like the port, the application and the version."""
-    client_port: int | None = None
-    app_name: str | None = None
-    version: str | None = None
-    gray_name: str | None = None
-    """The gray release that the client gets."""
-    is_behind: bool = False
-    behind_since: int | None = None
-    """When the version of the client was replaced."""
-    state: State = "received"
-    """`received`: it has the version that it should have, and has not reported whether it uses that version."""
-    reason: str = ""
-    """Why the client has rejected the version."""
 
 
 class Receivers(msgspec.Struct):

@@ -5,30 +5,14 @@ from typing import Final
 import msgspec
 
 from nacos_core.consensus.membership.observations import ClientQuery, Row
-from nacos_core.features.encryption.status import EncryptionStatus
 from nacos_core.features.encryption.tasks import Encryption
+from nacos_core.results.cluster import ClusterEncryption, EncryptionStatus, MemberEncryption
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, endpoint
 
 TOPIC: Final = "encryption"
 _BEHIND: Final = "its key is an old key of another member: give all members the new key file"
-
-
-class MemberEncryption(msgspec.Struct, rename="camel"):
-    """A member and its encryption."""
-
-    node_id: str
-    address: str
-    status: EncryptionStatus
-
-
-class ClusterEncryption(msgspec.Struct, rename="camel"):
-    """The encryption of all members."""
-
-    is_complete: bool
-    """Every member answers, can use its key file, and has neither plain text nor data with an old key."""
-    members: list[MemberEncryption]
 
 
 @endpoint(GET("/nacos/v3/admin/core/encryption"), access="reader", response=ClusterEncryption)

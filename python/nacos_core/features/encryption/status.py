@@ -2,36 +2,8 @@
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import Literal
 
-import msgspec
-
-
-class KeyUse(msgspec.Struct, frozen=True):
-    """A key in the key file of a member."""
-
-    id: str
-    files: int
-    """Files that need it."""
-
-
-class EncryptionStatus(msgspec.Struct, frozen=True, rename="camel"):
-    """The encryption of one member."""
-
-    state: Literal["off", "rewriting", "encrypted", "unknown"]
-    """encrypted: all its files have the current key. unknown: it does not answer."""
-    keys: list[KeyUse] = []
-    """The first one is the current key."""
-    plain_files: int = 0
-    foreign_files: int = 0
-    """Scheduled backups whose key is not in the key file. The member leaves them alone."""
-    problem: str = ""
-    """Why the key file cannot be used, or why the rewriting cannot continue."""
-
-    @property
-    def old_files(self) -> int:
-        """Return the number of files that need an old key."""
-        return sum(each.files for each in self.keys[1:])
+from nacos_core.results.cluster import EncryptionStatus, KeyUse
 
 
 def summarize(key_ids: Sequence[str], stored: Sequence[tuple[str, str | None]]) -> EncryptionStatus:

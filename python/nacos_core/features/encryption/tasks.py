@@ -9,7 +9,8 @@ import trio
 
 from nacos_core._core import Log, LogError, LogFailed
 from nacos_core.errors import DiskFull, NacosCoreError, NotReady, SettingsError
-from nacos_core.features.encryption.status import EncryptionStatus, summarize
+from nacos_core.features.encryption.status import summarize
+from nacos_core.results.cluster import EncryptionStatus
 from nacos_core.system.data_keys import Keyring, StoredKeys, load_keys, make_durable
 from nacos_core.system.secret import describe_exposure
 from nacos_core.system.storage import LOG_FOLDER

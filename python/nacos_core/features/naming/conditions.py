@@ -5,15 +5,15 @@ result, so that a loss outlasts the history of instances, and reaches metrics an
 """
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
-from nacos_core.features.naming.history import Event
 from nacos_core.features.naming.losses import FLAPPING_MS, PLANNED_REASONS, Losses
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
+from nacos_core.results.naming import Event, State
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
@@ -26,7 +26,6 @@ RESTART_MS: Final = 120_000
 SMALL_LOSS_MS: Final = 86_400_000
 """A loss that is too small for a state adds to the further ones within this time."""
 
-State: TypeAlias = Literal["down", "degraded", "flapping", "well"]
 TROUBLES: Final[tuple[State, ...]] = ("down", "degraded", "flapping")
 """The worst first."""
 

@@ -2,11 +2,12 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
-from typing import Final, Literal, TypeAlias
+from typing import Final
 
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.results.naming import Event, join_address
 
 EVENTS: Final = "instance-events"
 DEPARTURES: Final = "instance-departures"
@@ -17,21 +18,6 @@ DEPARTURES_COUNT_MAX: Final = 2000
 """Departures in the part of one member. The last one of each service has precedence."""
 _SAME_LOSS_MS: Final = 60_000
 """Members that report the loss or the return of an instance within this time mean the same one."""
-
-Kind: TypeAlias = Literal["arrived", "left", "unhealthy", "healthy", "disabled", "enabled"]
-
-_REASONS: Final = {
-    "connection-closed": "connection closed",
-    "connection-silent": "connection silent",
-    "connection-dropped": "connection closed by the server",
-    "not-returned": "did not register at another member",
-    "heartbeats-missed": "heartbeats missed",
-    "check-failed": "check failed",
-    "check-passed": "check passed",
-    "member-lost": "member lost",
-    "member-returned": "member returned",
-}
-"""The reasons whose name does not read as words."""
 
 
 class EventsQuestion(msgspec.Struct, array_like=True):
@@ -49,41 +35,6 @@ class DeparturesQuestion(msgspec.Struct, array_like=True):
 
     since_ms: int
     only_idle: bool
-
-
-class Event(msgspec.Struct, rename="camel", kw_only=True):
-    """An arrival, a departure or a change of health of an instance."""
-
-    time: int
-    """In ms."""
-    ip: str
-    port: int
-    cluster_name: str
-    kind: Kind
-    reason: str
-    """See the table of reasons in the reference."""
-    detail: str
-    """The user or the member that the reason refers to."""
-    client: str = ""
-    """Address and version of the client that has caused it, if any."""
-    member: str = ""
-    """Address of the member that has recorded it. Empty: all have."""
-    earlier_count: int = 0
-    """On the oldest event of an instance: how many older ones are no longer kept."""
-
-    @property
-    def address(self) -> str:
-        """The address of the instance."""
-        return _join(self.ip, self.port)
-
-    def explain(self) -> str:
-        """Return the reason in words."""
-        words = _REASONS.get(self.reason, self.reason)
-        if self.reason == "registered" and self.kind != "arrived":
-            return "omitted from its batch" if self.kind == "left" else "set by its client"
-        if not self.detail:
-            return words
-        return f"{words} by {self.detail}" if self.reason == "drained" else f"{words} {self.detail}"
 
 
 class Recorded(Event, kw_only=True):
@@ -115,7 +66,7 @@ def merge(parts: Mapping[str, Part]) -> list[Recorded]:
     for member, part in parts.items():
         for event in part.events:
             event.member = "" if event.is_replicated else member
-            event.client = f"{_join(event.client_ip, event.client_port)} {event.agent}".strip()
+            event.client = f"{join_address(event.client_ip, event.client_port)} {event.agent}".strip()
             events.append(event)
     events.sort(key=lambda event: -event.time)
     newer: dict[tuple[object, ...], Recorded] = {}
@@ -150,9 +101,3 @@ def summarize(departures: list[Recorded], missing_members: list[str], *, is_cut:
     counts = Counter(event.explain() for event in last.values())
     words = ", ".join(f"{reason} ({count}{'+' * is_cut})" for reason, count in counts.most_common(5)) or "unknown"
     return f"{words}; no answer from {', '.join(missing_members)}" if missing_members else words
-
-
-def _join(ip: str, port: int) -> str:
-    if not port:
-        return ip
-    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"

@@ -4,7 +4,7 @@ from collections import defaultdict, deque
 from collections.abc import Iterable
 from typing import Final, TypeAlias
 
-from nacos_core.features.naming.history import Event
+from nacos_core.results.naming import Event
 
 PLANNED_REASONS: Final = ("registered", "deregistered", "operator", "drained")
 REPLACEMENT_MS: Final = 600_000

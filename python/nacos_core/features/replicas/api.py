@@ -2,29 +2,15 @@
 
 from typing import Final
 
-import msgspec
-
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.replication.versions import RELEASES, VERSION, VersionState, find_older
+from nacos_core.results.cluster import Upgrade
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, POST, endpoint
 
 _PATH: Final = "/nacos/v3/admin/core/cluster/upgrade"
-
-
-class Upgrade(msgspec.Struct, rename="camel"):
-    """The state of the upgrade to the version of the member that answers."""
-
-    release: str
-    """The first release of that version."""
-    is_finished: bool
-    """Whether the changes that need this version are allowed without a further step."""
-    older_members: list[str]
-    """Addresses of the members that are not known to have this version."""
-    oldest_release: str
-    """The oldest release to which the members can go back."""
 
 
 @endpoint(GET(_PATH), access="reader", response=Upgrade)

@@ -19,7 +19,7 @@ from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits
 from nacos_core.features.review.merging import check_conditions, merge
 from nacos_core.features.review.planned import PLANNED_VERSION, rebase
 from nacos_core.features.review.resources import ResourceChange
-from nacos_core.features.review.state import PENDING, RESOURCES_VERSION, Protection, Request, Reviews, Stage
+from nacos_core.features.review.state import PENDING, RESOURCES_VERSION, Protection, Request, Reviews
 from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.replication.commands import (
@@ -36,6 +36,7 @@ from nacos_core.replication.commands import (
     sum_growth,
 )
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.reviews import Stage
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -11,42 +11,11 @@ from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import rules
 from nacos_core.features.config import hiding
 from nacos_core.features.config.difference import unified
-from nacos_core.features.review.edits import DATA_KEY, Action, Edit, Version
+from nacos_core.features.review.edits import DATA_KEY, Edit, Version
 from nacos_core.features.review.resources import read_files
-from nacos_core.features.review.used_values import ReviewedValue
+from nacos_core.results.reviews import ChangedField, ReviewedChange
 
 _MCP_GROUPS: Final = (rules.VERSIONS_GROUP, rules.SPECIFICATIONS_GROUP, rules.TOOLS_GROUP, rules.RESOURCES_GROUP)
-
-
-class ChangedField(msgspec.Struct):
-    """An attribute that a request changes. Empty: it is not set."""
-
-    name: str
-    before: str
-    after: str
-
-
-class ReviewedChange(msgspec.Struct, rename="camel"):
-    """The difference that a request makes to one configuration, or to one resource of the AI registry."""
-
-    namespace_id: str
-    group_name: str
-    """For a resource: ``ai-`` and its kind."""
-    data_id: str
-    """For a resource: its name."""
-    action: Action
-    gray_name: str
-    existed: bool
-    remains: bool
-    fields: list[ChangedField]
-    difference: str
-    """Of the content or the files, as ``diff -u`` prints it."""
-    resource_type: str
-    """The kind of a resource; empty for a configuration."""
-    running_releases: list[str] = []
-    """While the request is pending: gray releases whose clients will not get this change. A removal ends them."""
-    used_values: list[ReviewedValue] = []
-    """The values that the new version refers to. If one changes, the request is outdated."""
 
 
 def measure(edit: Edit) -> int:

@@ -1,7 +1,7 @@
 """Finds out what commands change: which configurations, and from which version to which."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal
 
 import msgspec
 
@@ -17,24 +17,12 @@ from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Value, Values
 from nacos_core.replication.commands import Command, walk
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.reviews import Action
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView, GrayView
     from nacos_core.replication.state_machine import StateMachine
 
-Action: TypeAlias = Literal[
-    "publish",
-    "remove",
-    "describe",
-    "rollback",
-    "gray.publish",
-    "gray.remove",
-    "gray.promote",
-    "ai.change",
-    "value.set",
-    "value.remove",
-    "value.fill",
-]
 
 REQUESTS_BYTES_MAX: Final = 64 * 1024 * 1024
 """Commands and differences of all requests. Closed ones make room for new ones."""

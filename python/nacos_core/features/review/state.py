@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -19,6 +19,7 @@ from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Refusal, find_resources, walk
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.reviews import Stage
 
 if TYPE_CHECKING:
     from nacos_core.replication.commands import Command, RawOutcome
@@ -38,7 +39,6 @@ _HELD: Final = "held since a forced promotion: withdraw it, or release it with `
 """The start of the comment that marks a held schedule. Snapshots store it, so it must not change."""
 _DOUBTED: Final = "it was open at a forced promotion: the former primary may have changed, rejected or withdrawn it"
 
-Stage: TypeAlias = Literal["draft", "open", "scheduled", "applied", "rejected", "withdrawn"]
 PENDING: Final = ("draft", "open", "scheduled")
 
 

@@ -1,22 +1,8 @@
 """Shows the reviewer of a template which values it uses."""
 
-import msgspec
-
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.values.state import Values
-
-
-class ReviewedValue(msgspec.Struct, rename="camel"):
-    """A value that the new version of a configuration uses."""
-
-    namespace_id: str
-    name: str
-    is_secret: bool
-    value: str | None
-    """Its text when the request was made or renewed. Null for a secret, for users who may not edit the configuration,
-    if the request or an earlier scheduled change sets it, and if that text is no longer kept."""
-    has_changed: bool
-    """It has changed since, which outdates a pending request."""
+from nacos_core.results.reviews import ReviewedValue
 
 
 def show_values(values: Values, edit: Edit, own: dict[str, bool], *, reads: bool) -> list[ReviewedValue]:

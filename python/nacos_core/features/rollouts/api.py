@@ -3,8 +3,6 @@
 from functools import partial
 from typing import Final
 
-import msgspec
-
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import gray
@@ -12,7 +10,6 @@ from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.rollouts.checks import Kind, State
 from nacos_core.features.rollouts.cohorts import drop_covered, hide_names, name_all
 from nacos_core.features.rollouts.commands import (
     AbortRollout,
@@ -22,9 +19,16 @@ from nacos_core.features.rollouts.commands import (
     StartRollout,
 )
 from nacos_core.features.rollouts.evidence import Evidence
-from nacos_core.features.rollouts.state import Phase, Rollout, Rollouts, Tally
+from nacos_core.features.rollouts.state import Rollout, Rollouts, Tally
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.rollouts.tasks.starting import read_plan
+from nacos_core.results.rollouts import (
+    CheckStatus,
+    Kind,
+    RolloutEvidence,
+    RolloutStatus,
+    WatchedAddresses,
+)
 from nacos_core.server.authorization import ANY, author_of, check, config_reader, may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, Route, endpoint
@@ -42,90 +46,6 @@ from nacos_core.server.parameters import (
 from nacos_core.server.plans import PlanParameters
 from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.review_terms import read_terms
-
-
-class WatchedAddresses(msgspec.Struct, rename="camel"):
-    """The watched addresses of clients in one group, and their troubles at the last survey."""
-
-    count: int
-    gone_count: int
-    interrupted_count: int
-    """Their clients have disconnected and returned."""
-    unhealthy_count: int
-    behind_count: int
-    rejected_count: int
-    """Their clients have rejected the new version."""
-    failing_count: int
-    """Their health path fails."""
-
-
-class CheckStatus(msgspec.Struct, rename="camel"):
-    """An outside check, and its latest result."""
-
-    kind: Kind
-    target: str
-    """Of a URL only the host: the rest may be secret."""
-    state: State
-    """``bad``: it has turned bad since the change. ``unknown`` is no pass."""
-    reason: str
-
-
-class RolloutEvidence(msgspec.Struct, rename="camel"):
-    """What the state of a rollout rests on. The counts concern the new version in the latest step."""
-
-    summary: str
-    """The other fields in words."""
-    addresses_count: int
-    clients_count: int
-    """0 while the upgrade from 0.2.0 is not finished."""
-    instances_count: int
-    """Registered instances of these clients."""
-    applied_count: int
-    """Addresses that have reported that they have applied the version."""
-    rejected_count: int
-    rejection: str
-    """The reason of one client. Empty for users who may only view the configuration."""
-    unheard_count: int
-    """Addresses that have read the version and do not listen; at most 100."""
-    allowed_count: int
-    """Steps that a person has allowed without evidence."""
-    seconds: int
-    """For how long clients with the new version were watched."""
-    checks: list[CheckStatus]
-    without_canary: str
-    """The services and configurations whose clients get the new version only in the last step."""
-
-
-class RolloutStatus(msgspec.Struct, rename="camel"):
-    """A rollout."""
-
-    id: int
-    namespace_id: str
-    group_name: str
-    data_id: str
-    state: Phase
-    reason: str
-    """Why it has this state, why its step is repeated, or why it makes no progress."""
-    steps: list[int]
-    step: int
-    """Number of the current step, from 1; 0 before the first."""
-    pause_seconds: int
-    tolerance_percent: int
-    user: str | None
-    message: str
-    start_time: int
-    due_time: int
-    """End of the pause of the current step; 0 if there is none."""
-    end_time: int
-    """0 until it has ended."""
-    selected: WatchedAddresses
-    """Those that get the new version."""
-    others: WatchedAddresses
-    evidence: RolloutEvidence
-    change_id: str
-    configs_count: int
-    """Configurations that it changes. `dataId` is the first."""
-    values_count: int
 
 
 def _describe_check(rollout: Rollout, evidence: Evidence, kind: Kind) -> CheckStatus:

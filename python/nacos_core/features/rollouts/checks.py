@@ -1,13 +1,14 @@
 """The outside checks that a rollout names: a health path, a Prometheus query and a URL (docs/reference/rollouts.md)."""
 
 import re
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal
 from urllib.parse import urlencode, urlsplit
 
 import msgspec
 
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.webhooks.rules import check_url, show_url
+from nacos_core.results.rollouts import Kind, State
 
 PATH_CHARACTERS_MAX: Final = 512
 QUERY_CHARACTERS_MAX: Final = 2000
@@ -15,8 +16,6 @@ _HEALTH_PATH: Final = re.compile(r"(?::(?P<port>[0-9]{1,5}))?(?P<path>/[!-\"$-\[
 _HINT: Final = "PromQL info:"
 """Start of a warning that concerns only the style of a query. Prometheus 3 lists these apart."""
 
-Kind: TypeAlias = Literal["health", "prometheus", "url"]
-State: TypeAlias = Literal["good", "bad", "unknown"]
 NAMES: Final[dict[Kind, str]] = {"health": "the health path", "prometheus": "the Prometheus query", "url": "the URL"}
 
 

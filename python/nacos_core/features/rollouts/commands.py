@@ -19,7 +19,6 @@ from nacos_core.features.rollouts.state import (
     ERA_IDS_VERSION,
     ROLLOUTS_COUNT_MAX,
     Baseline,
-    Ending,
     Rollout,
     Rollouts,
     Tally,
@@ -45,6 +44,7 @@ from nacos_core.replication.commands import (
     md5,
 )
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.rollouts import Ending
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -5,8 +5,9 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.features.rollouts.checks import NAMES, Checks, Kind, State
+from nacos_core.features.rollouts.checks import NAMES, Checks
 from nacos_core.features.rollouts.survey import Address
+from nacos_core.results.rollouts import Kind, State
 
 EVIDENCE_VERSION: Final = 3
 """The cluster version that stores evidence, and announces a rollout that waits."""

@@ -1,12 +1,11 @@
 """Replicated state of the rollouts. It has everything that a new leader needs to judge a step."""
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.records import State
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
@@ -18,6 +17,8 @@ from nacos_core.features.values.changes import ValueChange
 from nacos_core.replication.commands import encode, md5
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.changes import State
+from nacos_core.results.rollouts import Ending, Phase
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, GrayView
@@ -34,9 +35,6 @@ ROLLOUTS_COUNT_MAX: Final = 32
 """Rollouts at the same time. All nodes must use the same limit, because it affects the log."""
 ROLLOUTS_ENDED_COUNT: Final = 200
 """Ended rollouts that are kept."""
-
-Ending: TypeAlias = Literal["finished", "taken-back", "aborted"]
-Phase: TypeAlias = Literal["running", "paused", "waiting", Ending]
 
 
 class Tally(msgspec.Struct, frozen=True, array_like=True):

@@ -5,12 +5,13 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.features.rollouts.checks import NAMES, Checks, Kind, Reading
+from nacos_core.features.rollouts.checks import NAMES, Checks, Reading
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.evidence import Verdict
 from nacos_core.features.rollouts.findings import is_clearly_worse, name_some
 from nacos_core.features.rollouts.state import Rollout
 from nacos_core.features.rollouts.survey import Survey
+from nacos_core.results.rollouts import Kind
 
 PROBED_COUNT_MAX: Final = 64
 """Instances with the new version whose health path is read, unless there are more cohorts."""

@@ -3,8 +3,6 @@
 from typing import Final
 from urllib.parse import urlsplit
 
-import msgspec
-
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.change_log.state import ChangeLog
@@ -15,6 +13,7 @@ from nacos_core.features.webhooks.commands import AddTarget, ChangeTarget, Remov
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import QUEUE_COUNT_MAX, Target, Webhooks
 from nacos_core.features.webhooks.tasks.sender import Sender, find_allowed
+from nacos_core.results.webhooks import AddedWebhook, ListedWebhook, TestedWebhook
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, optional_text, text
@@ -23,43 +22,6 @@ from nacos_core.server.responses import NOT_FOUND
 from nacos_core.system.outbound import NotReached, resolve
 
 _PATH: Final = "/nacos/v3/admin/core/webhook"
-
-
-class ListedWebhook(msgspec.Struct, rename="camel"):
-    """A target without its secrets, and the state of its delivery."""
-
-    name: str
-    address: str
-    """Scheme, host and port of its URL."""
-    format: str
-    events: list[str]
-    """Empty: all."""
-    namespaces: list[str]
-    """Empty: all."""
-    groups: list[str]
-    """Empty: all. With `!`: all but these."""
-    waiting_count: int
-    """Events that were not checked against its filters or not delivered yet."""
-    delivered_count: int
-    dropped_count: int
-    """Events that it did not get, or only in a shortened form."""
-    error: str
-    """Why the last attempt has failed; empty after a success."""
-
-
-class AddedWebhook(msgspec.Struct):
-    """A new target."""
-
-    name: str
-    secret: str
-    """Verifies the signatures. It cannot be read again."""
-
-
-class TestedWebhook(msgspec.Struct):
-    """The result of a test."""
-
-    error: str
-    """Empty: the receiver has accepted the event."""
 
 
 @endpoint(GET(f"{_PATH}/list"), access="reader", response=list[ListedWebhook])

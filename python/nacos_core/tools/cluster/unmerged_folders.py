@@ -5,8 +5,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
+from nacos_core.client.any_server.model import Config
 from nacos_core.errors import SettingsError
-from nacos_core.migration.model import Config
 from nacos_core.seeds.values import SeedValue, ValueKey
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.config.folder import write_new_folder

@@ -9,6 +9,9 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from nacos_core.client.any_server import configs
+from nacos_core.client.any_server.model import Namespace
+from nacos_core.client.any_server.server import Server, open_server
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.printable import to_line
@@ -16,9 +19,6 @@ from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.rules import read_message
-from nacos_core.migration import configs
-from nacos_core.migration.model import Namespace
-from nacos_core.migration.server import Server, open_server
 from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder
 from nacos_core.tools.changes import following, steps
 from nacos_core.tools.config import checkout, gray, open_changes

@@ -6,12 +6,12 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import NotFound, Unreachable
 from nacos_core.common.names import Key
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.features.config.folders import VALUE_GROUP
-from nacos_core.migration.server import Server
 from nacos_core.tools.config.gray import format_time
 from nacos_core.tools.config.plan import APPLY_PATH, Plan
 

@@ -7,6 +7,8 @@ from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 
+from nacos_core.client.any_server.model import Config
+from nacos_core.client.any_server.server import Server, open_server
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.values import list_values
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
@@ -14,8 +16,6 @@ from nacos_core.common.windows_names import is_reserved
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.features.config import archive, hiding, metadata_yaml
 from nacos_core.features.config.attributes import by_api_name
-from nacos_core.migration.model import Config
-from nacos_core.migration.server import Server, open_server
 from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
 from nacos_core.seeds.reading import check_config, check_namespace
 from nacos_core.seeds.values import SeedValue, ValueKey, write_values

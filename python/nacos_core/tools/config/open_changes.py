@@ -9,11 +9,11 @@ from typing import Any, Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core.client.admin import Admin
+from nacos_core.client.any_server.model import Config
+from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import Key
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.migration.model import Config
-from nacos_core.migration.server import Server
 from nacos_core.seeds.folder import SeedFolder
 from nacos_core.tools.changes import following, review, steps
 from nacos_core.tools.config.plan import Current, Plan, Step

@@ -10,6 +10,9 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from nacos_core.client.any_server import configs
+from nacos_core.client.any_server.model import Config, DecryptedConfig, split_tags, stored_type
+from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.content_types import type_of_name, type_of_new_template
@@ -22,9 +25,6 @@ from nacos_core.features.config.attributes import ATTRIBUTES, by_field
 from nacos_core.features.config.difference import unified
 from nacos_core.features.config.references import find_reference
 from nacos_core.features.config.rules import read_values
-from nacos_core.migration import configs
-from nacos_core.migration.model import Config, DecryptedConfig, split_tags, stored_type
-from nacos_core.migration.server import Server, run_all
 from nacos_core.seeds.folder import SeedFolder, locate_configs
 from nacos_core.tools.config import checkout
 from nacos_core.tools.config import values as config_values

@@ -7,13 +7,13 @@ from typing import Any, Final, NamedTuple
 
 from nacos_core.client import values
 from nacos_core.client.admin import Admin
+from nacos_core.client.any_server.model import Config
+from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import AccessDenied
 from nacos_core.client.values import Value
 from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
 from nacos_core.features.config import hiding
-from nacos_core.migration.model import Config
-from nacos_core.migration.server import run_all
 from nacos_core.seeds.folder import SeedFolder, locate_values
 from nacos_core.seeds.values import SeedValue, ValueKey
 from nacos_core.tools.config.gray import describe_hidden

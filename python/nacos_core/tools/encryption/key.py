@@ -14,7 +14,7 @@ import msgspec
 
 from nacos_core.client.errors import NotFound
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.features.encryption.status import EncryptionStatus
+from nacos_core.results.cluster import EncryptionStatus
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.system.data_keys import (
     DATA_KEY_FILE_BYTES_MAX,

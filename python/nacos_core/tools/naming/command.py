@@ -214,8 +214,8 @@ async def _add_stored(service: "Service", args: argparse.Namespace, clusters: st
 
 async def _list_stored(admin: "Admin", namespace: str, key: tuple[str, str], wanted: list[str]) -> list[object]:
     """Return the instances of the wanted clusters, or of all. Nacos lists one at a time, and refuses unknown ones."""
-    from nacos_core.migration import services
-    from nacos_core.migration.server import Server
+    from nacos_core.client.any_server import services
+    from nacos_core.client.any_server.server import Server
 
     server = Server(admin, 3)
     try:

@@ -7,12 +7,8 @@ import msgspec
 
 from nacos_core.client.errors import ServerRefused
 from nacos_core.common.names import DEFAULT_GROUP, namespace_of
-from nacos_core.features.naming.drain_report import (
-    TIMEOUT_SECONDS_DEFAULT,
-    WAIT_SECONDS_MAX,
-    DrainReport,
-    WaitingSubscriber,
-)
+from nacos_core.features.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
+from nacos_core.results.naming import DrainReport, WaitingSubscriber
 from nacos_core.tools.changes.options import parse_duration
 from nacos_core.tools.naming.addresses import format_address, parse_address
 from nacos_core.tools.shared import remote

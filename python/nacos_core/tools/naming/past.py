@@ -8,7 +8,8 @@ import msgspec
 
 from nacos_core.client.errors import NotFound
 from nacos_core.common.names import namespace_of
-from nacos_core.features.naming.history import EVENTS_COUNT_MAX, Event
+from nacos_core.features.naming.history import EVENTS_COUNT_MAX
+from nacos_core.results.naming import Event
 from nacos_core.tools.config.gray import format_time
 from nacos_core.tools.naming.addresses import parse_address
 from nacos_core.tools.shared import remote

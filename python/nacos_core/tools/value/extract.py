@@ -14,6 +14,7 @@ import msgspec
 
 from nacos_core.client import values
 from nacos_core.client.admin import Admin
+from nacos_core.client.any_server.server import open_server, run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
@@ -21,7 +22,6 @@ from nacos_core.errors import ConfigRefused, OutcomeUnknown, SettingsError
 from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.features.config.known_texts import find_known
 from nacos_core.features.config.secret_values import find_secrets
-from nacos_core.migration.server import open_server, run_all
 from nacos_core.tools.changes.following import describe_applied
 from nacos_core.tools.config import plan as config_plan
 from nacos_core.tools.config.plan import APPLY_PATH, Current, query_of

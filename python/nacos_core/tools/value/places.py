@@ -10,6 +10,7 @@ from typing import Final
 from urllib.parse import unquote
 
 from nacos_core import _core
+from nacos_core.client.any_server.model import Config
 from nacos_core.common.content_types import DEFAULT_TYPE, ENV_TYPE, format_of, type_of_new_template
 from nacos_core.common.names import Key
 from nacos_core.features.config.hiding import MASK
@@ -21,7 +22,6 @@ from nacos_core.features.values.changes import VALUE_BYTES_MAX
 from nacos_core.features.values.filling import TEMPLATE_BYTES_MAX
 from nacos_core.features.values.misfits import check_places
 from nacos_core.features.values.syntaxes import URL_QUERY, URL_USER, Site, Trait, find_traits, read_site
-from nacos_core.migration.model import Config
 from nacos_core.tools.value.fields import find_field, without_comment_marks
 from nacos_core.tools.value.names import Settings
 

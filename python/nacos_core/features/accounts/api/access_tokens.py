@@ -2,12 +2,11 @@
 
 from typing import Final
 
-import msgspec
-
 from nacos_core.features.accounts.access_tokens import AccessToken
 from nacos_core.features.accounts.api.parameters import List, apply
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.results.accounts import CreatedToken, ListedToken
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.numbers import integer
@@ -15,28 +14,6 @@ from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.responses import Page, RestResult
 
 _PATH: Final = "/nacos/v3/auth/token"
-
-
-class ListedToken(msgspec.Struct):
-    """An access token without its secret."""
-
-    name: str
-    role: str
-    """Empty: it has no permissions, but may read metrics."""
-    created: int
-    """Milliseconds since 1970."""
-    expires: int
-
-
-class CreatedToken(msgspec.Struct, rename="camel"):
-    """A new access token."""
-
-    name: str
-    role: str
-    expires: int
-    """Milliseconds since 1970."""
-    access_token: str
-    """The secret. It cannot be read again."""
 
 
 class NewToken(Parameters):

@@ -1,7 +1,7 @@
 """One API for the resources of all kinds, for the console and the command line, and the search of Nacos over them."""
 
 import base64
-from typing import Final, Literal
+from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -27,7 +27,8 @@ from nacos_core.features.ai.api.parameters import (
 from nacos_core.features.ai.kind import Actor, Kind, check_word
 from nacos_core.features.ai.kinds import KINDS
 from nacos_core.features.ai.rules import Reason, Refused
-from nacos_core.features.ai.state import Files, Modes, Resource, Scope, Status, Version
+from nacos_core.features.ai.state import Files, Modes, Resource, Version
+from nacos_core.results.ai import AiContent, AiFile, AiResource, AiSummary, AiVersion, Status
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint
@@ -53,25 +54,6 @@ _TYPES: Final = "agent, agentspec, mcp, prompt or skill"
 _STATUSES: Final[dict[str, Status]] = {"draft": "draft", "online": "online", "offline": "offline"}
 
 
-class AiSummary(msgspec.Struct, rename="camel"):
-    """A resource in a list."""
-
-    namespace_id: str
-    resource_type: str
-    name: str
-    description: str
-    tags: list[str]
-    scope: Scope
-    owner: str
-    enabled: bool
-    labels: dict[str, str]
-    latest: str | None
-    draft: str | None
-    online_count: int
-    update_time: int
-    writable: bool
-
-
 class AiPage(msgspec.Struct, rename="camel"):
     """A page of resources."""
 
@@ -79,41 +61,6 @@ class AiPage(msgspec.Struct, rename="camel"):
     page_number: int
     pages_available: int
     page_items: list[AiSummary]
-
-
-class AiVersion(msgspec.Struct, rename="camel"):
-    """A version of a resource."""
-
-    version: str
-    status: Status
-    author: str
-    message: str
-    create_time: int
-    update_time: int
-
-
-class AiResource(AiSummary):
-    """A resource with its versions, the oldest first."""
-
-    grants: dict[str, str]
-    versions: list[AiVersion]
-
-
-class AiFile(msgspec.Struct):
-    """A file of a version."""
-
-    path: str
-    content: str
-    encoding: Literal["text", "base64"] = "text"
-    executable: bool | msgspec.UnsetType = msgspec.UNSET
-    """Absent: the file is executable if it begins with ``#!``."""
-
-
-class AiContent(AiVersion):
-    """A version with its files."""
-
-    files: list[AiFile]
-    warnings: list[str] | msgspec.UnsetType = msgspec.UNSET
 
 
 def _read_kind(call: Call, namespace: str, kind: str, name: str = "") -> Kind:

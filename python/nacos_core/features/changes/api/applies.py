@@ -9,8 +9,9 @@ from nacos_core.features.changes.api.rows import Rights
 from nacos_core.features.changes.api.undoing import Undoing, read_index
 from nacos_core.features.changes.model import Item
 from nacos_core.features.changes.undo import Obstacle
-from nacos_core.features.config.apply_summaries import ApplyDetails, ApplySummary, describe_apply
+from nacos_core.features.config.apply_summaries import describe_apply
 from nacos_core.features.config.rules import read_message
+from nacos_core.results.applies import ApplyDetails, ApplySummary
 from nacos_core.server.authorization import ANY, REFUSED, author_of, may, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint

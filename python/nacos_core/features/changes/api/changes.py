@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterator
 from functools import cache, partial
 from typing import Final
 
-import msgspec
 import trio
 
 from nacos_core import limits
@@ -13,12 +12,12 @@ from nacos_core.common.rollout_defaults import RolloutPlan
 from nacos_core.errors import Denied
 from nacos_core.features.change_log.reach import Reach
 from nacos_core.features.changes.api.clients import count_clients, warn_of_undo
-from nacos_core.features.changes.api.rows import ChangeRow, Rights, RowBuilder
+from nacos_core.features.changes.api.rows import Rights, RowBuilder
 from nacos_core.features.changes.api.undoing import Undoing, read_index
 from nacos_core.features.changes.edits import pair_edits
 from nacos_core.features.changes.index import Cursor, Index
 from nacos_core.features.changes.model import KINDS, Change, Item
-from nacos_core.features.changes.undo import Code, Obstacle
+from nacos_core.features.changes.undo import Obstacle
 from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.features.config.rules import read_message
 from nacos_core.features.review import differences
@@ -26,6 +25,14 @@ from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Values
 from nacos_core.replication.retention import LASTING_VERSION, find_start
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.changes import (
+    ChangeDetails,
+    ChangeDifferences,
+    ChangePage,
+    ChangeRow,
+    NewChange,
+    UndoObstacle,
+)
 from nacos_core.server.authorization import ANY, REFUSED, author_of, may_enter, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint
@@ -99,18 +106,6 @@ class FindChanges(Parameters):
         return self.namespace in ("", ANY) or namespace_of(self.namespace) == namespace
 
 
-class ChangePage(msgspec.Struct, rename="camel"):
-    """Pending requests and active rollouts, then the other changes, the newest first."""
-
-    changes: list[ChangeRow]
-    next: str | None
-    """The cursor of the next page; null after the last. A page can be short or empty before that."""
-    complete_since: int | None
-    """No later change is missing from these pages. Null: unknown, because the upgrade is not finished."""
-    is_shortened: bool
-    """`completeSince` is later than the start of the retention time."""
-
-
 @endpoint(GET(*_paths("/list")), access="identity", response=ChangePage)
 async def list_all_changes(call: Call, asked: FindChanges) -> ChangePage:
     """Return the changes that the user may view. An apply, a request, a rollout or an import is one change."""
@@ -166,26 +161,6 @@ def _find_reach(call: Call, asked: FindChanges, wants: Callable[[str], bool]) ->
     return max(start_ms, lost_ms + 1), lost_ms > start_ms
 
 
-class UndoObstacle(msgspec.Struct):
-    """The reason why the user cannot take a change back now."""
-
-    code: Code
-    text: str
-    names: list[str]
-    """The first of the items that have changed since, or have expired."""
-
-
-class ChangeDetails(msgspec.Struct):
-    """A change with its items."""
-
-    change: ChangeRow
-    obstacle: UndoObstacle | None
-    evidence: str
-    """What the state of a rollout rests on; empty for other changes."""
-    warnings: list[str] = []
-    """Effects of its undo that people may not expect."""
-
-
 class NamedChange(Parameters):
     id: str = _ID
 
@@ -205,14 +180,6 @@ async def get_whole_change(call: Call, asked: NamedChange) -> ChangeDetails:
         details.obstacle = UndoObstacle(error.code, str(error), error.names)
     await count_clients(call, index, [(row, builder)])
     return details
-
-
-class ChangeDifferences(msgspec.Struct):
-    """The differences of the configurations, values and resources of a change. Secrets are hidden."""
-
-    changes: list[differences.ReviewedChange]
-    missing: list[str]
-    """The names of the items whose versions are no longer kept."""
 
 
 class ItemsOfChange(NamedChange):
@@ -240,14 +207,6 @@ class UndoneChange(Parameters):
     message: str = text("changeMessage", "Reason for taking it back.")
     author: str | None = optional_text(Input("srcUser", "User for the history, if authentication is off."))
     is_dry_run: bool = flag("dryRun", "Only check it, with all the checks of the real undo except the review.")
-
-
-class NewChange(msgspec.Struct, rename="camel"):
-    """The change that has taken another one back. For an active rollout it is that rollout. Null after a dry run."""
-
-    change_id: str | None
-    id: str | None
-    """Its id in 0.3.0, which stays valid."""
 
 
 @endpoint(POST(*_paths("/undo")), access="permission", response=NewChange, statuses=(404, 409))

@@ -4,12 +4,13 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
-from nacos_core.features.changes.api.rows import ChangeClients, ChangeRow, RowBuilder
+from nacos_core.features.changes.api.rows import RowBuilder
 from nacos_core.features.changes.index import Index
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.receivers import count_receivers
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.replication.commands import Command
+from nacos_core.results.changes import ChangeClients, ChangeRow
 from nacos_core.server.authorization import may
 from nacos_core.server.call import Call
 from nacos_core.server.clients.members import ask_members

@@ -1,8 +1,6 @@
 """The endpoint with which ``config plan`` and ``config apply`` see what open changes will do."""
 
-import msgspec
-
-from nacos_core.features.changes.api.rows import ChangeRow, Rights, RowBuilder
+from nacos_core.features.changes.api.rows import Rights, RowBuilder
 from nacos_core.features.changes.api.undoing import read_index
 from nacos_core.features.changes.edits import pair_edits
 from nacos_core.features.changes.model import Change
@@ -12,33 +10,9 @@ from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.replication.commands import md5
+from nacos_core.results.changes import ChangeRow, PlannedChange, PlannedItem
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
-
-
-class PlannedItem(msgspec.Struct, rename="camel"):
-    """A configuration or a value as an open change will leave it."""
-
-    namespace_id: str
-    group_name: str
-    """Empty for a value."""
-    name: str
-    md5: str | None
-    """Of the content or the text. Empty after a removal; null if the user may not read it."""
-    fields: dict[str, str] = {}
-    """Its type and the attributes that are set."""
-
-
-class PlannedChange(msgspec.Struct, rename="camel"):
-    """A pending request or an active rollout."""
-
-    change: ChangeRow
-    is_of_folder: bool
-    is_own: bool
-    """The user has made it, or the server knows no users."""
-    has_steps: bool
-    has_hidden_items: bool
-    items: list[PlannedItem]
 
 
 @endpoint(GET("/nacos/v3/admin/change/planned"), access="identity", response=list[PlannedChange])

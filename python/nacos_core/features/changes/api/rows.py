@@ -3,108 +3,15 @@
 from collections.abc import Callable, Iterator
 from functools import partial
 
-import msgspec
-
 from nacos_core.common.names import Key
-from nacos_core.features.change_log.records import Kind, State
-from nacos_core.features.changes.model import Change, Item, ItemType
+from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.review.visibility import Viewer
 from nacos_core.features.rollouts.cohorts import hide_names
+from nacos_core.results.changes import ChangedInstance, ChangedItem, ChangeRow
 from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
 from nacos_core.server.call import Call
-
-
-class ChangedInstance(msgspec.Struct, rename="camel"):
-    """The change of an instance. A field has its old and new value; null in there is the registered one."""
-
-    ip: str
-    port: int
-    cluster_name: str
-    enabled: list[bool | None] | None
-    weight: list[float | None] | None
-    metadata_keys: list[str]
-    """The keys whose values have changed."""
-
-
-class ChangedItem(msgspec.Struct, rename="camel"):
-    """A configuration, a value, an instance or a resource of the AI registry in a change."""
-
-    type: ItemType
-    namespace_id: str
-    group_name: str
-    name: str
-    """Data id, or name of the value, the service or the resource."""
-    operation: str
-    """I (created), U (changed) or D (removed)."""
-    gray_name: str
-    """Empty for the formal version."""
-    event_id: int
-    """Its event in the history; 0 if there is none."""
-    instance: ChangedInstance | None
-
-
-class ChangeClients(msgspec.Struct, rename="camel"):
-    """The listeners of the configurations whose current version comes from a change."""
-
-    count: int = 0
-    behind_count: int = 0
-    applied_count: int = 0
-    rejected_count: int = 0
-    gray_count: int = 0
-    """Gray releases of these configurations. Their clients are counted too, although they lack the change."""
-    silent_member_count: int = 0
-    """Members that did not respond. Their clients are missing."""
-
-
-class ChangeRow(msgspec.Struct, rename="camel"):
-    """A change, as far as the user may view its items."""
-
-    change_id: str
-    """The id to show, such as `change-812`."""
-    id: str
-    """Its id in 0.3.0, which stays valid."""
-    kind: Kind
-    number: int
-    """Id of its request, rollout, apply or first event."""
-    state: State
-    is_open: bool
-    """It is a pending request or an active rollout."""
-    time: int
-    user: str | None
-    message: str
-    reviewer: str
-    reason: str
-    """The comment of the reviewer, or why the rollout has its state."""
-    percent: int | None
-    """The step of an active rollout."""
-    due_time: int | None
-    """When a pending request is to be applied, if it has a time."""
-    is_stale: bool
-    """The base of a pending request has changed, so it will not be applied unless its author renews it."""
-    request_id: int | None
-    rollout_id: int | None
-    """Its request and its rollout, while they are kept."""
-    is_override: bool
-    """It was made without the review that its namespace demands."""
-    undoes_id: str | None
-    undone_by_id: str | None
-    undoes: str | None
-    undone_by: str | None
-    """These two have the form of `id`."""
-    namespaces: list[str]
-    items: list[ChangedItem]
-    """The first ones."""
-    items_count: int
-    created_count: int
-    changed_count: int
-    removed_count: int
-    filled: list[ChangedItem]
-    """The first of the other templates that its values are filled into."""
-    filled_count: int
-    clients: ChangeClients | None
-    """Null if it is the current version of no configuration that the user may read."""
 
 
 class Rights:

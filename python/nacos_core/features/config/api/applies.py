@@ -13,7 +13,7 @@ from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import rules
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.api.value_changes import WantedValue, build_change, check_change
-from nacos_core.features.config.apply_summaries import ApplySummary, describe_apply
+from nacos_core.features.config.apply_summaries import describe_apply
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items
 from nacos_core.features.config.error_redaction import hide_usage
@@ -21,6 +21,8 @@ from nacos_core.features.config.folders import ApplyFolder, records_folders
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.namespaces.rules import check_id
+from nacos_core.results.applies import ApplySummary
+from nacos_core.results.rollouts import StartedChange
 from nacos_core.server.authorization import ANY, check, check_administrator, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
@@ -107,16 +109,6 @@ async def apply_changes(call: Call, asked: Apply) -> ApplySummary:
 
 class ApplyInSteps(Apply):
     body: bytes = composed(lambda call: call.request.body, body=Body(PlannedChangeSet))
-
-
-class StartedChange(msgspec.Struct, rename="camel"):
-    """A change that is being rolled out."""
-
-    change_id: str
-    id: int
-    """Its rollout in `/cs/rollout/list`."""
-    warnings: list[str]
-    """The clients that its steps cannot protect."""
 
 
 @endpoint(

@@ -18,11 +18,12 @@ from nacos_core.features.config.api.parameters import (
 )
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.archive import ArchiveRefused
-from nacos_core.features.config.copies import BulkResult, Name, Policy
+from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.places import TextUnfit
+from nacos_core.results.config import BulkResult, Name
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call, Deferred

@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from nacos_core.features.change_log.commands import PartOf
-from nacos_core.features.change_log.records import BulkKind
 from nacos_core.features.config.commands import ConfigEdit
 from nacos_core.features.config.rules import read_message
 from nacos_core.replication.proposals import Result
+from nacos_core.results.changes import BulkKind
 from nacos_core.server.call import Call
 from nacos_core.server.review_terms import read_terms
 

@@ -17,9 +17,9 @@ from nacos_core.features.config.api.copies import (
 )
 from nacos_core.features.config.api.parameters import read_scope
 from nacos_core.features.config.api.permitted import find_by_ids
-from nacos_core.features.config.copies import BulkResult
 from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.results.config import BulkResult
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, POST, Variant, endpoint

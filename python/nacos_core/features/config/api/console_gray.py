@@ -2,13 +2,12 @@
 
 from typing import TYPE_CHECKING
 
-import msgspec
-
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
-from nacos_core.features.config.api.hidden import ConfigVersion, ViewedConfig, may_read, show
+from nacos_core.features.config.api.hidden import ViewedConfig, may_read, show
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.rules import check_key
+from nacos_core.results.config import FormalChange, GrayRelease, GrayVersion
 from nacos_core.server.authorization import ANY, may_view
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
@@ -16,39 +15,6 @@ from nacos_core.server.parameters import Parameters, text
 
 if TYPE_CHECKING:
     from nacos_core._core import GrayView
-
-
-class GrayRelease(msgspec.Struct, rename="camel"):
-    """A gray release without its content."""
-
-    namespace_id: str
-    group_name: str
-    data_id: str
-    gray_name: str
-    kind: str
-    """beta, tag, label, percent, tagv2 or tagv2-multi; step for a part of a rollout."""
-    rule: str
-    priority: int
-    md5: str
-    """Empty if the user may only view the configuration."""
-    time: int
-    user: str | None
-
-
-class FormalChange(msgspec.Struct, rename="camel"):
-    """The last change of the content of the formal version."""
-
-    time: int
-    user: str | None
-
-
-class GrayVersion(msgspec.Struct, rename="camel"):
-    """A gray release with its content."""
-
-    release: GrayRelease
-    version: ConfigVersion
-    formal_change: FormalChange | None
-    """Set if the formal version has another content than at the start of the release. A promotion replaces it."""
 
 
 @endpoint(GET("/nacos/v3/console/cs/config/gray/versions"), access="permission", response=list[GrayVersion])

@@ -11,7 +11,6 @@ from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.console_search import containing
 from nacos_core.features.config.api.hidden import (
     SECRETS,
-    ConfigVersion,
     Secrets,
     ViewedConfig,
     describe_version,
@@ -22,6 +21,7 @@ from nacos_core.features.config.api.hidden import (
 )
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.rules import check_key
+from nacos_core.results.config import ConfigVersion
 from nacos_core.server.authorization import ANY
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, endpoint

@@ -8,14 +8,15 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.change_log.records import BulkKind
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.bulk_writes import apply_bulk
-from nacos_core.features.config.copies import BulkResult, Policy
+from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.namespaces.rules import NamespaceAbsent
 from nacos_core.features.namespaces.service import NamespaceService
+from nacos_core.results.changes import BulkKind
+from nacos_core.results.config import BulkResult
 from nacos_core.server import responses
 from nacos_core.server.authorization import author_of, check, check_namespace, config_reader
 from nacos_core.server.call import Call

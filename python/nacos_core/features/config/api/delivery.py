@@ -13,7 +13,6 @@ from nacos_core.features.config.api.changes import GRAY_TERMS
 from nacos_core.features.config.api.parameters import KEY, check_same_namespace
 from nacos_core.features.config.receivers import (
     REPORTS,
-    ListeningClient,
     count_receivers,
     find_served,
     join_reports,
@@ -21,6 +20,7 @@ from nacos_core.features.config.receivers import (
     read_reports,
 )
 from nacos_core.features.config.rules import check_key
+from nacos_core.results.config import Delivery, HeldVersion, ListeningClient, OtherRejection
 from nacos_core.server.authorization import ANY, may
 from nacos_core.server.call import Call
 from nacos_core.server.clients.members import ask_members
@@ -29,41 +29,6 @@ from nacos_core.server.parameters import Input, Parameters, composed, flag, text
 
 DELIVERY_SHOWN_COUNT: Final = 1000
 """Configurations with listeners that the web console shows."""
-
-
-class OtherRejection(msgspec.Struct, rename="camel"):
-    """The rejection of a current version by a client that does not listen, such as one that failed at its start."""
-
-    client_ip: str
-    app_name: str
-    md5: str
-    gray_name: str | None
-    reason: str
-    reported: int
-
-
-class HeldVersion(msgspec.Struct, rename="camel"):
-    """A version of a configuration that clients have or should have."""
-
-    md5: str
-    gray_name: str | None
-    """The gray release with this version."""
-    is_current: bool
-    """Some clients should have it."""
-    published: int | None
-    """When it was published last; null if the history does not show it any more."""
-    client_count: int
-
-
-class Delivery(msgspec.Struct, rename="camel"):
-    """The listeners of a configuration on all members of the cluster."""
-
-    exists: bool
-    clients: list[ListeningClient]
-    versions: list[HeldVersion]
-    silent_member_count: int
-    """Members that did not respond. Their clients are missing."""
-    other_rejections: list[OtherRejection]
 
 
 class ShowDelivery(Parameters):

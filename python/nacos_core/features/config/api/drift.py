@@ -1,7 +1,7 @@
 """Endpoints that compare versions with those of the last apply of a folder, and confirm versions (reference/git.md)."""
 
 from functools import partial
-from typing import Final, Literal, TypeAlias
+from typing import Final
 
 import msgspec
 
@@ -15,6 +15,7 @@ from nacos_core.features.config.folders import VALUE_GROUP, ConfirmFolder, Folde
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.values.changes import check_name
 from nacos_core.features.values.state import Values, reference_of
+from nacos_core.results.applies import ServerChange, Standings, VersionStanding
 from nacos_core.server.authorization import Action, check
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
@@ -24,8 +25,6 @@ from nacos_core.server.responses import VALIDATION
 
 _NAMED_CHANGES_COUNT: Final = 3
 _REVISION_CHARACTERS_MAX: Final = 32
-
-Standing: TypeAlias = Literal["confirmed", "other-user", "changed", "unconfirmed"]
 
 
 class ReadVersion(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
@@ -42,34 +41,6 @@ class ReadVersion(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
     def key(self) -> Key:
         """Namespace, group and name."""
         return namespace_of(self.namespace_id), self.group_name, self.name
-
-
-class ServerChange(msgspec.Struct, rename="camel"):
-    """A change in the history of a configuration or value."""
-
-    time: int
-    user: str | None
-    message: str
-
-
-class VersionStanding(msgspec.Struct, rename="camel"):
-    """How a version relates to the last apply of a folder."""
-
-    standing: Standing
-    """`confirmed`: that apply has made or found it. `other-user`: the same, but only for the folder of another user.
-    `changed`: that apply had another version. `unconfirmed`: no such apply is known."""
-    folder_user: str | None
-    """The author of that apply, if it is known."""
-    changes: list[ServerChange]
-    """The latest changes since then that the history still has, the newest first; none if it is confirmed."""
-
-
-class Standings(msgspec.Struct, rename="camel"):
-    """The standings of versions, in the order of the request."""
-
-    is_recorded: bool
-    """False, and no versions: the cluster records no applies of folders until its upgrade is finished."""
-    versions: list[VersionStanding]
 
 
 class ReadVersions(Parameters):

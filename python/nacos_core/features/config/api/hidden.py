@@ -14,6 +14,7 @@ from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import revision_of
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.values.state import Values
+from nacos_core.results.config import ConfigVersion
 from nacos_core.server.authorization import check, check_view, may
 from nacos_core.server.call import Call
 from nacos_core.server.parameters import Input, Parameters, composed, converted
@@ -24,24 +25,6 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigView
 
 Secrets = Literal["", "hide", "reveal"]
-
-
-class ConfigVersion(msgspec.Struct, rename="camel"):
-    """A version of a configuration, with the parameters that publish it again."""
-
-    content: str
-    md5: str
-    """Empty for users who may only view it."""
-    type: str
-    encrypted_data_key: str
-    attributes: dict[str, str]
-    """By the names of the parameters; empty texts for those that it lacks."""
-    revision: str
-    """Digest of content and attributes, for an apply. Empty for users who may only view it."""
-    is_hidden: bool
-    """The content has masks instead of secrets, or the user may only view it. It must not be published."""
-    time: int
-    user: str | None
 
 
 def _read_viewed_key(call: Call, data_id: str | None, group: str | None, namespace: str | None) -> Key:

@@ -1,24 +1,13 @@
 """Endpoint that shows the JSON Schema of a configuration, and whether this server enforces it (schemas.md)."""
 
-import msgspec
-
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.parameters import OneConfig
 from nacos_core.features.config.schema import explain_unenforced
+from nacos_core.results.config import AttachedSchema
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND
-
-
-class AttachedSchema(msgspec.Struct, rename="camel"):
-    """The JSON Schema of a configuration."""
-
-    schema: str | None
-    validation: str
-    """The setting `--config-validation` of this server: off, warn or error."""
-    why_not_enforced: str | None
-    """Null if the server refuses contents that violate the schema, or if there is no schema."""
 
 
 @endpoint(

@@ -21,6 +21,15 @@ from nacos_core.features.config.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
+from nacos_core.results.values import (
+    ChangedValue,
+    NamedValue,
+    Preview,
+    Reference,
+    ValueDetails,
+    ValueUser,
+    ValueVersion,
+)
 from nacos_core.server.applications import needs_no_login
 from nacos_core.server.authorization import ANY, Action, Kind, check_namespace, may_view
 from nacos_core.server.call import Call
@@ -36,75 +45,6 @@ _PREVIEW_NAME: Final = "preview"
 
 def _paths(end: str = "") -> tuple[str, str]:
     return f"/nacos/v3/admin/cs/value{end}", f"/nacos/v3/console/cs/value{end}"
-
-
-class ValueVersion(msgspec.Struct, rename="camel"):
-    """A value after one change."""
-
-    revision: int
-    """Id of the apply that made the change."""
-    change_id: str
-    value: str | None
-    """Null for a secret, and after a removal."""
-    time: int
-    user: str | None
-    message: str
-    is_removal: bool
-
-
-class NamedValue(msgspec.Struct, rename="camel"):
-    """A named value."""
-
-    namespace_id: str
-    name: str
-    is_secret: bool
-    value: str | None
-    """Null for a secret."""
-    shared_with: list[str]
-    revision: int
-    """Id of the apply that changed it last."""
-    change_id: str
-    time: int
-    user: str | None
-    message: str
-    users_count: int
-    """Configurations and gray releases that refer to it."""
-    configs_count: int
-    """The same, but a configuration counts once, whatever gray releases it has."""
-    may_use: bool
-    """The caller may refer to it."""
-
-
-class ValueUser(msgspec.Struct, rename="camel"):
-    """A configuration or gray release that refers to a value."""
-
-    namespace_id: str
-    group_name: str
-    data_id: str
-    release: str
-    """Name of the gray release; empty for the formal version."""
-    hidden_by: list[str]
-    """Gray releases of this formal version that do not refer to the value. Their clients do not get its changes."""
-
-
-class ValueDetails(msgspec.Struct, rename="camel"):
-    """A value with those of its users that the caller may view, and its earlier versions, the newest first."""
-
-    value: NamedValue
-    users: list[ValueUser]
-    history: list[ValueVersion]
-
-
-class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
-    """The result of a change, with those users of the value that the caller may view."""
-
-    apply_id: int | None
-    """Null for a dry run, and if nothing has changed."""
-    users: list[ValueUser]
-    users_count: int
-    warnings: list[str] = []
-    """Places at which some applications would read another text, and a namespace that does not exist."""
-    change_id: str | None = None
 
 
 def _read_namespace(call: Call, text: str | None) -> str:
@@ -274,25 +214,6 @@ class PreviewedTemplate(msgspec.Struct, rename="camel", forbid_unknown_fields=Tr
     namespace_id: str = ""
     values: dict[str, str] = {}
     """Texts that replace or add plain values, by their references."""
-
-
-class Reference(msgspec.Struct, rename="camel"):
-    """A value that a template refers to."""
-
-    namespace_id: str
-    name: str
-    is_secret: bool
-    is_missing: bool
-    may_use: bool
-
-
-class Preview(msgspec.Struct, rename="camel"):
-    """A finished content with masks instead of secrets."""
-
-    content: str | None
-    """Null if it cannot be filled in."""
-    error: str
-    references: list[Reference]
 
 
 class ShowPreview(Parameters):

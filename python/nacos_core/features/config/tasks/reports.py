@@ -9,8 +9,9 @@ import trio
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import Row
 from nacos_core.features.config import receivers
-from nacos_core.features.config.receivers import ListeningClient, find_served, join_reports, read_clients
+from nacos_core.features.config.receivers import find_served, join_reports, read_clients
 from nacos_core.features.config.reports import ClientReport, ClientReports
+from nacos_core.results.config import ListeningClient
 from nacos_core.server.feature import Host
 
 _EXPIRY_PAUSE_SECONDS: Final = 30.0

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core import limits
-from nacos_core.consensus.membership.view import RaftState
 from nacos_core.consensus.peers.addresses import parse_member
 from nacos_core.errors import NacosCoreError, WrongAddress
+from nacos_core.results.cluster import MemberDetail, MemberInfo, RaftGroup, RaftState
 from nacos_core.server import responses
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, GET, POST, PUT, endpoint
@@ -22,44 +22,6 @@ if TYPE_CHECKING:
 _MEMBER_PATH: Final = "/nacos/v3/admin/core/cluster/member"
 _RAFT_GROUPS: Final = ("naming_persistent_service_v2", "naming_service_metadata", "naming_instance_metadata")
 """Raft groups of Nacos. This server has one for all."""
-
-
-class RaftGroup(msgspec.Struct, rename="camel"):
-    """A Raft group as Nacos shows it."""
-
-    leader: str | None
-    raft_group_member: list[str]
-    term: int
-
-
-class MemberInfo(msgspec.Struct, rename="camel", kw_only=True):
-    """Further attributes of a member."""
-
-    last_refresh_time: int | msgspec.UnsetType = msgspec.UNSET
-    """Missing until this node has heard from the member."""
-    raft_meta_data: dict[str, dict[str, RaftGroup]]
-    ready_to_upgrade: bool = True
-    raft_port: str
-    version: str
-    node_id: str
-    part: str
-    leader: bool
-    site: str | msgspec.UnsetType = msgspec.UNSET
-    """Missing in a cluster without sites."""
-    support_gray_model: bool = True
-
-
-class MemberDetail(msgspec.Struct, rename="camel"):
-    """A member as this node sees it."""
-
-    ip: str
-    port: int
-    state: str
-    extend_info: MemberInfo
-    address: str
-    abilities: dict[str, dict[str, bool]]
-    fail_access_cnt: int = 0
-    grpc_report_enabled: bool = True
 
 
 _ABILITIES: Final = {

@@ -2,13 +2,12 @@
 
 from typing import TYPE_CHECKING, Final
 
-import msgspec
-
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.namespaces import rules
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.values.state import Values
+from nacos_core.results.namespaces import NamespaceDetail
 from nacos_core.server.authorization import check_namespace, may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import CONSOLE, DELETE, GET, POST, PUT, Variant, endpoint
@@ -24,20 +23,6 @@ if TYPE_CHECKING:
 
 _GLOBAL: Final = 0
 _CUSTOM: Final = 1
-
-
-class NamespaceDetail(msgspec.Struct, rename="camel", omit_defaults=True):
-    """A namespace with its quota."""
-
-    namespace: str
-    namespace_show_name: str
-    namespace_desc: str | None
-    quota: int
-    config_count: int
-    """Number of the configurations that the user may read."""
-    type: int
-    has_values: bool = False
-    """It has named values. Only the list reports this, and only if it is true."""
 
 
 def _read_entered(call: Call, id: str | None) -> str:

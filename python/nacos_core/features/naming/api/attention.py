@@ -8,8 +8,9 @@ from nacos_core.common.names import Key
 from nacos_core.features.naming.api.history import SHOWN_COUNT_MAX, OneService, routes
 from nacos_core.features.naming.api.instances import read_instances
 from nacos_core.features.naming.api.parameters import grouped, may_read_services
-from nacos_core.features.naming.conditions import DismissService, State
+from nacos_core.features.naming.conditions import DismissService
 from nacos_core.features.naming.tasks.conditions import Assessment, assess_services
+from nacos_core.results.naming import State
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, endpoint
 from nacos_core.server.parameters import Parameters, text

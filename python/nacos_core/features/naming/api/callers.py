@@ -2,15 +2,16 @@
 
 from collections.abc import Iterable
 from itertools import zip_longest
-from typing import Final, Literal, TypeAlias
+from typing import Final, TypeAlias
 
 import msgspec
 
 from nacos_core.features.naming.api.history import OneService, routes
 from nacos_core.features.naming.api.parameters import may_read_services
-from nacos_core.features.naming.conditions import State
 from nacos_core.features.naming.tasks.conditions import assess_services
 from nacos_core.features.naming.tasks.history import NEIGHBOURS
+from nacos_core.results.naming import CallerKind as Kind
+from nacos_core.results.naming import Callers, Neighbour
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.endpoint import endpoint
@@ -18,7 +19,6 @@ from nacos_core.server.endpoint import endpoint
 NEIGHBOURS_COUNT_MAX: Final = 1000
 """Callers in one answer, and services that are called."""
 
-Kind: TypeAlias = Literal["service", "application", "address"]
 _Row: TypeAlias = tuple[tuple[Kind, str, str, str], int, int]
 """Kind, namespace, group and name; connections that are subscribed now; the time of the last sighting."""
 
@@ -30,44 +30,6 @@ class _Part(msgspec.Struct, rename="camel"):
     complete_since: int
     udp_ports: list[int] = []
     """For the addresses beside this part. Members of 0.4.0 send none."""
-
-
-class Neighbour(msgspec.Struct, rename="camel"):
-    """A caller of a service, or a service that it calls."""
-
-    name: str
-    kind: Kind
-    """What names it: the first service that it has registered, its application, or its IP address."""
-    namespace_id: str
-    group_name: str
-    service_name: str
-    """These three are empty unless it is a service."""
-    subscribers_count: int = 0
-    """Connections that are subscribed now."""
-    last_seen_time: int = 0
-    """In ms."""
-    state: State = "well"
-    """That of a service."""
-
-
-class Callers(msgspec.Struct, rename="camel", kw_only=True):
-    """Who subscribes to a service, and to what its instances subscribe. Present ones come first."""
-
-    callers: list[Neighbour]
-    callers_count: int
-    callees: list[Neighbour]
-    callees_count: int
-    is_registered: bool
-    """Whether the service exists now."""
-    state: State
-    hidden_count: int
-    """Callers that the user may not read."""
-    last_read_time: int | None
-    """When a client last read the list without a subscription, in ms. None: not since the members have started."""
-    complete_since: int
-    """Callers that were last seen before this time in ms may be missing."""
-    missing_members: list[str]
-    """Addresses of the members whose part is missing."""
 
 
 @endpoint(routes("callers"), access="permission", response=Callers)

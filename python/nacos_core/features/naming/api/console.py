@@ -6,8 +6,8 @@ import msgspec
 
 from nacos_core import _core
 from nacos_core.features.naming.api.parameters import GROUP_PART, PAGE_NO, PAGE_SIZE, SERVICE_PART, SERVICES_NAMESPACE
-from nacos_core.features.naming.conditions import State
 from nacos_core.features.naming.tasks.conditions import assess_services
+from nacos_core.results.naming import State
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, flag

@@ -15,11 +15,12 @@ from nacos_core.features.naming.api.parameters import (
     number,
     service_key,
 )
-from nacos_core.features.naming.drain_report import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX, DrainReport
+from nacos_core.features.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
 from nacos_core.features.naming.tasks.drain_address import join, run_each
 from nacos_core.features.naming.tasks.drain_coordinator import Drain
 from nacos_core.features.naming.tasks.drain_member import drains_of
 from nacos_core.features.naming.tasks.history import SERVICES_AT
+from nacos_core.results.naming import DrainReport
 from nacos_core.server.authorization import ANY, REFUSED, may
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.members import ask_parts

@@ -8,8 +8,9 @@ from nacos_core.common.names import Key
 from nacos_core.features.naming import history
 from nacos_core.features.naming.api.instances import read_instances
 from nacos_core.features.naming.api.parameters import SERVICE
-from nacos_core.features.naming.history import Event, EventsQuestion, Part, Recorded
+from nacos_core.features.naming.history import EventsQuestion, Part, Recorded
 from nacos_core.features.naming.tasks.history import SERVICE_CONFIGS
+from nacos_core.results.naming import History
 from nacos_core.server.authorization import may_view
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.members import ask_parts
@@ -25,19 +26,6 @@ SHOWN_COUNT_MAX: Final = 50
 def routes(path: str) -> tuple[Route, ...]:
     """Return the routes of a question for programs and for the console."""
     return GET(f"/nacos/v3/admin/ns/{path}", f"/nacos/v3/console/ns/{path}")
-
-
-class History(msgspec.Struct, rename="camel"):
-    """Events of the instances of a service."""
-
-    events: list[Event]
-    """The newest first."""
-    total_count: int
-    """Including those beyond the limit."""
-    complete_since: int
-    """Events before this time in ms may be missing."""
-    missing_members: list[str]
-    """Addresses of the members whose part is missing."""
 
 
 class AskedHistory(Parameters):

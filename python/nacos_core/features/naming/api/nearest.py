@@ -2,8 +2,6 @@
 
 from typing import Final
 
-import msgspec
-
 from nacos_core import _core
 from nacos_core.common.names import Key
 from nacos_core.features.naming.api.parameters import (
@@ -17,6 +15,7 @@ from nacos_core.features.naming.api.parameters import (
 )
 from nacos_core.features.naming.limits import NEAREST_MINIMUM_MAX
 from nacos_core.features.naming.nearest import Minimums, SetNearest
+from nacos_core.results.naming import NearestRule, NearestRules
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Input, Parameters, composed
@@ -25,25 +24,6 @@ from nacos_core.server.responses import VALIDATION
 from nacos_core.server.scans import list_services
 
 _PATHS: Final = ("/nacos/v3/admin/ns/nearest", "/nacos/v3/console/ns/nearest")
-
-
-class NearestRule(msgspec.Struct, rename="camel"):
-    """The minimum of a service, or with empty names that of the namespace."""
-
-    group_name: str
-    service_name: str
-    minimum: int
-    """Clients get only the instances of their own site while at least this many of them serve. 0: they get all."""
-
-
-class NearestRules(msgspec.Struct, rename="camel"):
-    """The minimums that apply in a namespace."""
-
-    sites: list[str]
-    """The sites of the cluster. The minimums have no effect without two."""
-    rules: list[NearestRule]
-    divided_services: list[str]
-    """Those with a minimum and a cluster that one site lacks. Java clients there get an empty list for it."""
 
 
 def _read_scope(call: Call, name: str | None, namespace: str | None, group: str | None) -> Key:

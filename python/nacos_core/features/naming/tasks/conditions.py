@@ -11,10 +11,11 @@ import trio
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming import conditions, history
-from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions, State
+from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions
 from nacos_core.features.naming.model import Instance
 from nacos_core.features.naming.tasks.history import ACTIVITIES, EVENTS_OF_SERVICES, SUBSCRIBED_SERVICES
 from nacos_core.replication.versions import VersionState
+from nacos_core.results.naming import State
 from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Host

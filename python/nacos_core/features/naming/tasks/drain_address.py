@@ -6,8 +6,9 @@ from typing import TypeVar
 import trio
 
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.naming.drain_report import NAMED_COUNT_MAX, DrainReport
+from nacos_core.features.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.tasks.drain_coordinator import Drain
+from nacos_core.results.naming import DrainReport
 from nacos_core.server.response_styles import RequestError
 
 T = TypeVar("T")

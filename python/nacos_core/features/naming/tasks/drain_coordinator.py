@@ -10,8 +10,9 @@ import trio
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.features.naming.commands import RegisterPersistent
-from nacos_core.features.naming.drain_report import NAMED_COUNT_MAX, DrainReport
+from nacos_core.features.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.tasks.drain_member import Answer, Question, drains_of, identify
+from nacos_core.results.naming import DrainReport
 from nacos_core.server.authorization import author_of
 from nacos_core.server.call import Call
 from nacos_core.server.response_styles import RequestError

@@ -9,9 +9,10 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import Row
-from nacos_core.features.naming.drain_report import NAMED_COUNT_MAX, WaitingSubscriber
+from nacos_core.features.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.model import Instance
 from nacos_core.features.naming.switches import ClusterSwitches
+from nacos_core.results.naming import WaitingSubscriber
 from nacos_core.server.clients.queries import APPLICATION_UNKNOWN
 from nacos_core.server.context import Context
 

@@ -2,8 +2,6 @@
 
 from typing import Final
 
-import msgspec
-
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.rules import check_key
@@ -11,6 +9,7 @@ from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.review.api.gate import require_user, use_version
 from nacos_core.features.review.commands import Protect, ProtectWithAi, Unprotect, UnprotectAndAnnounce
 from nacos_core.features.review.state import RESOURCES_VERSION, Reviews
+from nacos_core.results.namespaces import ProtectedNamespace
 from nacos_core.server.authorization import may_enter
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, PUT, endpoint
@@ -22,16 +21,6 @@ EXEMPTION_CHARACTERS_MAX: Final = 128
 
 _PATHS: Final = ("/nacos/v3/admin/review/protection", "/nacos/v3/console/review/protection")
 _NAMESPACE: Final = text("namespaceId", "Namespace id.", required=ALWAYS)
-
-
-class ProtectedNamespace(msgspec.Struct, rename="camel", omit_defaults=True):
-    """A namespace whose changes need a review."""
-
-    namespace_id: str
-    exempt_roles: list[str]
-    exempt_groups: list[str]
-    ai_registry: bool = False
-    """All resources of its AI registry need a review too. False is omitted."""
 
 
 @endpoint(GET(*(f"{path}/list" for path in _PATHS)), access="identity", response=list[ProtectedNamespace])

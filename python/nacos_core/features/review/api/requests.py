@@ -25,10 +25,11 @@ from nacos_core.features.review.commands import (
 )
 from nacos_core.features.review.edits import find_running
 from nacos_core.features.review.planned import settle
-from nacos_core.features.review.state import PENDING, Request, Reviews, Stage
+from nacos_core.features.review.state import PENDING, Request, Reviews
 from nacos_core.features.review.used_values import show_values
 from nacos_core.features.review.visibility import Viewer, find_own_edits
 from nacos_core.features.values.state import Values, reference_of
+from nacos_core.results.reviews import ReviewRequest, ShownRequest, Stage
 from nacos_core.server.authorization import ANY, REFUSED, config_reader, is_administrator, may, may_read_all
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
@@ -51,40 +52,6 @@ _STAGES: Final = get_args(Stage)
 
 def _paths(end: str = "") -> tuple[str, str]:
     return f"/nacos/v3/admin/review/request{end}", f"/nacos/v3/console/review/request{end}"
-
-
-class ReviewRequest(msgspec.Struct, rename="camel"):
-    """A request for review. Times are milliseconds since 1970."""
-
-    id: int
-    revision: int
-    state: Stage
-    is_stale: bool
-    """Its base or a value that it uses has changed, so its author must renew it."""
-    author: str
-    message: str
-    namespaces: list[str]
-    first_data_id: str
-    changes_count: int
-    create_time: int
-    modify_time: int
-    scheduled_time: int
-    """0: it is applied when it is approved."""
-    reviewer: str
-    """Empty for a scheduled or applied request that needed no review."""
-    comment: str
-    change_id: str
-
-
-class ShownRequest(msgspec.Struct, rename="camel"):
-    """A request with its exact difference."""
-
-    request: ReviewRequest
-    changes: list[differences.ReviewedChange]
-    notes: list[str]
-    """Its effects beyond these changes, such as the steps of a rollout."""
-    why_not_reviewer: str
-    """Why the user cannot approve it; empty for a user who can."""
 
 
 class FoundRequests(msgspec.Struct, rename="camel"):

@@ -7,8 +7,9 @@ from urllib.parse import urlsplit
 import trio
 
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.rollouts.checks import NAMES, Checks, Kind, Reading, read_query, read_status
+from nacos_core.features.rollouts.checks import NAMES, Checks, Reading, read_query, read_status
 from nacos_core.features.rollouts.verdicts import Readings, Sample
+from nacos_core.results.rollouts import Kind
 from nacos_core.server.context import Context
 from nacos_core.system.networks import NotAllowed, parse_networks
 from nacos_core.system.outbound import Allowed, Caller, NoAnswer, NotReached, resolve

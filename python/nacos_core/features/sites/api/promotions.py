@@ -2,56 +2,16 @@
 
 from typing import Final
 
-import msgspec
-
 from nacos_core.errors import MembershipRefused, OutcomeUnknown
 from nacos_core.features.sites.held_work import list_open_work
 from nacos_core.features.sites.tasks.promotions import Promotions, Successor
+from nacos_core.results.cluster import Promotion, Sites, StandbyLag
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, POST, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, flag, text
 
 _PATH: Final = "/nacos/v3/admin/core/cluster/sites"
-
-
-class StandbyLag(msgspec.Struct, rename="camel"):
-    """The lag of a member of the standby site."""
-
-    node_id: str
-    address: str
-    entries: int | None
-    """Committed entries; null: unknown."""
-    seconds: float | None
-    """The age of the oldest write among them. Without a leader: the time since it has heard one. null: unknown."""
-
-
-class Sites(msgspec.Struct, rename="camel"):
-    """The sites of the cluster. Each name is empty if there is no such site."""
-
-    primary: str
-    standby: str
-    own: str
-    """The site of the member that answers."""
-    is_promoting: bool
-    """A promotion has begun, and has not ended."""
-    lags: list[StandbyLag]
-
-
-class Promotion(msgspec.Struct, rename="camel"):
-    """The result of a promotion, or of its dry run."""
-
-    site: str
-    is_needed: bool
-    """False: the site was the primary already."""
-    source: str | None = None
-    """Forced: the address of the member whose data goes on."""
-    complete_until_ms: int | None = None
-    """Forced: the time of the last change of that member. Later changes of the other site are missing."""
-    last_contact_ms: int | None = None
-    """Forced: when that member last heard a leader; null: not since its start."""
-    open_work: list[str] = []
-    """Forced: the changes that wait for a person afterwards. A dry run has those that the answering member knows."""
 
 
 @endpoint(GET(_PATH, "/nacos/v3/console/core/cluster/sites"), access="reader", response=Sites)

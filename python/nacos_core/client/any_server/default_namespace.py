@@ -9,8 +9,8 @@ import sqlite3
 from collections.abc import Iterable, Iterator
 from typing import Final
 
+from nacos_core.client.any_server.model import Key, Listed, Remark
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.migration.model import Key, Listed, Remark
 
 COPY_USER: Final = "nacos_namespace_migrate"
 """``src_user`` of the copies that Nacos 3 makes."""

@@ -8,9 +8,9 @@ from typing import Any, Final
 import anyio
 import msgspec
 
+from nacos_core.client.any_server.model import NO_CHECKER, Cluster, Instance, Item, Key, Service, digest_of
+from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
-from nacos_core.migration.model import NO_CHECKER, Cluster, Instance, Item, Key, Service, digest_of
-from nacos_core.migration.server import Server, run_all
 
 _SERVICE: Final = {3: "/nacos/v3/admin/ns/service", 1: "/nacos/v1/ns/service"}
 _SERVICE_V2: Final = "/nacos/v2/ns/service"

@@ -1,0 +1,25 @@
+"""Results about users, roles, permissions and access tokens."""
+
+import msgspec
+
+
+class ListedToken(msgspec.Struct):
+    """An access token without its secret."""
+
+    name: str
+    role: str
+    """Empty: it has no permissions, but may read metrics."""
+    created: int
+    """Milliseconds since 1970."""
+    expires: int
+
+
+class CreatedToken(msgspec.Struct, rename="camel"):
+    """A new access token."""
+
+    name: str
+    role: str
+    expires: int
+    """Milliseconds since 1970."""
+    access_token: str
+    """The secret. It cannot be read again."""

@@ -1,0 +1,159 @@
+"""Results about configurations."""
+
+from typing import Literal, TypeAlias
+
+import msgspec
+
+
+class Name(msgspec.Struct, rename="camel", omit_defaults=True, frozen=True, gc=False):
+    """A configuration in a result, with a message if the reason is not obvious."""
+
+    data_id: str
+    group: str
+    message: str = ""
+
+
+class BulkResult(msgspec.Struct, rename="camel", omit_defaults=True):
+    """Result of a bulk write, in the format of the protocol.
+
+    A failed configuration has a message, unless it failed because the configuration exists.
+    """
+
+    succ_count: int
+    skip_count: int
+    fail_data: list[Name] = msgspec.field(default_factory=list)
+    skip_data: list[Name] = msgspec.field(default_factory=list)
+    unrecognized_count: int = 0
+    unrecognized_data: list[dict[str, str]] = msgspec.field(default_factory=list)
+    converted_data: list[Name] = msgspec.field(default_factory=list)
+    """Files of an archive that had a byte-order mark. Nacos does not have this field."""
+
+    def skip(self, name: Name) -> None:
+        """Add a configuration that was not written."""
+        self.skip_count += 1
+        self.skip_data.append(name)
+
+
+class GrayRelease(msgspec.Struct, rename="camel"):
+    """A gray release without its content."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    gray_name: str
+    kind: str
+    """beta, tag, label, percent, tagv2 or tagv2-multi; step for a part of a rollout."""
+    rule: str
+    priority: int
+    md5: str
+    """Empty if the user may only view the configuration."""
+    time: int
+    user: str | None
+
+
+class ConfigVersion(msgspec.Struct, rename="camel"):
+    """A version of a configuration, with the parameters that publish it again."""
+
+    content: str
+    md5: str
+    """Empty for users who may only view it."""
+    type: str
+    encrypted_data_key: str
+    attributes: dict[str, str]
+    """By the names of the parameters; empty texts for those that it lacks."""
+    revision: str
+    """Digest of content and attributes, for an apply. Empty for users who may only view it."""
+    is_hidden: bool
+    """The content has masks instead of secrets, or the user may only view it. It must not be published."""
+    time: int
+    user: str | None
+
+
+class FormalChange(msgspec.Struct, rename="camel"):
+    """The last change of the content of the formal version."""
+
+    time: int
+    user: str | None
+
+
+class GrayVersion(msgspec.Struct, rename="camel"):
+    """A gray release with its content."""
+
+    release: GrayRelease
+    version: ConfigVersion
+    formal_change: FormalChange | None
+    """Set if the formal version has another content than at the start of the release. A promotion replaces it."""
+
+
+State: TypeAlias = Literal["behind", "received", "applied", "rejected"]
+
+
+class ListeningClient(msgspec.Struct, rename="camel"):
+    """A client that listens to a configuration."""
+
+    client_ip: str
+    md5: str
+    """Version that the client has; empty for none."""
+    current_md5: str
+    """Version that it should have."""
+    is_selected: bool
+    """The planned gray release selects the client."""
+    client_id: str | None = None
+    """Null for clients that poll over HTTP, like the port, the application and the version."""
+    client_port: int | None = None
+    app_name: str | None = None
+    version: str | None = None
+    gray_name: str | None = None
+    """The gray release that the client gets."""
+    is_behind: bool = False
+    behind_since: int | None = None
+    """When the version of the client was replaced."""
+    state: State = "received"
+    """`received`: it has the version that it should have, and has not reported whether it uses that version."""
+    reason: str = ""
+    """Why the client has rejected the version."""
+
+
+class HeldVersion(msgspec.Struct, rename="camel"):
+    """A version of a configuration that clients have or should have."""
+
+    md5: str
+    gray_name: str | None
+    """The gray release with this version."""
+    is_current: bool
+    """Some clients should have it."""
+    published: int | None
+    """When it was published last; null if the history does not show it any more."""
+    client_count: int
+
+
+class OtherRejection(msgspec.Struct, rename="camel"):
+    """The rejection of a current version by a client that does not listen, such as one that failed at its start."""
+
+    client_ip: str
+    app_name: str
+    md5: str
+    gray_name: str | None
+    reason: str
+    reported: int
+
+
+class Delivery(msgspec.Struct, rename="camel"):
+    """The listeners of a configuration on all members of the cluster."""
+
+    exists: bool
+    clients: list[ListeningClient]
+    versions: list[HeldVersion]
+    silent_member_count: int
+    """Members that did not respond. Their clients are missing."""
+    other_rejections: list[OtherRejection]
+
+
+class AttachedSchema(msgspec.Struct, rename="camel"):
+    """The JSON Schema of a configuration."""
+
+    schema: str | None
+    validation: str
+    """The setting `--config-validation` of this server: off, warn or error."""
+    why_not_enforced: str | None
+    """Null if the server refuses contents that violate the schema, or if there is no schema."""

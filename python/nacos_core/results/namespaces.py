@@ -1,0 +1,27 @@
+"""Results about namespaces."""
+
+import msgspec
+
+
+class NamespaceDetail(msgspec.Struct, rename="camel", omit_defaults=True):
+    """A namespace with its quota."""
+
+    namespace: str
+    namespace_show_name: str
+    namespace_desc: str | None
+    quota: int
+    config_count: int
+    """Number of the configurations that the user may read."""
+    type: int
+    has_values: bool = False
+    """It has named values. Only the list reports this, and only if it is true."""
+
+
+class ProtectedNamespace(msgspec.Struct, rename="camel", omit_defaults=True):
+    """A namespace whose changes need a review."""
+
+    namespace_id: str
+    exempt_roles: list[str]
+    exempt_groups: list[str]
+    ai_registry: bool = False
+    """All resources of its AI registry need a review too. False is omitted."""

@@ -1,0 +1,171 @@
+"""Results about services."""
+
+from typing import Final, Literal, TypeAlias
+
+import msgspec
+
+from nacos_core.common.names import Key
+
+Kind: TypeAlias = Literal["arrived", "left", "unhealthy", "healthy", "disabled", "enabled"]
+
+
+def join_address(ip: str, port: int) -> str:
+    """Return ``IP:PORT``, or only the address if the port is unknown."""
+    if not port:
+        return ip
+    return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
+
+
+_REASONS: Final = {
+    "connection-closed": "connection closed",
+    "connection-silent": "connection silent",
+    "connection-dropped": "connection closed by the server",
+    "not-returned": "did not register at another member",
+    "heartbeats-missed": "heartbeats missed",
+    "check-failed": "check failed",
+    "check-passed": "check passed",
+    "member-lost": "member lost",
+    "member-returned": "member returned",
+}
+"""The reasons whose name does not read as words."""
+
+
+class Event(msgspec.Struct, rename="camel", kw_only=True):
+    """An arrival, a departure or a change of health of an instance."""
+
+    time: int
+    """In ms."""
+    ip: str
+    port: int
+    cluster_name: str
+    kind: Kind
+    reason: str
+    """See the table of reasons in the reference."""
+    detail: str
+    """The user or the member that the reason refers to."""
+    client: str = ""
+    """Address and version of the client that has caused it, if any."""
+    member: str = ""
+    """Address of the member that has recorded it. Empty: all have."""
+    earlier_count: int = 0
+    """On the oldest event of an instance: how many older ones are no longer kept."""
+
+    @property
+    def address(self) -> str:
+        """The address of the instance."""
+        return join_address(self.ip, self.port)
+
+    def explain(self) -> str:
+        """Return the reason in words."""
+        words = _REASONS.get(self.reason, self.reason)
+        if self.reason == "registered" and self.kind != "arrived":
+            return "omitted from its batch" if self.kind == "left" else "set by its client"
+        if not self.detail:
+            return words
+        return f"{words} by {self.detail}" if self.reason == "drained" else f"{words} {self.detail}"
+
+
+class History(msgspec.Struct, rename="camel"):
+    """Events of the instances of a service."""
+
+    events: list[Event]
+    """The newest first."""
+    total_count: int
+    """Including those beyond the limit."""
+    complete_since: int
+    """Events before this time in ms may be missing."""
+    missing_members: list[str]
+    """Addresses of the members whose part is missing."""
+
+
+State: TypeAlias = Literal["down", "degraded", "flapping", "well"]
+
+CallerKind: TypeAlias = Literal["service", "application", "address"]
+
+
+class Neighbour(msgspec.Struct, rename="camel"):
+    """A caller of a service, or a service that it calls."""
+
+    name: str
+    kind: CallerKind
+    """What names it: the first service that it has registered, its application, or its IP address."""
+    namespace_id: str
+    group_name: str
+    service_name: str
+    """These three are empty unless it is a service."""
+    subscribers_count: int = 0
+    """Connections that are subscribed now."""
+    last_seen_time: int = 0
+    """In ms."""
+    state: State = "well"
+    """That of a service."""
+
+
+class Callers(msgspec.Struct, rename="camel", kw_only=True):
+    """Who subscribes to a service, and to what its instances subscribe. Present ones come first."""
+
+    callers: list[Neighbour]
+    callers_count: int
+    callees: list[Neighbour]
+    callees_count: int
+    is_registered: bool
+    """Whether the service exists now."""
+    state: State
+    hidden_count: int
+    """Callers that the user may not read."""
+    last_read_time: int | None
+    """When a client last read the list without a subscription, in ms. None: not since the members have started."""
+    complete_since: int
+    """Callers that were last seen before this time in ms may be missing."""
+    missing_members: list[str]
+    """Addresses of the members whose part is missing."""
+
+
+class NearestRule(msgspec.Struct, rename="camel"):
+    """The minimum of a service, or with empty names that of the namespace."""
+
+    group_name: str
+    service_name: str
+    minimum: int
+    """Clients get only the instances of their own site while at least this many of them serve. 0: they get all."""
+
+
+class NearestRules(msgspec.Struct, rename="camel"):
+    """The minimums that apply in a namespace."""
+
+    sites: list[str]
+    """The sites of the cluster. The minimums have no effect without two."""
+    rules: list[NearestRule]
+    divided_services: list[str]
+    """Those with a minimum and a cluster that one site lacks. Java clients there get an empty list for it."""
+
+
+class WaitingSubscriber(msgspec.Struct, frozen=True, rename="camel"):
+    """A subscriber that has not acknowledged a list without the instance."""
+
+    ip: str
+    port: int
+    app_name: str
+    agent: str
+    member: str
+    state: Literal["connected", "disconnected", "udp"]
+    """``disconnected``: its connection closed first, and it has not subscribed again at any member."""
+    service: Key | None = None
+    """Namespace, group and name of the first service that it has registered, if the user may read that."""
+
+
+class DrainReport(msgspec.Struct, rename="camel"):
+    """Whether it is safe to stop an instance."""
+
+    detail: str = ""
+    problems: list[str] = []
+    """Why it is not known to be safe. Empty after a success."""
+    warnings: list[str] = []
+    acknowledged_count: int = 0
+    waiting_count: int = 0
+    waiting: list[WaitingSubscriber] = []
+    """At most 100, and none for a user who may not read the service."""
+    missing_members: list[str] = []
+    """Members that did not answer, or have an older version."""
+    services: list[Key] = []
+    """Namespace, group and name of the services in which the address was drained."""

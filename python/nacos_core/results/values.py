@@ -1,0 +1,91 @@
+"""Results about named values and secrets."""
+
+import msgspec
+
+
+class NamedValue(msgspec.Struct, rename="camel"):
+    """A named value."""
+
+    namespace_id: str
+    name: str
+    is_secret: bool
+    value: str | None
+    """Null for a secret."""
+    shared_with: list[str]
+    revision: int
+    """Id of the apply that changed it last."""
+    change_id: str
+    time: int
+    user: str | None
+    message: str
+    users_count: int
+    """Configurations and gray releases that refer to it."""
+    configs_count: int
+    """The same, but a configuration counts once, whatever gray releases it has."""
+    may_use: bool
+    """The caller may refer to it."""
+
+
+class ValueUser(msgspec.Struct, rename="camel"):
+    """A configuration or gray release that refers to a value."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    release: str
+    """Name of the gray release; empty for the formal version."""
+    hidden_by: list[str]
+    """Gray releases of this formal version that do not refer to the value. Their clients do not get its changes."""
+
+
+class ValueVersion(msgspec.Struct, rename="camel"):
+    """A value after one change."""
+
+    revision: int
+    """Id of the apply that made the change."""
+    change_id: str
+    value: str | None
+    """Null for a secret, and after a removal."""
+    time: int
+    user: str | None
+    message: str
+    is_removal: bool
+
+
+class ValueDetails(msgspec.Struct, rename="camel"):
+    """A value with those of its users that the caller may view, and its earlier versions, the newest first."""
+
+    value: NamedValue
+    users: list[ValueUser]
+    history: list[ValueVersion]
+
+
+class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
+    """The result of a change, with those users of the value that the caller may view."""
+
+    apply_id: int | None
+    """Null for a dry run, and if nothing has changed."""
+    users: list[ValueUser]
+    users_count: int
+    warnings: list[str] = []
+    """Places at which some applications would read another text, and a namespace that does not exist."""
+    change_id: str | None = None
+
+
+class Reference(msgspec.Struct, rename="camel"):
+    """A value that a template refers to."""
+
+    namespace_id: str
+    name: str
+    is_secret: bool
+    is_missing: bool
+    may_use: bool
+
+
+class Preview(msgspec.Struct, rename="camel"):
+    """A finished content with masks instead of secrets."""
+
+    content: str | None
+    """Null if it cannot be filled in."""
+    error: str
+    references: list[Reference]
