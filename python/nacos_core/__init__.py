@@ -7,6 +7,8 @@ Clients, also for Nacos itself:
     LiveSettings    typed settings that reload
     HeldLock        a lock with its fencing token
     Service         a service with its instances, each an Instance
+    Change          the result of an operator's write
+    Steps           how a change reaches its clients in steps
     client          module with the other types of clients
 
 Servers; ``python -m nacos_core`` runs one as a process:
@@ -19,18 +21,23 @@ Errors; NacosCoreError is the base class of all:
     AccessDenied        wrong user name or password, or missing permission
     AlreadyExists       a configuration was to be created, but exists
     CasMismatch         a configuration has changed since it was read
+    ChangeFailed        a change was taken back, aborted, rejected or withdrawn
     ClientClosed        the client was closed before the response
     CommandRefused      a node refused a write when it was applied; nothing was changed
     CoreMissing         this is the wheel for any platform, which has no node
+    DrainUnconfirmed    it is not known to be safe to stop a drained process
     InvalidParameter    a node refused a name or a value
     InvalidSettings     a configuration does not fit the class of live settings
     LockLost            a lock has ended before the end of its block
     LockTimeout         a lock was not free in time
     MembershipRefused   the members of a cluster cannot be changed like this, or not now
+    NeedsPerson         a change does not go on by itself
     NotFound            the object of an administrative request does not exist
     NotReady            no leader accepts writes at the moment; nothing was written
+    NotSupported        the server lacks a function: it is Nacos, or an older version
     OutcomeUnknown      a write was sent but not confirmed; it may have been applied
     Overloaded          too many writes are pending; nothing was written
+    PlanRefused         the plan of a folder has errors; nothing was applied
     ServerRefused       the server refused the request of a client
     SettingsError       an argument or a setting is invalid
     StartError          a node cannot start
@@ -47,21 +54,27 @@ if TYPE_CHECKING:
     from nacos_core import integrations as integrations
     from nacos_core.client import (
         AccessDenied,
+        ChangeFailed,
         Client,
         ClientClosed,
         Config,
+        DrainUnconfirmed,
         HeldLock,
         Instance,
         InvalidSettings,
         LiveSettings,
         LockLost,
         LockTimeout,
+        NeedsPerson,
         NotFound,
+        NotSupported,
+        PlanRefused,
         ServerRefused,
         Service,
         Unreachable,
         open_client,
     )
+    from nacos_core.client.administration.terms import Change, Steps
     from nacos_core.client.blocking import BlockingClient, connect
     from nacos_core.errors import (
         AlreadyExists,
@@ -88,11 +101,14 @@ __all__ = [
     "AlreadyExists",
     "BlockingClient",
     "CasMismatch",
+    "Change",
+    "ChangeFailed",
     "Client",
     "ClientClosed",
     "CommandRefused",
     "Config",
     "CoreMissing",
+    "DrainUnconfirmed",
     "EmbeddedCluster",
     "HeldLock",
     "Instance",
@@ -103,16 +119,20 @@ __all__ = [
     "LockTimeout",
     "MembershipRefused",
     "NacosCoreError",
+    "NeedsPerson",
     "Node",
     "NotFound",
     "NotReady",
+    "NotSupported",
     "OutcomeUnknown",
     "Overloaded",
+    "PlanRefused",
     "ServerRefused",
     "Service",
     "Settings",
     "SettingsError",
     "StartError",
+    "Steps",
     "Unreachable",
     "__version__",
     "client",
@@ -131,6 +151,10 @@ _MODULES: Final = {
     **dict.fromkeys(("EmbeddedCluster", "open_cluster"), "node.embedded_cluster"),
     **dict.fromkeys(("Instance", "Service"), "features.naming.model"),
     **dict.fromkeys(("Node", "open_node"), "node"),
+    **dict.fromkeys(
+        ("ChangeFailed", "DrainUnconfirmed", "NeedsPerson", "NotSupported", "PlanRefused"), "client.errors"
+    ),
+    **dict.fromkeys(("Change", "Steps"), "client.administration.terms"),
     "Settings": "settings",
     "client": "",
     "testing": "",

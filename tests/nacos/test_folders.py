@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core.tools.config import apply as config_apply
+from nacos_core.tools.config import folders as config_apply
 from support.folders import delete_config
 
 if TYPE_CHECKING:

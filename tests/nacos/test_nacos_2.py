@@ -17,7 +17,7 @@ from nacos_core.client.any_server.server import open_server
 from nacos_core.client.location import is_before
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
-from nacos_core.tools.config import apply as config_apply
+from nacos_core.tools.config import folders as config_apply
 from support.folders import delete_config
 from support.patience import PATIENCE_S
 

@@ -5,8 +5,6 @@
 
 from __future__ import annotations
 
-import argparse
-import contextlib
 import importlib
 import inspect
 import json
@@ -14,9 +12,11 @@ import pkgutil
 import re
 import urllib.request
 from typing import Any
-from unittest import mock
 
 import trio
+
+from nacos_core.tools import TOOLS
+from support.command_lines import list_commands
 
 MODULES = ("nacos_core", "nacos_core.client", "nacos_core.testing")
 SINGLE_NAMES = (
@@ -102,36 +102,15 @@ def _route_parameters(operation: dict[str, Any]) -> set[str]:
 
 
 def _options() -> dict[str, list[str]]:
-    """Return the options and arguments of each command, taken from its parser."""
-    from nacos_core import cli
-    from nacos_core.tools import TOOLS
-
-    found: dict[str, list[str]] = {}
-
-    class Parsed(Exception):
-        pass
-
-    def note(parser: argparse.ArgumentParser, *_rest: object) -> None:
-        _note(parser, found)
-        raise Parsed
-
-    with mock.patch.object(argparse.ArgumentParser, "parse_known_args", note):
-        for command in ("serve", *TOOLS):
-            with contextlib.suppress(Parsed):
-                cli.main([command])
+    """Return the options and arguments of each command. Each release was described by its own copy of this file."""
+    found = {}
+    for path, command in list_commands():
+        found[path] = options = ["-h", "--help", *getattr(command, "commands", ())]
+        for each in command.params:
+            takes = "" if getattr(each, "is_flag", False) else f"={'|'.join(getattr(each.type, 'choices', ()))}"
+            options += [f"{name}{takes}" for name in (*each.opts, *each.secondary_opts)]
+    found["nacos-core"].append(f"command={'|'.join(('serve', *TOOLS))}")
     return found
-
-
-def _note(parser: argparse.ArgumentParser, found: dict[str, list[str]]) -> None:
-    options = found.setdefault(parser.prog, [])
-    for action in parser._actions:
-        if isinstance(action, argparse._SubParsersAction):
-            for name, below in action.choices.items():
-                options.append(name)
-                _note(below, found)
-        else:
-            takes = "" if action.nargs == 0 else f"={'|'.join(map(str, action.choices or ()))}"
-            options += [f"{option}{takes}" for option in action.option_strings] or [f"{action.dest}{takes}"]
 
 
 def breaks(released: list[list[Any]] | None, now: list[list[Any]] | None) -> list[str]:

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 import pytest
 import trio
 
-from nacos_core.simulation import command
 from nacos_core.simulation.promises import EPISODES, PromisesSimulation
 from nacos_core.simulation.timeline import Trace
+from nacos_core.tools import simulate as command
 from support.distro_nodes import play
 
 if TYPE_CHECKING:

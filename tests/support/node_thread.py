@@ -19,7 +19,7 @@ from nacos_core.node.runtime import Runtime
 from nacos_core.system.logs import OneLine
 from nacos_core.testing.background import Background
 from nacos_core.testing.clock import MovableClock, pause, wait_until_idle
-from nacos_core.tools.cli import build_parser
+from support.command_lines import parse_flags
 from support.ports import free_ports
 
 if TYPE_CHECKING:
@@ -33,7 +33,6 @@ PUSH_DELAY_S = 1.0
 """Longer than the server collects changes, and shorter than its wait for an acknowledgement."""
 _STEPS_COUNT_MAX = 8
 """Some timeouts only start when others end."""
-_PARSER = build_parser()
 _log_lines: ContextVar[list[str]] = ContextVar("log_lines")
 
 
@@ -146,11 +145,11 @@ class NodeThread:
         ports += [self.port, self.grpc_port]
         # Further threads of the core would count real time.
         own = ["--threads", "1", "--port", str(self.port), "--data", str(self.data)]
-        flags = vars(_PARSER.parse_args([*own, *self.arguments]))
+        flags = parse_flags([*own, *self.arguments])
         runtime = self.clock.drive(Runtime())
         if self._merges_changes:
             runtime = msgspec.structs.replace(runtime, merges_changes=True)
-        with _log_level(flags["log_level"]):
+        with _log_level(flags.get("log_level")):
             async with run_node(settings.load(flags, self.environment), runtime=runtime) as self.node:
                 yield self.node
 

@@ -184,6 +184,10 @@ class RecordedNacos:
         with self._lock:
             found = next((each for each in self._exchanges if each.request == request), None)
             if found is not None:
+                if found.is_change:  # a login that was recorded before it says nothing about the time after it
+                    earlier = self._exchanges[: self._exchanges.index(found)]
+                    unsent = [each for each in earlier if "/login?" in each.request]
+                    self._exchanges = [each for each in self._exchanges if each not in unsent]
                 self._exchanges.remove(found)
                 if found.is_change:
                     self._repeatable = {key: each for key, each in self._repeatable.items() if _ROUTINE.match(key)}

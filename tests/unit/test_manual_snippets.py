@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import argparse
 import ast
 import re
 import shlex
@@ -10,17 +9,13 @@ import subprocess
 import tomllib
 from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import pytest
 import yaml
 
-from nacos_core import cli
+from support.command_lines import list_commands, parse
 from support.patience import PATIENCE_S
 from support.tools import need
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 ROOT = Path(__file__).parents[2]
 PATTERNS = (
@@ -42,32 +37,18 @@ def list_blocks(language: str) -> list[str]:
     return blocks
 
 
-def list_options(parser: argparse.ArgumentParser) -> Iterator[str]:
-    for action in parser._actions:
-        yield from action.option_strings
-        if isinstance(action, argparse._SubParsersAction):
-            for command in action.choices.values():
-                yield from list_options(command)
-
-
 def test_commands_in_sentences_or_after_variables_are_valid() -> None:
     """test_readme.py parses the lines of blocks that begin with the command."""
     lines = SPANS + "".join(list_blocks("")).splitlines()
     pattern = r"(?:\w+=\S+ nacos-core |nacos-core (?=naming list \S)|(?=migrate ))(.+)"
     commands = [shlex.split(found[1], comments=True) for line in lines if (found := re.fullmatch(pattern, line))]
     assert {"migrate", "naming"} <= {command[0] for command in commands}
-    for first, *rest in commands:
-        if first in cli.TOOLS:
-            import_module(cli.TOOLS[first]).build_parser().parse_args(rest)
-        else:
-            cli.build_parser().parse_args([first, *rest])
+    assert all(map(parse, commands))
 
 
 def test_options_in_sentences_exist() -> None:
-    modules = [cli, *map(import_module, cli.TOOLS.values())]
-    known = {
-        option for each in modules if hasattr(each, "build_parser") for option in list_options(each.build_parser())
-    }
+    parameters = [each for _, command in list_commands() for each in command.params]
+    known = {name for each in parameters for name in (*each.opts, *each.secondary_opts)} | {"--help"}
     named = {span.split()[0] for span in SPANS if re.match(r"--\w", span)}
     assert named - known == OPTIONS_OF_GUNICORN
 

@@ -7,14 +7,13 @@ import re
 import shlex
 import subprocess
 import sys
-from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import pytest
 
-from nacos_core import cli
-from nacos_core.simulation import command as simulate
+from nacos_core.tools import simulate
+from support.command_lines import parse
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 
@@ -69,15 +68,8 @@ def test_program_of_readme_works(tmp_path: Path) -> None:
 def test_documented_command_is_valid(line: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Only parse the arguments. tests/process runs the commands."""
     arguments = shlex.split(line.partition("nacos_core" if "nacos_core" in line else "nacos-core")[2])
-    monkeypatch.setenv("NACOS_CORE_ADMIN_PASSWORD", "as exported in users.md")
-    monkeypatch.setenv("NACOS_CORE_PASSWORD", "of any user")
-    tool = cli.TOOLS.get(arguments[0]) if arguments else None
-    parser: Any = cli
-    if tool is not None:
-        parser, arguments = import_module(tool), arguments[1:]
-    if parser is simulate:
+    assert parse(arguments)
+    if arguments[:1] == ["simulate"]:
         monkeypatch.setattr(simulate, "_run_one", lambda args: 0)
-        monkeypatch.setattr(simulate, "_run_many", lambda args: 0)
-        assert simulate.main(arguments) == 0
-    else:
-        assert parser.build_parser().parse_args(arguments)
+        monkeypatch.setattr(simulate, "_run_many", lambda args, count: 0)
+        assert simulate.main(arguments[1:]) == 0

@@ -5,15 +5,15 @@ It does not use the help of argparse, which differs with the terminal and the ve
 
 from __future__ import annotations
 
-import argparse
-import os
 import re
 from collections import Counter
 from importlib import import_module
 from typing import TYPE_CHECKING, NamedTuple
-from unittest.mock import patch
+
+import click
 
 from nacos_core.tools import SUMMARIES, TOOLS
+from nacos_core.tools.shared.commands import Argument, Option
 from nacos_core.tools.shared.exit_codes import MEANINGS
 
 if TYPE_CHECKING:
@@ -33,8 +33,7 @@ LITERAL = re.compile(r"(`[^`]*`)|(\$\{\{.*?}}|\"\$\(.*?\)\"|(?<![\w-])--[a-z][a-
 
 class Command(NamedTuple):
     path: str
-    parser: argparse.ArgumentParser
-    summary: str
+    parser: click.Command
     is_listed: bool
     """False: ``--help`` hides this older name."""
     below: list[Command]
@@ -47,25 +46,17 @@ class Row(NamedTuple):
     text: str
 
 
-def read_command(path: str, parser: argparse.ArgumentParser, summary: str, *, is_listed: bool) -> Command:
-    below = []
-    for action in parser._actions:
-        if isinstance(action, argparse._SubParsersAction):
-            helps = {each.dest: each.help for each in action._choices_actions if each.help != argparse.SUPPRESS}
-            for name, each in action.choices.items():
-                text = helps.get(name) or ""
-                below.append(read_command(f"{path} {name}", each, text, is_listed=is_listed and name in helps))
-    return Command(path, parser, summary, is_listed, below)
+def read_command(path: str, parser: click.Command, *, is_listed: bool) -> Command:
+    """Return a command with those below it."""
+    named = parser.commands if isinstance(parser, click.Group) else {}
+    below = [read_command(f"{path} {name}", it, is_listed=is_listed and not it.hidden) for name, it in named.items()]
+    return Command(path, parser, is_listed, below)
 
 
 def read_commands() -> list[Command]:
-    """Return the commands in the order of ``--help``, with the defaults of an empty environment."""
+    """Return the commands in the order of the help, and then the older names."""
     modules = {name: import_module(TOOLS[name]) for name in (*SUMMARIES, *TOOLS) if name in TOOLS}
-    with patch.dict(os.environ, clear=True):
-        return [
-            read_command(name, module.build_parser(), SUMMARIES.get(name, ""), is_listed=name in SUMMARIES)
-            for name, module in modules.items()
-        ]
+    return [read_command(name, module.main, is_listed=name in SUMMARIES) for name, module in modules.items()]
 
 
 def flatten(commands: list[Command]) -> Iterator[Command]:
@@ -87,25 +78,11 @@ def to_sentence(text: str) -> str:
     return to_markdown(text[:1].upper() + text[1:].removesuffix(".")) + "."
 
 
-def show_usage(action: argparse.Action) -> str:
-    name = str(action.metavar or "|".join(map(str, action.choices or ())) or action.dest.upper())
-    forms: dict[object, str] = {0: "", "?": f"[{name}]", "*": f"[{name}...]", "+": f"{name}..."}
-    return " ".join(filter(None, (", ".join(action.option_strings), forms.get(action.nargs, name))))
-
-
-def list_actions(parser: argparse.ArgumentParser) -> list[argparse.Action]:
-    omitted = argparse._HelpAction | argparse._SubParsersAction
-    return [each for each in parser._actions if each.help != argparse.SUPPRESS and not isinstance(each, omitted)]
-
-
-def list_rows(parser: argparse.ArgumentParser) -> list[Row]:
-    """Return the arguments that have a help, and then all options."""
-    actions = sorted(list_actions(parser), key=lambda action: bool(action.option_strings))
-    return [
-        Row(max(each.option_strings, key=len, default=""), show_usage(each), (each.help or "") % vars(each))
-        for each in actions
-        if each.option_strings or each.help
-    ]
+def list_rows(parser: click.Command) -> list[Row]:
+    """Return the arguments that have a help, and then the options."""
+    rows = [Row("", it.human_readable_name, it.text) for it in parser.params if isinstance(it, Argument) and it.text]
+    options = (each for each in parser.params if isinstance(each, Option))
+    return rows + [Row(it.opts[-1], *row) for it in options if (row := it.get_help_record(click.Context(parser)))]
 
 
 def show_table(rows: list[Row]) -> Iterator[str]:
@@ -137,11 +114,11 @@ def show_epilog(command: Command) -> Iterator[str]:
 def show_command(command: Command, shared: dict[str, Row]) -> Iterator[str]:
     parser = command.parser
     yield from ("", f"{'###' if ' ' in command.path else '##'} {command.path}")
-    yield from ("", to_sentence(parser.description or command.summary))
+    yield from ("", to_sentence((parser.help or "").strip()))
     if command.below:
         return
     rows = list_rows(parser)
-    needed = [show_usage(each) for each in list_actions(parser) if not each.option_strings or each.required]
+    needed = parser.collect_usage_pieces(click.Context(parser))[1:]
     has_options = any(row.flag for row in rows)
     yield from ("", "```text", " ".join(["nacos-core", command.path, *needed, *["[OPTIONS]"] * has_options]), "```")
     yield from show_table([row for row in rows if shared.get(row.flag) != row])
@@ -169,4 +146,4 @@ def list_commands() -> Iterator[str]:
     if older := [each for each in commands if not each.is_listed and not each.below]:
         yield from ("", "## Older names", "", "These commands still work, but `--help` does not list them.")
         yield from ("", "| Command | Purpose |", "|---|---|")
-        yield from (f"| `{each.path}` | {to_markdown(each.parser.description or '')} |" for each in older)
+        yield from (f"| `{each.path}` | {to_markdown(each.parser.help or '')} |" for each in older)

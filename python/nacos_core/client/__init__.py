@@ -3,42 +3,53 @@
 ``with nacos_core.connect("127.0.0.1:8848") as client:`` provides ``client.config`` and ``client.naming``. The same
 methods exist for trio and asyncio: ``async with nacos_core.open_client("127.0.0.1:8848") as client:``.
 
-This module contains the asynchronous client, its types and its errors, ``nacos_core.client.blocking`` the other client,
-and ``nacos_core.client.admin`` the operations of administrators.
+This module contains the asynchronous client, its types and its errors, and ``nacos_core.client.blocking`` the other
+client. Both also administer a server, as in ``client.values`` and ``client.changes``.
 """
 
+from importlib import import_module
 from pathlib import Path
+from typing import TYPE_CHECKING, Final
 
-from nacos_core.client.config import Config, ConfigClient
 from nacos_core.client.errors import (
     AccessDenied,
+    ChangeFailed,
     ClientClosed,
     ClientError,
+    DrainUnconfirmed,
     InvalidSettings,
     LockLost,
     LockTimeout,
+    NeedsPerson,
     NotFound,
+    NotSupported,
+    PlanRefused,
     ServerRefused,
     Unreachable,
 )
-from nacos_core.client.live import LiveSettings
-from nacos_core.client.locks import HeldLock, LockClient
-from nacos_core.client.naming import NamingClient
-from nacos_core.client.opening import Client, open_client
-from nacos_core.client.services import ServiceName
-from nacos_core.client.states import States
 from nacos_core.errors import AlreadyExists, CasMismatch, OutcomeUnknown, SettingsError
-from nacos_core.features.naming.model import Instance, Service
+
+if TYPE_CHECKING:
+    from nacos_core.client.config import Config, ConfigClient
+    from nacos_core.client.live import LiveSettings
+    from nacos_core.client.locks import HeldLock, LockClient
+    from nacos_core.client.naming import NamingClient
+    from nacos_core.client.opening import Client, open_client
+    from nacos_core.client.services import ServiceName
+    from nacos_core.client.states import States
+    from nacos_core.features.naming.model import Instance, Service
 
 __all__ = [
     "AccessDenied",
     "AlreadyExists",
     "CasMismatch",
+    "ChangeFailed",
     "Client",
     "ClientClosed",
     "ClientError",
     "Config",
     "ConfigClient",
+    "DrainUnconfirmed",
     "HeldLock",
     "Instance",
     "InvalidSettings",
@@ -47,8 +58,11 @@ __all__ = [
     "LockLost",
     "LockTimeout",
     "NamingClient",
+    "NeedsPerson",
     "NotFound",
+    "NotSupported",
     "OutcomeUnknown",
+    "PlanRefused",
     "ServerRefused",
     "Service",
     "ServiceName",
@@ -59,3 +73,34 @@ __all__ = [
 ]
 
 __path__.append(str(Path(__file__).parents[1] / "moved" / "client"))  # former import paths
+
+
+_MODULES: Final = {
+    "Config": "client.config",
+    "ConfigClient": "client.config",
+    "LiveSettings": "client.live",
+    "HeldLock": "client.locks",
+    "LockClient": "client.locks",
+    "NamingClient": "client.naming",
+    "Client": "client.opening",
+    "open_client": "client.opening",
+    "ServiceName": "client.services",
+    "States": "client.states",
+    "Instance": "features.naming.model",
+    "Service": "features.naming.model",
+}
+
+
+def __dir__() -> list[str]:
+    return sorted({*globals(), *__all__})
+
+
+def _load(name: str) -> object:
+    """Import the client on first use. The help of a command needs only its errors."""
+    if name not in _MODULES:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return getattr(import_module(f"nacos_core.{_MODULES[name]}"), name)
+
+
+if not TYPE_CHECKING:  # a type checker that sees ``__getattr__`` accepts every misspelled name
+    __getattr__ = _load

@@ -4,6 +4,7 @@ Requests use the API of Nacos 3.x (``V3``). If a server does not have it, they f
 """
 
 import copy
+import os
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import aclosing, contextmanager, suppress
@@ -19,8 +20,17 @@ import httpx
 import msgspec
 
 from nacos_core import limits
+from nacos_core.client.administration.terms import Progress
 from nacos_core.client.bulk import read_many
-from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, ServerRefused, Unreachable
+from nacos_core.client.errors import (
+    AccessDenied,
+    ClientClosed,
+    NoSuchRoute,
+    NotFound,
+    NotSupported,
+    ServerRefused,
+    Unreachable,
+)
 from nacos_core.client.location import identify, is_before, locate
 from nacos_core.client.login import Login, explain_denial
 from nacos_core.client.paging import read_pages
@@ -31,6 +41,8 @@ from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config.difference import content_name, unified
+from nacos_core.results.config import FoundConfig as FoundConfig
+from nacos_core.results.config import HistoryEvent as HistoryEvent
 
 CLIENT_PAGE_COUNT: Final = 500
 """Page size for listing all configurations."""
@@ -38,9 +50,7 @@ CLIENT_TRANSFER_SECONDS: Final = 300.0
 """Maximum silence of the server while it packs or unpacks an archive."""
 
 
-Progress = Callable[[int, int | None], None]
-"""Callback with the number of transferred bytes and the total. None: the total is unknown."""
-
+FindHeaders = Callable[[ServerAddress], Awaitable[dict[str, str]]]
 Result = TypeVar("Result")
 
 _CHUNK_BYTES: Final = 64 * 1024
@@ -48,6 +58,7 @@ _QUERY_BYTES_MAX: Final = 4096
 """Proxies refuse long URLs."""
 _NOT_FOUND: Final = (20004, 404)
 _ACCESS_DENIED: Final = (10001, 403)
+_OLD_TOKEN: Final = ("token invalid", "token expired")
 _MISSING_EVENT: Final = ("Please check dataId", "Source must not be null")
 """How Nacos reports the event of another configuration, and an unknown event."""
 _PLAIN: Final = (b"", b"ok", b"null")
@@ -92,34 +103,6 @@ _BACKUP: Final = "/nacos/v3/admin/core/backup"
 _ROLLBACK: Final = "/nacos/v3/admin/cs/history/rollback"
 
 
-class FoundConfig(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """A configuration in a list."""
-
-    data_id: str
-    group: str
-    type: str
-    md5: str
-    application: str
-
-
-class HistoryEvent(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """An event in the history of a configuration."""
-
-    id: str
-    data_id: str
-    group: str
-    operation: str
-    """I: created; U: updated; D: removed."""
-    time: int | str
-    """Milliseconds since 1970, or a text in the format of the server."""
-    source_ip: str
-    source_user: str
-    content: str | None = None
-    """The content before the event; for I, the new content. Set only in a request for a single event."""
-    message: str = ""
-    """The reason that the author gave. Nacos reports it only in a request for a single event."""
-
-
 class _NoSuchPath(Exception):
     """The server does not have this version of the API."""
 
@@ -137,14 +120,17 @@ class Admin:
         tls: Tls | None = None,
         dialect: Dialect = V3,
         headers: Mapping[str, str] | None = None,
+        answer_seconds: float = 0.0,
     ) -> None:
         self.servers = tuple(servers)
         self._namespace = namespace
-        self._login = login
-        self._tls = tls
+        self.login = login
+        self.tls = tls
         self._dialect = dialect
         self._located: dict[ServerAddress, ServerAddress] = {}
-        self._timeout = httpx.Timeout(timeout_seconds)
+        self._find_headers: FindHeaders | None = None
+        self.timeout_seconds = timeout_seconds
+        self._timeout = httpx.Timeout(max(timeout_seconds, answer_seconds), connect=timeout_seconds)
         self._http = httpx.AsyncClient(
             headers=headers, timeout=self._timeout, trust_env=False, verify=http_context(tls)
         )
@@ -155,6 +141,10 @@ class Admin:
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
+        await self.aclose()
+
+    async def aclose(self) -> None:
+        """Close the connections."""
         with anyio.CancelScope(shield=True):
             await self._http.aclose()
 
@@ -168,6 +158,12 @@ class Admin:
         """Return a client for one of the servers that shares the connections of this one."""
         other = copy.copy(self)
         other.servers = (server,)
+        return other
+
+    def with_headers(self, find_headers: FindHeaders) -> "Admin":
+        """Return a client that shares the connections of this one, and adds headers to each request."""
+        other = copy.copy(self)
+        other._find_headers = find_headers
         return other
 
     async def search(
@@ -191,6 +187,28 @@ class Admin:
         Raises:
             Unreachable, ServerRefused.
         """
+        filters = {"data_id": data_id, "group": group, "content": content, "tags": tags, "types": types}
+        pages = read_pages(partial(self.search_page, application=application, **filters), count or CLIENT_PAGE_COUNT)
+        async with aclosing(pages):
+            async for items, total_count in pages:
+                for one in items:
+                    yield parse_config(one), total_count
+                if count:
+                    return
+
+    async def search_page(
+        self,
+        page: dict[str, str],
+        /,
+        *,
+        data_id: str,
+        group: str,
+        content: str,
+        tags: str,
+        application: str,
+        types: str,
+    ) -> Any:
+        """Return one page of ``search`` as the server sends it."""
         filters = {
             "search": "blur",
             "dataId": data_id,
@@ -202,31 +220,23 @@ class Admin:
             "configDetail": content,
             "config_detail": content,
         }
-        is_own = bool(content) and await self.identify() == "nacos-core"
+        # The term may be a password, and proxies log URLs. Other servers take it only there.
+        if content and await self.identify() == "nacos-core":
+            with suppress(_NoSuchPath):
+                form = _name_parameters(V3, filters | page) | {V3.namespace: self._namespace}
+                return await self._send("POST", V3.list[0], form=form)
+        return await self._send_with_fallback("GET", "list", filters | page) or {}
 
-        async def read_page(page: dict[str, str]) -> Any:
-            if is_own:  # the term may be a password, and proxies log URLs. Other servers take it only there
-                with suppress(_NoSuchPath):
-                    form = _name_parameters(V3, filters | page) | {V3.namespace: self._namespace}
-                    return await self._send("POST", V3.list[0], form=form)
-            return await self._send_with_fallback("GET", "list", filters | page)
-
-        pages = read_pages(read_page, count or CLIENT_PAGE_COUNT)
-        async with aclosing(pages):
-            async for items, total_count in pages:
-                for one in items:
-                    yield _parse_config(one), total_count
-                if count:
-                    return
-
-    async def history(self, data_id: str, *, group: str = DEFAULT_GROUP, count: int = 100) -> list[HistoryEvent]:
+    async def history(
+        self, data_id: str, *, group: str = DEFAULT_GROUP, count: int = 100, page: int = 1
+    ) -> list[HistoryEvent]:
         """Return the history of a configuration, newest event first.
 
         Raises:
             Unreachable, ServerRefused.
         """
-        parameters = {"dataId": data_id, "$group": group, "pageNo": "1", "pageSize": str(count), "withMessages": "true"}
-        found = await self._send_with_fallback("GET", "history_list", parameters)
+        parameters = {"dataId": data_id, "$group": group, "pageNo": str(page), "pageSize": str(count)}
+        found = await self._send_with_fallback("GET", "history_list", parameters | {"withMessages": "true"})
         return [_parse_event(one) for one in found.get("pageItems") or []]
 
     async def event(self, data_id: str, id: str, *, group: str = DEFAULT_GROUP) -> HistoryEvent:
@@ -265,7 +275,7 @@ class Admin:
                 done = await self._send("POST", _ROLLBACK, form=parameters)
         except _NoSuchPath:
             remedy = "publish the content of the event instead"
-            raise ServerRefused(f"this server cannot roll back: it is Nacos, so {remedy}") from None
+            raise NotSupported(f"this server cannot roll back: it is Nacos, so {remedy}") from None
         md5 = done.get("md5")
         return None if md5 is None else str(md5)
 
@@ -302,7 +312,11 @@ class Admin:
             OutcomeUnknown: a change was sent but not confirmed.
             Unreachable, ServerRefused.
         """
-        http_timeout = None if read_seconds is None else httpx.Timeout(self._timeout.connect, read=read_seconds)
+        http_timeout = (
+            None
+            if read_seconds is None
+            else httpx.Timeout(self._timeout.connect, read=max(read_seconds, self.timeout_seconds))
+        )
         try:
             if method in ("POST", "PUT") and await self._takes_form(path, parameters):
                 return await self._send(method, path, form=parameters, headers=headers, http_timeout=http_timeout)
@@ -362,7 +376,7 @@ class Admin:
                     path,
                     queries,
                     headers=token,
-                    tls=self._tls,
+                    tls=self.tls,
                     timeout_seconds=self._timeout.read or limits.CLIENT_REQUEST_SECONDS,
                     parse=parse,
                 )
@@ -376,7 +390,7 @@ class Admin:
         """Return "nacos-core", or "Nacos" with its version; empty if no such server answers."""
         for server in self.servers:
             with suppress(Unreachable):
-                if kind := await identify(await self._locate(server), self._tls):
+                if kind := await identify(await self._locate(server), self.tls):
                     return kind
         return ""
 
@@ -399,7 +413,7 @@ class Admin:
         group: str = "",
         ids: Sequence[str] = (),
         finished: bool = False,
-        progress: Progress = lambda done, whole: None,
+        progress: Progress | None = None,
     ) -> int:
         """Write an archive of the namespace, or of the selected configurations, to ``file``. Return its size in bytes.
 
@@ -418,7 +432,7 @@ class Admin:
             await self._send_with_fallback("GET", "export", parameters, http_timeout=http_timeout, read_body=read_body)
         )
 
-    async def backup(self, file: IO[bytes], *, progress: Progress = lambda done, whole: None) -> int:
+    async def backup(self, file: IO[bytes], *, progress: Progress | None = None) -> int:
         """Write a backup of all data of the server to ``file``, which is empty. Return its size in bytes.
 
         Raises:
@@ -426,20 +440,14 @@ class Admin:
             Unreachable, ServerRefused: the file is then incomplete.
         """
         http_timeout = httpx.Timeout(self._timeout.connect, read=CLIENT_TRANSFER_SECONDS)
-        save = _save_to(file, progress)
-
-        async def read_body(response: httpx.Response) -> int:
-            file.seek(0)  # another server may have failed in the middle
-            file.truncate()
-            return await save(response)
-
+        read_body = _save_to(file, progress)
         try:
             return int(await self._send("GET", _BACKUP, http_timeout=http_timeout, read_body=read_body))
         except _NoSuchPath:
             raise NotFound("this server makes no backups: it is Nacos, or an older version", 404) from None
 
     async def import_(
-        self, content: bytes, *, policy: str = "ABORT", progress: Progress = lambda done, whole: None
+        self, content: bytes, *, policy: str = "ABORT", progress: Progress | None = None
     ) -> dict[str, Any]:
         """Publish the configurations of an archive in either format. Return the report of the server.
 
@@ -457,7 +465,8 @@ class Admin:
         async def chunks() -> AsyncIterator[bytes]:
             for at in range(0, len(body), _CHUNK_BYTES):
                 yield body[at : at + _CHUNK_BYTES]
-                progress(min(at + _CHUNK_BYTES, len(body)), len(body))
+                if progress:
+                    progress(min(at + _CHUNK_BYTES, len(body)), len(body))
 
         headers = {"Content-Type": content_type, "Content-Length": str(len(body))}
         data = await self._send_with_fallback(
@@ -484,7 +493,19 @@ class Admin:
             return response
         raise NotFound(text, 404)  # 1.x responds with 404 also if the object does not exist
 
-    async def _send(
+    async def _send(self, method: str, path: str, **request: Any) -> Any:
+        try:
+            return await self._try_servers(method, path, **request)
+        except AccessDenied as error:  # a client may outlive its token, as after a restore of the server
+            if not (
+                self.login and str(error).startswith(_OLD_TOKEN) and any(map(self.login.is_old, self._located.values()))
+            ):
+                raise
+            for server in self._located.values():
+                self.login.forget(server)
+        return await self._try_servers(method, path, **request)
+
+    async def _try_servers(
         self,
         method: str,
         path: str,
@@ -496,6 +517,8 @@ class Admin:
         http_timeout: httpx.Timeout | None = None,
         read_body: Callable[[httpx.Response], Any] | None = None,
     ) -> Any:
+        if self._http.is_closed:
+            raise ClientClosed("this client is closed")
         failures = []
         for server in self.servers:
             try:
@@ -518,7 +541,7 @@ class Admin:
             except Unreachable as error:
                 failures.append(str(error))
             except (httpx.HTTPError, ssl.SSLError) as error:  # httpx does not wrap a refused client certificate
-                reason = f"{self._located.get(server, server)}: {explain(error, self._tls)}"
+                reason = f"{self._located.get(server, server)}: {explain(error, self.tls)}"
                 if method != "GET" and not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
                     raise OutcomeUnknown(f"{reason}; the outcome is unknown") from None
                 failures.append(reason)
@@ -527,11 +550,12 @@ class Admin:
     async def _prepare(self, server: ServerAddress) -> tuple[ServerAddress, dict[str, str]]:
         """Return the address at which a server answers, and the headers of the login."""
         located = await self._locate(server)
-        return located, {} if self._login is None else await self._login.headers(located)
+        more = {} if self._find_headers is None else await self._find_headers(server)
+        return located, more if self.login is None else more | await self.login.headers(located)
 
     async def _locate(self, server: ServerAddress) -> ServerAddress:
         if server not in self._located:
-            self._located[server] = await locate(server, self._tls)
+            self._located[server] = await locate(server, self.tls)
         return self._located[server]
 
     @contextmanager
@@ -539,7 +563,7 @@ class Admin:
         try:
             yield
         except AccessDenied as error:
-            raise explain_denial(error, self._login, server) from None
+            raise explain_denial(error, self.login, server) from None
 
 
 def _name_parameters(dialect: Dialect, parameters: Mapping[str, str]) -> dict[str, str]:
@@ -570,18 +594,27 @@ def _check_sender(server: ServerAddress, response: httpx.Response, body: bytes) 
         )
 
 
-def _save_to(file: IO[bytes], progress: Progress) -> Callable[[httpx.Response], Awaitable[int]]:
+def _save_to(file: IO[bytes], progress: Progress | None) -> Callable[[httpx.Response], Awaitable[int]]:
     """Return a function that writes the body of a response to ``file`` and returns its size in bytes."""
 
+    count = 0
+
     async def read_body(response: httpx.Response) -> int:
+        nonlocal count
+        if count:  # another server has failed in the middle
+            if not file.seekable():
+                raise Unreachable("the download cannot begin anew, because a part is in the pipe")
+            file.flush()
+            file.truncate(file.seek(-count, os.SEEK_CUR))
+            count = 0
         if response.headers.get("content-type", "").startswith("application/json"):
             _parse_response(response.status_code, await response.aread())
         length = response.headers.get("content-length")
-        count = 0
         async for chunk in response.aiter_bytes(_CHUNK_BYTES):
             file.write(chunk)
             count += len(chunk)
-            progress(count, None if length is None else int(length))
+            if progress:
+                progress(count, None if length is None else int(length))
         return count
 
     return read_body
@@ -629,7 +662,8 @@ def _parse_response(status: int, body: bytes) -> Any:
     raise ServerRefused(text, code, data)
 
 
-def _parse_config(item: Mapping[str, Any]) -> FoundConfig:
+def parse_config(item: Mapping[str, Any]) -> FoundConfig:
+    """Read an item of a list of any version."""
     return FoundConfig(
         data_id=str(item.get("dataId")),
         group=str(item.get("groupName") or item.get("group") or ""),

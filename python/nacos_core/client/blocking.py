@@ -9,26 +9,46 @@ import logging
 import os
 import random
 import sys
+import threading
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, closing, suppress
 from contextvars import Context
 from functools import partial
 from types import TracebackType
-from typing import Any, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
 
 from nacos_core import limits
 from nacos_core.client import threads
-from nacos_core.client.config import ConfigClient
+from nacos_core.client.administration.config import Configurations
+from nacos_core.client.administration.naming import Services
 from nacos_core.client.errors import ClientClosed
 from nacos_core.client.live import LiveSettings
 from nacos_core.client.locks import LockClient
-from nacos_core.client.naming import NamingClient
 from nacos_core.client.opening import Client, open_client
+from nacos_core.client.parts import LazyPart
 from nacos_core.client.threads import Outcome
 from nacos_core.common.blocking_methods import Changes as Changes
-from nacos_core.common.blocking_methods import Part, blocking, blocking_block, blocking_iterator
+from nacos_core.common.blocking_methods import Part, blocking, blocking_block, blocking_items, blocking_iterator
 from nacos_core.errors import NacosCoreError
 from nacos_core.system.platforms import PLATFORM
+
+if TYPE_CHECKING:
+    from nacos_core.client.administration.accounts import (
+        BlockingPermissions,
+        BlockingRoles,
+        BlockingTokens,
+        BlockingUsers,
+    )
+    from nacos_core.client.administration.ai import BlockingAiRegistry
+    from nacos_core.client.administration.backups import BlockingBackups
+    from nacos_core.client.administration.changes import BlockingChanges
+    from nacos_core.client.administration.cluster import BlockingCluster
+    from nacos_core.client.administration.gray import BlockingGrayReleases
+    from nacos_core.client.administration.namespaces import BlockingNamespaces
+    from nacos_core.client.administration.older_names import BlockingOlderNames
+    from nacos_core.client.administration.values import BlockingValues
+    from nacos_core.client.administration.webhooks import BlockingWebhooks
+
 
 _logger = logging.getLogger(__name__)
 
@@ -48,6 +68,7 @@ class _Background:
 
     end_error: type[Exception] = ClientClosed
     _loop: threads.Loop
+    _native_id = 0
 
     def __init__(
         self, open: Callable[[], AbstractAsyncContextManager[Client]], inherited: Sequence[LiveSettings[Any]] = ()
@@ -99,6 +120,9 @@ class _Background:
             error = (self._end or ClientClosed(_CLOSED)) if task.cancelled() else task.exception()
             outcome.set(None if error else task.result(), error)
 
+        if threading.get_native_id() == self._native_id:
+            work.close()
+            raise RuntimeError("a callback for progress runs in the thread of the client, so it cannot call the client")
         with self._lock:
             if self._end is not None:
                 work.close()
@@ -141,6 +165,7 @@ class _Background:
         _abandoned.append(self)
 
     def _run(self) -> None:
+        self._native_id = threading.get_native_id()
         try:
             if self._inherited and threads.may_be_patched():
                 self._is_needed.wait(_PATCH_SECONDS)
@@ -194,7 +219,7 @@ class _Part(Part[Target]):
         return background, self._select(background.client)
 
 
-class BlockingConfigClient(_Part[ConfigClient]):
+class BlockingConfigClient(_Part[Configurations]):
     """The configurations of a namespace."""
 
     def __init__(self, background: Callable[[], _Background], namespace: str) -> None:
@@ -205,25 +230,50 @@ class BlockingConfigClient(_Part[ConfigClient]):
         self._background().adopt(settings)
         self._live = [*(each for each in self._live if not each._is_closed), settings]
 
-    get = blocking(ConfigClient.get)
-    live = blocking(ConfigClient.live, then=_remember)
-    publish = blocking(ConfigClient.publish)
-    remove = blocking(ConfigClient.remove)
-    report = blocking(ConfigClient.report)
-    watch = blocking_iterator(ConfigClient.watch)
+    get = blocking(Configurations.get)
+    live = blocking(Configurations.live, then=_remember)
+    publish = blocking(Configurations.publish)
+    remove = blocking(Configurations.remove)
+    report = blocking(Configurations.report)
+    watch = blocking_iterator(Configurations.watch)
+    list = blocking_items(Configurations.list)
+    stored = blocking(Configurations.stored)
+    schema = blocking(Configurations.schema)
+    delivery = blocking(Configurations.delivery)
+    history = blocking_items(Configurations.history)
+    event = blocking(Configurations.event)
+    diff = blocking(Configurations.diff)
+    set = blocking(Configurations.set)
+    unset = blocking(Configurations.unset)
+    roll_back = blocking(Configurations.roll_back)
+    export_archive = blocking(Configurations.export_archive)
+    import_archive = blocking(Configurations.import_archive)
+    export_folder = blocking(Configurations.export_folder)
+    plan = blocking(Configurations.plan)
+    apply = blocking(Configurations.apply)
 
 
-class BlockingNamingClient(_Part[NamingClient]):
+class BlockingNamingClient(_Part[Services]):
     """The services of a namespace."""
 
-    register = blocking(NamingClient.register)
-    register_batch = blocking(NamingClient.register_batch)
-    deregister = blocking(NamingClient.deregister)
-    list = blocking(NamingClient.list)
-    services = blocking(NamingClient.services)
-    select_one = blocking(NamingClient.select_one)
-    subscribe = blocking_iterator(NamingClient.subscribe)
-    watch = blocking_iterator(NamingClient.watch)
+    register = blocking(Services.register)
+    register_batch = blocking(Services.register_batch)
+    deregister = blocking(Services.deregister)
+    list = blocking(Services.list)
+    services = blocking(Services.services)
+    select_one = blocking(Services.select_one)
+    subscribe = blocking_iterator(Services.subscribe)
+    watch = blocking_iterator(Services.watch)
+    names = blocking_items(Services.names)
+    stored = blocking_items(Services.stored)
+    remove_unreachable = blocking(Services.remove_unreachable)
+    history = blocking(Services.history)
+    callers = blocking(Services.callers)
+    dismiss = blocking(Services.dismiss)
+    drain = blocking(Services.drain)
+    undrain = blocking(Services.undrain)
+    nearest = blocking(Services.nearest)
+    set_nearest = blocking(Services.set_nearest)
 
 
 class BlockingLockClient(_Part[LockClient]):
@@ -246,6 +296,19 @@ class BlockingClient:
     """The services of the namespace."""
     locks: BlockingLockClient
     """The locks of the cluster."""
+    values: LazyPart["BlockingValues"] = LazyPart("values", "Values")
+    gray: LazyPart["BlockingGrayReleases"] = LazyPart("gray", "GrayReleases")
+    ai: LazyPart["BlockingAiRegistry"] = LazyPart("ai", "AiRegistry")
+    changes: LazyPart["BlockingChanges"] = LazyPart("changes", "Changes")
+    namespaces: LazyPart["BlockingNamespaces"] = LazyPart("namespaces", "Namespaces")
+    users: LazyPart["BlockingUsers"] = LazyPart("accounts", "Users")
+    roles: LazyPart["BlockingRoles"] = LazyPart("accounts", "Roles")
+    permissions: LazyPart["BlockingPermissions"] = LazyPart("accounts", "Permissions")
+    tokens: LazyPart["BlockingTokens"] = LazyPart("accounts", "Tokens")
+    webhooks: LazyPart["BlockingWebhooks"] = LazyPart("webhooks", "Webhooks")
+    cluster: LazyPart["BlockingCluster"] = LazyPart("cluster", "Cluster")
+    backups: LazyPart["BlockingBackups"] = LazyPart("backups", "Backups")
+    _older: LazyPart["BlockingOlderNames"] = LazyPart("older_names", "OlderNames")
 
     def __init__(self, open: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
         self._open = open
@@ -287,6 +350,16 @@ class BlockingClient:
             if client := self._background.opened:
                 client.naming._note_end(error)
             self._background.stop(timeout_seconds)
+
+    def _open_part(self, module: Any, name: str) -> Any:
+        async def open(client: Client) -> object:
+            return client._open_part(module, name)
+
+        def find() -> tuple[_Background, object]:
+            background = self._running()
+            return background, background.wait_for(open(background.client))
+
+        return getattr(module, f"Blocking{name}")(find)
 
     def _running(self) -> _Background:
         if self._background is not None:

@@ -22,8 +22,7 @@ from nacos_core.client.outages import Outages, lengthen_pause
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.reasons import explain_failure
 from nacos_core.client.reports import Reporter, Verdict
-from nacos_core.client.session import GrpcResponse, Session
-from nacos_core.client.values import require_values
+from nacos_core.client.session import GrpcResponse, Requests, Session
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
@@ -99,6 +98,7 @@ class ConfigClient:
         self._calls_in_thread = False
         """The callbacks of settings may block."""
         self._session = session
+        self._requests: Requests = session
         self._cache = cache
         self._namespace = namespace
         # The default namespace has an empty name in these requests (protocol/semantics.md section 1).
@@ -184,15 +184,16 @@ class ConfigClient:
         more["changeMessage"] = message or None
         more["values"] = None if values is None else str(values).lower()
         if values:
-            async with self._session.administer() as admin:
-                await require_values(admin)
+            from nacos_core.client.values import require_values
+
+            await require_values(self._session.remote.admin)
         fields = self._names(data_id, group) | {
             "content": content,
             "casMd5": cas_md5 or None,
             "additionMap": {name: value for name, value in more.items() if value is not None},
         }
         try:
-            await self._session.request("ConfigPublishRequest", fields, GrpcResponse, is_repeatable=False)
+            await self._requests.request("ConfigPublishRequest", fields, GrpcResponse, is_repeatable=False)
         except ClientError as error:
             if cas_md5 and "cas" in str(error).lower() and "md5" in str(error):
                 raise (AlreadyExists if create_only else CasMismatch) from None
@@ -208,7 +209,7 @@ class ConfigClient:
             Unreachable, ServerRefused: as ``get``.
         """
         fields = self._names(data_id, group) | ({"changeMessage": message} if message else {})
-        await self._session.request("ConfigRemoveRequest", fields, GrpcResponse)
+        await self._requests.request("ConfigRemoveRequest", fields, GrpcResponse)
         self._own_writes.note((group, data_id), lambda config: config is None)
 
     @asynccontextmanager
@@ -482,7 +483,7 @@ class ConfigClient:
 
     async def _request_content(self, data_id: str, group: str) -> _ConfigResponse:
         """Send a query. Nacos refuses it for a moment while it stores a new version."""
-        query = partial(self._session.request, "ConfigQueryRequest", self._names(data_id, group), _ConfigResponse)
+        query = partial(self._requests.request, "ConfigQueryRequest", self._names(data_id, group), _ConfigResponse)
         for _ in range(_BUSY_TRIES):
             try:
                 return await query()

@@ -1,8 +1,13 @@
 """Errors of the client. It shares ``CasMismatch`` and ``OutcomeUnknown`` with the node."""
 
 from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING
 
-from nacos_core.errors import NacosCoreError
+from nacos_core.errors import NacosCoreError, OutcomeUnknown
+
+if TYPE_CHECKING:
+    from nacos_core.results.applies import Plan
+    from nacos_core.results.naming import DrainReport
 
 
 class ClientError(NacosCoreError):
@@ -47,6 +52,34 @@ class NoSuchRoute(NotFound):
     def __init__(self, message: str, explain: Callable[[], Awaitable[str]]) -> None:
         super().__init__(message, 404)
         self.explain = explain
+
+
+class NotSupported(ServerRefused):
+    """The server lacks this function: it is Nacos or an older version, or has turned the function off."""
+
+
+class ChangeFailed(ClientError):
+    """A change was taken back, aborted, rejected or withdrawn while the program waited for it."""
+
+
+class NeedsPerson(ClientError):
+    """A change does not go on by itself: it is a draft or outdated, or a step has no evidence."""
+
+
+class PlanRefused(ClientError):
+    """Nothing was applied, because ``plan`` has errors or was not confirmed."""
+
+    def __init__(self, message: str, plan: "Plan") -> None:
+        super().__init__(message)
+        self.plan = plan
+
+
+class DrainUnconfirmed(OutcomeUnknown):
+    """It is not known to be safe to stop a drained process. ``report`` names the subscribers in doubt."""
+
+    def __init__(self, report: "DrainReport") -> None:
+        super().__init__("; ".join(report.problems))
+        self.report = report
 
 
 class InvalidSettings(ClientError, ValueError):

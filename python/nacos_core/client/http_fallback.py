@@ -1,4 +1,4 @@
-"""A session for commands. If the gRPC port cannot be reached, as behind an HTTP proxy, it sends requests over HTTP.
+"""Sends the requests of operators over HTTP if the gRPC port cannot be reached, as behind an HTTP proxy.
 
 It uses the v1 API for clients, which needs the same permissions as gRPC (protocol/http.md sections 2 and 3). Watches
 and ephemeral instances need a connection, so they have no HTTP form.
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     import httpx
 
     from nacos_core.client.admin import Admin
+    from nacos_core.client.administration.remote import Remote
 
 Fields: TypeAlias = dict[str, Any]
 """A gRPC request or response."""
@@ -33,58 +34,71 @@ _CAS_MISMATCH: Final = "the casMd5 is not the md5 of the current content"
 _ADMIN_METHODS: Final = {"ConfigPublishRequest": "POST", "ConfigRemoveRequest": "DELETE"}
 
 
-class FallbackSession(Session):
-    """A session that uses HTTP while it has never had a gRPC connection.
+class Fallback:
+    """Uses HTTP while a session has never had a gRPC connection.
 
     Args:
-        writes_as_user: always change configurations with the HTTP API for administrators. Reviews need this: with
+        remote: has the terms of a write. One with a review always uses the HTTP API for administrators, because with
             ``--auth console`` only that API knows the user.
     """
 
-    def __init__(self, *, writes_as_user: bool = False, **options: Any) -> None:
+    def __init__(self, session: Session, remote: "Remote | None" = None) -> None:
+        self._session, self._remote = session, remote
+
+    async def is_nacos(self) -> bool:
+        """Return whether the server lacks the requests that only nacos-core has."""
+        return await self._session.is_nacos(over=self)
+
+    async def request(self, type: str, fields: object, response_type: type[Response], **options: Any) -> Response:
+        """Send a request as ``Session.request`` does."""
+        session, remote = self._session, self._remote
+        if remote and remote.review and type in _ADMIN_METHODS:
+            return await self._send(partial(_change_as_user, _ADMIN_METHODS[type]), fields, response_type)
+        send = _HTTP_FORMS.get(type)
+        if send is None or session.grpc_failure is None or session._connection_count:
+            try:
+                headers = remote.headers if remote else None
+                return await Session.request(session, type, fields, response_type, more_headers=headers, **options)
+            except Unreachable as error:
+                if send is None or session._connection_count:
+                    raise
+                session.grpc_failure = error
+        try:
+            return await self._send(send, fields, response_type)
+        except (Unreachable, NotFound, msgspec.ValidationError) as error:
+            reason = str(error).removeprefix("no server answers: ")
+            raise Unreachable(f"{session.grpc_failure}; over HTTP: {reason}") from None
+
+    async def _send(self, send: _Send, fields: object, response_type: type[Response]) -> Response:
+        admin = (self._remote or self._session.remote).admin
+        try:
+            return msgspec.convert(await send(admin, msgspec.to_builtins(fields)), response_type)
+        except ServerRefused as error:
+            if OUTCOME_UNKNOWN in str(error):
+                raise OutcomeUnknown(str(error)) from None
+            raise
+
+
+class FallbackSession(Session):
+    """The session of a command: it connects at its first request, and all its requests have the fallback."""
+
+    def __init__(self, *, finds_ids: bool = False, **options: Any) -> None:
         super().__init__(**options)
-        self._writes_as_user = writes_as_user
-        self._grpc_failure: Unreachable | None = None
+        self._finds_ids = finds_ids
+        self._answer_seconds = 0.0  # each command has its own default of --timeout
+
+    async def run(self) -> None:
+        """Connect once a request needs that."""
+        await self._has_requests.wait()
+        await super().run()
 
     def find_connection(self, ability: str) -> Connected | None:
         """Return no connection for reports: a command only shows a version, so its failure is no rejection."""
         return None if ability == reports.ABILITY else super().find_connection(ability)
 
-    async def request(
-        self,
-        type: str,
-        fields: object,
-        response_type: type[Response],
-        *,
-        is_repeatable: bool = True,
-        is_urgent: bool = False,
-        at: Connected | None = None,
-    ) -> Response:
-        """Send a request as ``Session.request`` does."""
-        if self._writes_as_user and type in _ADMIN_METHODS:
-            return await self._send(partial(_change_as_user, _ADMIN_METHODS[type]), fields, response_type)
-        send = _HTTP_FORMS.get(type)
-        if send is None or self._grpc_failure is None:
-            try:
-                return await super().request(type, fields, response_type, is_repeatable=is_repeatable, at=at)
-            except Unreachable as error:
-                if send is None or self._connection_count:
-                    raise
-                self._grpc_failure = error
-        try:
-            return await self._send(send, fields, response_type)
-        except (Unreachable, NotFound, msgspec.ValidationError) as error:
-            reason = str(error).removeprefix("no server answers: ")
-            raise Unreachable(f"{self._grpc_failure}; over HTTP: {reason}") from None
-
-    async def _send(self, send: _Send, fields: object, response_type: type[Response]) -> Response:
-        try:
-            async with self.administer() as admin:
-                return msgspec.convert(await send(admin, msgspec.to_builtins(fields)), response_type)
-        except ServerRefused as error:
-            if OUTCOME_UNKNOWN in str(error):
-                raise OutcomeUnknown(str(error)) from None
-            raise
+    async def request(self, type: str, fields: object, response_type: type[Response], **options: Any) -> Response:
+        """Send a request over any port."""
+        return await Fallback(self).request(type, fields, response_type, **options)
 
 
 def _config_names(fields: Fields) -> dict[str, str]:

@@ -1,10 +1,8 @@
 """Access tokens: obtained with user name and password, and renewed before they expire (protocol/http.md section 4)."""
 
 import ssl
-from collections.abc import Awaitable, Callable
-from copy import copy
 from importlib import import_module
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
 import anyio
 import msgspec
@@ -18,7 +16,6 @@ from nacos_core.client.tls import Tls, http_context
 if TYPE_CHECKING:
     import httpx
 
-FindHeaders: TypeAlias = Callable[[ServerAddress], Awaitable[dict[str, str]]]
 
 CLIENT_TOKEN_LIFE: Final = 0.9
 """Fraction of its lifetime after which a token is renewed (protocol/http.md section 4)."""
@@ -63,39 +60,29 @@ class Login:
             import_module(module)
 
         self.username: Final = username
-        self._origin = origin
+        self.origin = origin
         self.failures: Final[dict[ServerAddress, ClientError]] = {}
         """Why a login with an ``origin`` has failed. It is not tried again."""
         self._tls = tls
         self._timeout_seconds = timeout_seconds
+        self.credentials: Final = username, password
         self._form = {"username": username, "password": password}
         self._tokens: dict[ServerAddress, tuple[str, float, float]] = {}
         """Per server: the token, the time when it was obtained, and the time to renew it."""
         self._older_servers: set[ServerAddress] = set()
         """Servers with only the login of version 1. Nacos reads the header ``accessToken`` only from 2.1."""
         self._lock = anyio.Lock()
-        self._find_more_headers: FindHeaders | None = None
-
-    def with_headers(self, find_headers: FindHeaders) -> "Login":
-        """Return a login that shares the tokens of this one, and adds further headers to each request."""
-        extended = copy(self)
-        extended._find_more_headers = find_headers
-        return extended
 
     async def headers(self, server: ServerAddress) -> dict[str, str]:
         """Return the headers of a request. Raises as ``token``."""
-        more = {} if self._find_more_headers is None else await self._find_more_headers(server)
-        return await self._authenticate(server) | more
-
-    async def _authenticate(self, server: ServerAddress) -> dict[str, str]:
         if server in self.failures:
             return {}
         try:
             token = await self.token(server)
         except (AccessDenied, _NoLogin) as error:
-            if not self._origin:
+            if not self.origin:
                 raise
-            self.failures[server] = AccessDenied(f"{error} ({self.username} with {self._origin})", 403)
+            self.failures[server] = AccessDenied(f"{error} ({self.username} with {self.origin})", 403)
             return {}
         return {"accessToken": token} | ({"Authorization": f"Bearer {token}"} if server in self._older_servers else {})
 
@@ -149,16 +136,6 @@ class Login:
         return _read(server, response)
 
 
-class Anonymous(Login):
-    """No user. Its requests have only the headers of ``with_headers``."""
-
-    def __init__(self) -> None:
-        super().__init__("", "")
-
-    async def _authenticate(self, server: ServerAddress) -> dict[str, str]:
-        return {}
-
-
 def _read(server: ServerAddress, response: "httpx.Response") -> _LoggedIn:
     if response.status_code == 200:
         try:
@@ -177,5 +154,5 @@ def _read(server: ServerAddress, response: "httpx.Response") -> _LoggedIn:
 
 def explain_denial(denied: AccessDenied, login: Login | None, server: ServerAddress) -> ClientError:
     """Return the error for a request that a server has denied."""
-    denied.is_anonymous = login is None or isinstance(login, Anonymous)
+    denied.is_anonymous = login is None
     return denied if login is None else login.failures.get(server, denied)

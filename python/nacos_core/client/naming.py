@@ -16,7 +16,7 @@ from nacos_core.client.errors import AccessDenied, ServerRefused, Unreachable
 from nacos_core.client.outages import lengthen_pause
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.services import ServiceName, ServiceWatches
-from nacos_core.client.session import NO_HANDLER, Connected, GrpcResponse, Session
+from nacos_core.client.session import NO_HANDLER, Connected, GrpcResponse, Requests, Session
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.errors import NacosCoreError, SettingsError
@@ -77,6 +77,7 @@ class NamingClient:
 
     def __init__(self, session: Session, cache: Cache, namespace: str, rng: random.Random) -> None:
         self._session = session
+        self._requests: Requests = session
         self._cache = cache
         self._namespace = namespace
         self._rng = rng
@@ -258,7 +259,7 @@ class NamingClient:
             Unreachable, ServerRefused: as ``list``; service names are not cached.
         """
         fields = self._names((self._namespace, group, "")) | {"pageNo": page, "pageSize": page_size, "selector": ""}
-        listed = await self._session.request("ServiceListRequest", fields, _ServiceListResponse)
+        listed = await self._requests.request("ServiceListRequest", fields, _ServiceListResponse)
         return ServicePage(listed.count, list(listed.service_names))
 
     async def select_one(self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "") -> Instance | None:
@@ -528,8 +529,7 @@ class NamingClient:
                 raise
             from nacos_core.client.http_fallback import change_instance  # only Nacos before 2.3 needs it
 
-            async with self._session.administer() as admin:
-                await change_instance(admin, msgspec.to_builtins(fields))
+            await change_instance(self._session.remote.admin, msgspec.to_builtins(fields))
         finally:  # a request that has failed may have been applied, too
             if subscribed := self._subscribed.get(key):
                 subscribed.writes_count += 1

@@ -3,39 +3,64 @@
 import os
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from contextlib import aclosing, asynccontextmanager
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import anyio
 from anyio.abc import TaskGroup
 
 from nacos_core import limits
 from nacos_core.client import catching_up, environment
+from nacos_core.client.administration.config import Configurations
+from nacos_core.client.administration.naming import Services
 from nacos_core.client.cache import Cache
-from nacos_core.client.config import ConfigClient
 from nacos_core.client.labels import connection_labels
 from nacos_core.client.locks import LockClient
 from nacos_core.client.login import Login
-from nacos_core.client.naming import NamingClient
+from nacos_core.client.parts import LazyPart
 from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.client.session import Session
 from nacos_core.client.tls import Tls, tls_for
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 
+if TYPE_CHECKING:
+    from nacos_core.client.administration.accounts import Permissions, Roles, Tokens, Users
+    from nacos_core.client.administration.ai import AiRegistry
+    from nacos_core.client.administration.backups import Backups
+    from nacos_core.client.administration.changes import Changes
+    from nacos_core.client.administration.cluster import Cluster
+    from nacos_core.client.administration.gray import GrayReleases
+    from nacos_core.client.administration.namespaces import Namespaces
+    from nacos_core.client.administration.values import Values
+    from nacos_core.client.administration.webhooks import Webhooks
+
 
 class Client:
     """Client for the servers of one cluster. Create it with ``open_client``."""
 
     namespace: str
-    config: ConfigClient
+    config: Configurations
     """The configurations of the namespace."""
-    naming: NamingClient
+    naming: Services
     """The services of the namespace."""
     locks: LockClient
     """The locks of the cluster."""
+    values: LazyPart["Values"] = LazyPart("values", "Values")
+    gray: LazyPart["GrayReleases"] = LazyPart("gray", "GrayReleases")
+    ai: LazyPart["AiRegistry"] = LazyPart("ai", "AiRegistry")
+    changes: LazyPart["Changes"] = LazyPart("changes", "Changes")
+    namespaces: LazyPart["Namespaces"] = LazyPart("namespaces", "Namespaces")
+    users: LazyPart["Users"] = LazyPart("accounts", "Users")
+    roles: LazyPart["Roles"] = LazyPart("accounts", "Roles")
+    permissions: LazyPart["Permissions"] = LazyPart("accounts", "Permissions")
+    tokens: LazyPart["Tokens"] = LazyPart("accounts", "Tokens")
+    webhooks: LazyPart["Webhooks"] = LazyPart("webhooks", "Webhooks")
+    cluster: LazyPart["Cluster"] = LazyPart("cluster", "Cluster")
+    backups: LazyPart["Backups"] = LazyPart("backups", "Backups")
 
-    def __init__(self, config: ConfigClient, naming: NamingClient, session: Session, namespace: str) -> None:
+    def __init__(self, config: Configurations, naming: Services, session: Session, namespace: str) -> None:
         self.config = config
         self.naming = naming
         self.namespace = namespace
@@ -49,6 +74,9 @@ class Client:
         """Return the URL of the connected server; None if there is no connection."""
         server = self._session.server
         return None if server is None else server.url
+
+    def _open_part(self, module: Any, name: str) -> Any:
+        return getattr(module, name)(self._session.remote)
 
 
 @asynccontextmanager
@@ -152,9 +180,9 @@ async def run_client(
         on_move=lambda target: naming.register_before_move(target),
     )
     disk_cache = Cache(None if cache is None else Path(cache))
-    naming: NamingClient = NamingClient(session, disk_cache, namespace, chance)
-    async with _open_tasks() as tasks:
-        config = ConfigClient(session, disk_cache, namespace, tasks)
+    naming: Services = Services(session, disk_cache, namespace, chance)
+    async with aclosing(session), _open_tasks() as tasks:
+        config = Configurations(session, disk_cache, namespace, tasks)
         client: Client = Client(config, naming, session, namespace)
         client.locks = LockClient(session, tasks)
         session.outages.finders += (config._list_parts, naming._list_parts, naming.watches._list_parts)

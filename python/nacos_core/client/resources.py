@@ -10,14 +10,14 @@ from nacos_core.client.paging import read_pages
 if TYPE_CHECKING:
     from nacos_core.client.admin import Admin
 
-_PATH: Final = "/nacos/v3/admin/ai/resources"
-_PAGE_COUNT: Final = 500
+PATH: Final = "/nacos/v3/admin/ai/resources"
+PAGE_COUNT: Final = 500
 
 
 async def list_resources(admin: "Admin", namespace: str, kind: str = "", part: str = "") -> list[Any]:
     """Return the resources that the user sees, without their versions. Raise ``NotFound`` if there is no registry."""
     query = {"namespaceId": namespace, "resourceType": kind, "name": part}
-    pages = read_pages(lambda page: admin.request("GET", f"{_PATH}/list", query | page), _PAGE_COUNT)
+    pages = read_pages(lambda page: admin.request("GET", f"{PATH}/list", query | page), PAGE_COUNT)
     return [each async for items, _ in pages for each in items]
 
 
@@ -37,7 +37,7 @@ class RemoteResource:
             for name, each in fields.items()
             if each is not None
         }
-        return await self._admin.request(method, _PATH + path, self._key | texts)
+        return await self._admin.request(method, PATH + path, self._key | texts)
 
     async def read(self, version: str | None = None, label: str | None = None) -> tuple[str, dict[str, bytes]]:
         """Return the name and the files of a version, by default of the latest."""

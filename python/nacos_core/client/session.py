@@ -6,7 +6,7 @@ import ssl
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final, Protocol, TypeVar
 
 import anyio
 import msgspec
@@ -14,7 +14,7 @@ from anyio.abc import ByteStream, TaskGroup, TaskStatus
 
 from nacos_core import __version__, limits
 from nacos_core.client.connection import Connection, ConnectionLost, PushHandler
-from nacos_core.client.errors import AccessDenied, ClientError, ServerRefused, Unreachable
+from nacos_core.client.errors import AccessDenied, ClientClosed, ClientError, ServerRefused, Unreachable
 from nacos_core.client.login import Login, explain_denial
 from nacos_core.client.outages import Outages
 from nacos_core.client.remedies import explain
@@ -23,8 +23,10 @@ from nacos_core.client.tls import Tls
 from nacos_core.errors import OutcomeUnknown
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from nacos_core.client.administration.remote import Remote
 
+CLIENT_ADMINISTRATION_SECONDS: Final = 45.0
+"""Minimum time for an answer of the HTTP API. A server waits up to 30 s for a promotion or for silent members."""
 CLIENT_HEALTH_SECONDS: Final = 5.0
 """Interval between health checks of the connection (protocol/grpc.md section 2.1)."""
 CLIENT_HEALTH_ANSWER_SECONDS: Final = 3.0
@@ -83,6 +85,18 @@ MoveGuard = Callable[[Connected], AbstractAsyncContextManager[None]]
 """Registers the client's instances over another connection. The session changes to it inside the block."""
 
 
+class Requests(Protocol):
+    """A session, or its fallback to HTTP."""
+
+    async def request(
+        self, type: str, fields: object, response_type: type[Response], *, is_repeatable: bool = True
+    ) -> Response:
+        """Send a request, and return the response."""
+
+    async def is_nacos(self) -> bool:
+        """Return whether the server lacks the requests that only nacos-core has."""
+
+
 class Session:
     """A session with a cluster. ``run`` maintains the connection; requests wait until it is started.
 
@@ -103,9 +117,13 @@ class Session:
         on_push: PushHandler,
         on_move: MoveGuard,
         labels: Mapping[str, str] | None = None,
-        headers: Mapping[str, str] | None = None,
     ) -> None:
-        self._own_headers = dict(headers or {})
+        self._remote: Remote | None = None
+        self._is_closed = False
+        self._finds_ids = True
+        self._answer_seconds = CLIENT_ADMINISTRATION_SECONDS
+        self.grpc_failure: Unreachable | None = None
+        """Why requests go over HTTP where they can, until the first connection."""
         self.outages = Outages()
         self._labels = dict(labels or {})
         self.servers = tuple(servers)
@@ -192,20 +210,33 @@ class Session:
             await self._changed.wait()
         return self._current.number
 
-    def administer(self) -> "Admin":
-        """Return a client of the HTTP API of the same servers, with the same login."""
-        from nacos_core.client.admin import Admin  # httpx takes long to import
+    @property
+    def remote(self) -> "Remote":
+        """Return the HTTP API of the same servers, with the same login. httpx takes long to import."""
+        if self._is_closed:
+            raise ClientClosed("this client is closed")
+        if self._remote is None:
+            from nacos_core.client.admin import Admin
+            from nacos_core.client.administration.remote import Remote
 
-        return Admin(
-            self.servers,
-            self._namespace,
-            self._login,
-            timeout_seconds=self._timeout_seconds,
-            tls=self._tls,
-            headers=self._own_headers,
-        )
+            admin = Admin(
+                self.servers,
+                self._namespace,
+                self._login,
+                timeout_seconds=self._timeout_seconds,
+                tls=self._tls,
+                answer_seconds=self._answer_seconds,
+            )
+            self._remote = Remote(admin, self._namespace, finds_ids=self._finds_ids)
+        return self._remote
 
-    async def is_nacos(self) -> bool:
+    async def aclose(self) -> None:
+        """Close the connections of ``remote``."""
+        self._is_closed = True
+        if self._remote is not None:
+            await self._remote.admin.aclose()
+
+    async def is_nacos(self, over: Requests | None = None) -> bool:
         """Return whether the server lacks the requests that only nacos-core has. Version 0.1.0 lacks them, too.
 
         Raises:
@@ -213,7 +244,7 @@ class Session:
         """
         if self._kind is None or self._kind[0] != self.connection_number:
             try:
-                await self.request("MemberStandingRequest", {}, GrpcResponse)
+                await (over or self).request("MemberStandingRequest", {}, GrpcResponse)
                 self._kind = self.connection_number, False
             except ServerRefused as error:
                 self._kind = self.connection_number, error.code == NO_HANDLER
@@ -228,6 +259,7 @@ class Session:
         is_repeatable: bool = True,
         is_urgent: bool = False,
         at: Connected | None = None,
+        more_headers: Mapping[str, str] | None = None,
     ) -> Response:
         """Send a request and return the response. If the connection is lost, try again until the request times out.
 
@@ -246,7 +278,7 @@ class Session:
             while True:
                 current = at or await self._usable_connection()
                 try:
-                    headers = await self._headers(current.server)
+                    headers = {**await self._headers(current.server), **(more_headers or {})}
                     was_sent = not is_repeatable
                     body = await current.connection.call(type, fields, headers, is_urgent=is_urgent)
                     return self._read(current, body, response_type)
@@ -312,7 +344,7 @@ class Session:
         return "".join(reasons)
 
     async def _headers(self, server: ServerAddress) -> dict[str, str]:
-        return self._own_headers | ({} if self._login is None else await self._login.headers(server))
+        return {} if self._login is None else await self._login.headers(server)
 
     async def _pause(self, seconds: float) -> None:
         """Wait for a random time, so that the clients of a failed server do not reconnect all at once."""

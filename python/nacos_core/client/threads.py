@@ -31,6 +31,9 @@ Result = TypeVar("Result")
 _PAUSE_SECONDS: Final = 20.0
 """Maximum time that a fork waits for an event loop to finish its step. On a busy machine, an import takes seconds."""
 
+_SIGNAL_SECONDS: Final = 1.0
+"""A signal that arrives just before a wait, or in another thread, is handled only after that wait."""
+
 _program_hub: Any = None
 """gevent's scheduler of the thread that runs the program."""
 
@@ -113,7 +116,7 @@ class Outcome(Generic[Result]):
             self._on_set(gate.release)
             until = math.inf if timeout_seconds is None else monotonic_seconds() + timeout_seconds
             while (rest_seconds := until - monotonic_seconds()) > 0:
-                if gate.acquire(timeout=min(rest_seconds, PLATFORM.wait_seconds_max)):
+                if gate.acquire(timeout=min(rest_seconds, _SIGNAL_SECONDS, PLATFORM.wait_seconds_max)):
                     return
 
     def _on_set(self, wake: Callable[[], object]) -> None:

@@ -7,9 +7,11 @@ from functools import wraps
 from inspect import signature
 from typing import Any, Concatenate, Generic, ParamSpec, Protocol, Self, TypeVar, get_args
 
+from nacos_core.common.items import Items
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.errors import NacosCoreError
 
+Owned = TypeVar("Owned", covariant=True)
 Parameters = ParamSpec("Parameters")
 Result = TypeVar("Result")
 State = TypeVar("State")
@@ -28,16 +30,26 @@ class Loop(Protocol):
         """Run a coroutine in the loop and return its result."""
 
 
-class Part(ABC, Generic[Target]):
+class Part(ABC, Generic[Owned]):
     """The blocking methods of one object."""
 
     @abstractmethod
-    def _find(self) -> tuple[Loop, Target]:
+    def _find(self) -> tuple[Loop, Owned]:
         """Return the object and its loop."""
 
     def _complete(self, method: Callable[..., object], named: dict[str, Any]) -> dict[str, Any]:
         """Return the named arguments of a call, with the defaults of this part."""
         return named
+
+
+class FoundPart(Part[Target]):
+    """The blocking methods of the object that a function returns."""
+
+    def __init__(self, find: Callable[[], tuple[Loop, Target]]) -> None:
+        self._find_target = find
+
+    def _find(self) -> tuple[Loop, Target]:
+        return self._find_target()
 
 
 class Changes(Generic[State]):
@@ -127,6 +139,24 @@ def calling(
         return method(target, *arguments, **named)
 
     return blocking(in_loop)
+
+
+def blocking_items(
+    method: Callable[Concatenate[Target, Parameters], Items[Result]],
+) -> Callable[Concatenate[Part[Target], Parameters], Iterator[Result]]:
+    """Do the same for a method that returns a list in pages."""
+
+    @wraps(method)
+    def iterate(part: Part[Target], /, *arguments: Any, **named: Any) -> Iterator[Result]:
+        loop, target = part._find()
+        items = method(target, *arguments, **named)
+        try:
+            while page := loop.wait_for(items._read_page()):
+                yield from page
+        except NacosCoreError as error:
+            raise error.with_traceback(None) from None
+
+    return iterate
 
 
 def blocking_block(

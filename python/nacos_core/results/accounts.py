@@ -23,3 +23,33 @@ class CreatedToken(msgspec.Struct, rename="camel"):
     """Milliseconds since 1970."""
     access_token: str
     """The secret. It cannot be read again."""
+
+
+class User(msgspec.Struct):
+    """A user with its roles."""
+
+    username: str
+    roles: list[str]
+
+
+class Right(msgspec.Struct):
+    """What a role may do."""
+
+    resource: str
+    action: str
+
+
+class Role(msgspec.Struct):
+    """A role with its users and permissions."""
+
+    role: str
+    users: list[str]
+    permissions: list[Right]
+
+
+class Permission(msgspec.Struct):
+    """A permission with its role."""
+
+    role: str
+    resource: str
+    action: str

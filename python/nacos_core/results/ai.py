@@ -1,9 +1,18 @@
 """Results about the AI registry."""
 
-from typing import Literal, TypeAlias
+from base64 import b64decode
+from typing import Final, Literal, TypeAlias
 
 import msgspec
 
+Kind: TypeAlias = Literal["mcp", "agent", "prompt", "skill", "agentspec"]
+MAIN_FILES: Final = {
+    "mcp": "server.json",
+    "agent": "card.json",
+    "prompt": "template.txt",
+    "skill": "SKILL.md",
+    "agentspec": "manifest.json",
+}
 Scope: TypeAlias = Literal["PUBLIC", "PRIVATE"]
 
 
@@ -56,9 +65,26 @@ class AiFile(msgspec.Struct):
     executable: bool | msgspec.UnsetType = msgspec.UNSET
     """Absent: the file is executable if it begins with ``#!``."""
 
+    @property
+    def data(self) -> bytes:
+        """The bytes of the file."""
+        return b64decode(self.content) if self.encoding == "base64" else self.content.encode()
+
 
 class AiContent(AiVersion):
     """A version with its files."""
 
     files: list[AiFile]
     warnings: list[str] | msgspec.UnsetType = msgspec.UNSET
+
+
+class SentVersion(msgspec.Struct):
+    """A version that was published from files."""
+
+    name: str
+    version: str
+    files: dict[str, int]
+    """The size in bytes by path."""
+    skipped: dict[str, str]
+    """The reason by path."""
+    warnings: list[str]

@@ -4,6 +4,9 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.results.changes import ChangeRow
+from nacos_core.results.values import ValueUser
+
 
 class ApplySummary(msgspec.Struct, rename="camel"):
     """An apply, as far as the user may view its configurations."""
@@ -84,3 +87,109 @@ class Standings(msgspec.Struct, rename="camel"):
     is_recorded: bool
     """False, and no versions: the cluster records no applies of folders until its upgrade is finished."""
     versions: list[VersionStanding]
+
+
+Action: TypeAlias = Literal["create", "change", "remove"]
+Effect: TypeAlias = Literal["replaced", "repeated", "earlier", "blocking", "left"]
+
+
+class ConfigName(msgspec.Struct, rename="camel"):
+    """A configuration in a plan."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+
+
+class ValueName(msgspec.Struct, rename="camel"):
+    """A value in a plan."""
+
+    namespace_id: str
+    name: str
+
+
+class OldAndNew(msgspec.Struct):
+    """The texts of an attribute. None stands for a value that does not exist."""
+
+    old: str | None
+    new: str | None
+
+
+class PlannedConfig(msgspec.Struct, rename="camel"):
+    """A configuration that differs from the folder."""
+
+    action: Action
+    namespace_id: str
+    group_name: str
+    data_id: str
+    attributes: dict[str, OldAndNew]
+    diff: str
+
+
+class PlannedValue(msgspec.Struct, rename="camel"):
+    """A value that differs from the folder, with the templates that it fills in."""
+
+    action: Action
+    namespace_id: str
+    name: str
+    attributes: dict[str, OldAndNew]
+    users: list[ValueUser]
+
+
+class DriftedItem(VersionStanding):
+    """A configuration or value whose change on the server an apply would undo."""
+
+    namespace_id: str
+    group_name: str
+    name: str
+    action: str
+
+
+class FoundDrift(msgspec.Struct, rename="camel"):
+    """The changes on the server since the last apply."""
+
+    is_known: bool
+    items: list[DriftedItem]
+    code: str | None
+    """For ``accept_drift``; None if the plan undoes nothing."""
+
+
+class AffectedChange(ChangeRow):
+    """A pending request or an active rollout, and what an apply does with it."""
+
+    effect: Effect
+    explanation: str
+
+
+class Plan(msgspec.Struct, rename="camel"):
+    """What makes a server match a folder."""
+
+    changes: list[PlannedConfig]
+    values: list[PlannedValue]
+    missing_secrets: list[ValueName]
+    new_namespaces: list[str]
+    unchanged_count: int
+    only_on_server: list[ConfigName]
+    values_only_on_server: list[ValueName]
+    drift: FoundDrift
+    open_changes: list[AffectedChange]
+    is_atomic: bool
+    prunable_count: int
+    """How many more ``prune`` would remove."""
+    warnings: list[str] = []
+    errors: list[str] = []
+    """With any, the plan cannot be applied."""
+
+    @property
+    def has_changes(self) -> bool:
+        """Whether the folder differs from the present state of the server."""
+        return bool(self.changes or self.values or self.new_namespaces)
+
+
+class ExportedFolder(msgspec.Struct):
+    """What was written into a folder."""
+
+    namespaces: list[str]
+    count: int
+    is_complete: bool
+    """If not, warnings name what is missing."""

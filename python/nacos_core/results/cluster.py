@@ -222,3 +222,23 @@ class ClusterEncryption(msgspec.Struct, rename="camel"):
     is_complete: bool
     """Every member answers, can use its key file, and has neither plain text nor data with an old key."""
     members: list[MemberEncryption]
+
+
+class ClusterStatus(msgspec.Struct):
+    """The cluster as one member sees it."""
+
+    members: list[MemberDetail]
+    raft: RaftState
+    upgrade: Upgrade | None
+    """None from a server before 0.3.0."""
+    sites: Sites | msgspec.UnsetType = msgspec.UNSET
+
+
+class SavedChanges(msgspec.Struct):
+    """The unmerged changes that were written into folders."""
+
+    unmerged: UnmergedChanges
+    advice: list[str]
+    """The next steps."""
+    is_complete: bool
+    """Whether the folders can hold all configurations."""

@@ -157,3 +157,60 @@ class AttachedSchema(msgspec.Struct, rename="camel"):
     """The setting `--config-validation` of this server: off, warn or error."""
     why_not_enforced: str | None
     """Null if the server refuses contents that violate the schema, or if there is no schema."""
+
+
+class FoundConfig(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
+    """A configuration in a list."""
+
+    data_id: str
+    group: str
+    type: str
+    md5: str
+    application: str
+
+
+class HistoryEvent(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
+    """An event in the history of a configuration."""
+
+    id: str
+    data_id: str
+    group: str
+    operation: str
+    """I: created; U: updated; D: removed."""
+    time: int | str
+    """Milliseconds since 1970, or a text in the format of the server."""
+    source_ip: str
+    source_user: str
+    content: str | None = None
+    """The content before the event; for I, the new content. Set only in a request for a single event."""
+    message: str = ""
+    """The reason that the author gave. Nacos reports it only in a request for a single event."""
+
+
+class ListedEvent(HistoryEvent, frozen=True, kw_only=True):
+    """An event in a list."""
+
+    gray_name: str | None
+    """None for the formal version; empty if the server hides the name."""
+
+
+class StoredConfig(msgspec.Struct):
+    """A configuration as it was written."""
+
+    content: str
+    type: str | None = None
+    md5: str | None = None
+    values: bool = False
+    """Whether it is a template."""
+    description: str | None = msgspec.field(default=None, name="desc")
+    application: str | None = msgspec.field(default=None, name="appName")
+    tags: str | None = msgspec.field(default=None, name="configTags")
+    schema: str | None = None
+
+
+class ChangedRelease(msgspec.Struct):
+    """A gray release that was started, promoted or stopped."""
+
+    name: str
+    md5: str
+    is_new: bool = False

@@ -2,6 +2,8 @@
 
 import msgspec
 
+from nacos_core.common.names import Key
+
 
 class NamedValue(msgspec.Struct, rename="camel"):
     """A named value."""
@@ -37,6 +39,16 @@ class ValueUser(msgspec.Struct, rename="camel"):
     hidden_by: list[str]
     """Gray releases of this formal version that do not refer to the value. Their clients do not get its changes."""
 
+    @property
+    def key(self) -> Key:
+        """Namespace, group and data id."""
+        return self.namespace_id, self.group_name, self.data_id
+
+    @property
+    def name(self) -> str:
+        """Its name in messages."""
+        return "/".join(self.key) + (self.release and f", release {self.release}")
+
 
 class ValueVersion(msgspec.Struct, rename="camel"):
     """A value after one change."""
@@ -58,6 +70,13 @@ class ValueDetails(msgspec.Struct, rename="camel"):
     value: NamedValue
     users: list[ValueUser]
     history: list[ValueVersion]
+
+    @property
+    def versions(self) -> list[ValueVersion]:
+        """The current version, and then the earlier ones."""
+        now = self.value
+        current = ValueVersion(now.revision, now.change_id, now.value, now.time, now.user, now.message, False)
+        return [current, *self.history]
 
 
 class ChangedValue(msgspec.Struct, rename="camel", omit_defaults=True):
@@ -89,3 +108,34 @@ class Preview(msgspec.Struct, rename="camel"):
     """Null if it cannot be filled in."""
     error: str
     references: list[Reference]
+
+
+class SecretPlace(msgspec.Struct, rename="camel"):
+    """A line of a configuration that has a secret."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    line: int
+    setting: str
+    note: str | msgspec.UnsetType = msgspec.UNSET
+    """About a secret that is moved."""
+    reason: str | msgspec.UnsetType = msgspec.UNSET
+    """Why a secret is left."""
+
+
+class ExtractedSecret(msgspec.Struct, rename="camel"):
+    """A secret with the places that will refer to it."""
+
+    name: str
+    is_new: bool
+    places: list[SecretPlace]
+
+
+class Extraction(msgspec.Struct, rename="camel"):
+    """The secrets that move into values, and those that cannot."""
+
+    values: list[ExtractedSecret]
+    left: list[SecretPlace]
+    skipped_count: int
+    apply_id: int | None = None

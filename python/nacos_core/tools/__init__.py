@@ -1,6 +1,9 @@
-"""Commands with their own arguments: modules with ``main(arguments) -> exit code``. Most connect to a server."""
+"""The commands. Each parses its options, calls the public client, and prints. ``main`` of a module is its root."""
 
 from typing import Final
+
+COMPLETION_VARIABLE: Final = "_NACOS_CORE_COMPLETE"
+"""With it, a shell asks for completions."""
 
 TOOLS: Final = {
     "ai": "nacos_core.tools.ai.command",
@@ -20,7 +23,7 @@ TOOLS: Final = {
     "review": "nacos_core.tools.changes.review",
     "role": "nacos_core.tools.accounts.role",
     "rollout": "nacos_core.tools.changes.rollout",
-    "simulate": "nacos_core.simulation.command",
+    "simulate": "nacos_core.tools.simulate",
     "tls": "nacos_core.tools.encryption.tls",
     "token": "nacos_core.tools.accounts.token",
     "user": "nacos_core.tools.accounts.user",
@@ -49,7 +52,7 @@ SUMMARIES: Final = {
     "backup": "save a backup of all data of a running server in a file",
     "restore": "restore a backup into a new data folder, or show its content",
     "doctor": "check why clients cannot use a server, and name the remedy",
-    "completion": "print the completion script for bash or zsh",
+    "completion": "print the completion script for bash, zsh or fish",
     "simulate": "test a simulated cluster; for developers",
 }
 """Summary of each command, in the order of ``--help``. Older names have none."""

@@ -5,39 +5,25 @@ Functions import the parts of a node where they use them, because commands for a
 
 import logging
 import os
-import re
 import sys
-from itertools import groupby
+from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
 
-from nacos_core.common.optional_core import HAS_CORE, require_core
 from nacos_core.errors import CoreMissing, NacosCoreError, SettingsError
 from nacos_core.system.logs import OneLine as OneLine
 from nacos_core.system.logs import log_to_stderr as log_to_stderr
 from nacos_core.system.output import output_of
 from nacos_core.system.platforms import PLATFORM
-from nacos_core.tools import SUMMARIES, TOOLS
+from nacos_core.tools import COMPLETION_VARIABLE, TOOLS
+from nacos_core.tools import SUMMARIES as SUMMARIES
 from nacos_core.tools.shared.exit_codes import INTERRUPTED
 
 if TYPE_CHECKING:
-    import argparse
-    from collections.abc import Sequence
-
     from nacos_core.node import Node
-    from nacos_core.settings import Option, Settings
-    from nacos_core.tools.shared.parser import Parser
+    from nacos_core.settings import Settings
 
 
 _logger = logging.getLogger("nacos_core")
-
-_EPILOG: Final = """\
-Each option of serve can also be set by NACOS_CORE_<OPTION> in the environment and in the TOML file
-of --config. NACOS_CORE_ADMIN_PASSWORD sets the administrator's password; without it, the first start
-generates a password and prints it.
-The commands review and rollout still work: they are older names of parts of changes."""
-_EPILOG_WITHOUT_CORE: Final = """\
-This installation has no Rust core. These commands need it: serve, dev, simulate, restore,
-cluster recover, cluster set-aside, value extract, and those that read or write a key file."""
 
 
 class Companion(Protocol):
@@ -58,52 +44,6 @@ class Guide(Protocol):
         """Run from the moment at which the node has its ports, which is before it is ready, until its end."""
 
 
-def build_parser(*, shows_all: bool = True) -> "Parser":
-    """Build the parser of ``serve``. Its result omits options that were not given, so that other sources apply.
-
-    Args:
-        shows_all: the help shows all options, not only the common ones.
-    """
-    import argparse
-
-    from nacos_core.tools.shared.parser import Parser
-
-    summaries = "\n".join(f"  {name:<12}{summary}" for name, summary in SUMMARIES.items())
-    parser = Parser(
-        prog="nacos-core",
-        usage="%(prog)s [COMMAND] [OPTIONS]",
-        description="Service discovery and configuration server for Nacos clients.\n\n"
-        f"commands (each has its own --help):\n{summaries}",
-        epilog=_EPILOG if HAS_CORE else _EPILOG_WITHOUT_CORE,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
-        allow_abbrev=False,
-        add_help=False,
-    )
-    parser.add_argument("command", nargs="?", choices=list(SUMMARIES | TOOLS), default="serve", help=argparse.SUPPRESS)
-    for heading, options in groupby(_list_options(), lambda option: option.group.title):
-        group = parser.add_argument_group(heading)
-        for option in options:
-            text = option.help if shows_all or option.is_common else argparse.SUPPRESS
-            if not option.metavar:
-                group.add_argument(option.flag, action="store_const", const=True, help=text)
-            else:
-                action = "append" if option.is_list else "store"
-                group.add_argument(option.flag, action=action, metavar=option.metavar, help=text)
-    parser.add_argument("-h", "--help", action="help", help="show the common options and exit")
-    parser.add_argument("--help-all", action="help", help="show all options and exit")
-    parser.add_argument("--config", metavar="FILE", help="TOML file with the same options")
-    parser.add_argument("--version", action="store_true", help="print the version and exit")
-    return parser
-
-
-def _list_options() -> "Sequence[Option]":
-    if not HAS_CORE:  # it decides some of their limits
-        return ()
-    from nacos_core.settings import OPTIONS
-
-    return OPTIONS
-
-
 def main(arguments: list[str] | None = None, companion: Companion | None = None) -> int:
     """Run the command line until it ends, SIGTERM or Ctrl-C. ``companion`` works beside the node of ``serve``.
 
@@ -115,19 +55,19 @@ def main(arguments: list[str] | None = None, companion: Companion | None = None)
     try:
         if arguments and arguments[0] in TOOLS:
             return _use(arguments[0], arguments[1:])
-        return _start(arguments, companion)
+        from nacos_core.tools.program import Program, build_serve
+
+        if instruction := os.environ.get(COMPLETION_VARIABLE):
+            return Program().complete(instruction)
+        PLATFORM.prepare_streams()
+        return build_serve(partial(_start, companion), shows_all="--help-all" in arguments)(arguments)
     except CoreMissing as error:
         _report_failure(str(error), "text")
         return 1
 
 
-def _start(arguments: list[str], companion: Companion | None) -> int:
-    PLATFORM.prepare_streams()
-    parser = build_parser(shows_all="--help-all" in arguments)
-    _check_command(parser, arguments)
-    _check_flags(parser, arguments)
-    flags = vars(parser.parse_args(arguments))
-    if flags.pop("version"):
+def _start(companion: Companion | None, flags: dict[str, object]) -> int:
+    if flags.get("version"):
         from nacos_core import __version__
 
         print(f"nacos-core {__version__}")
@@ -153,25 +93,6 @@ def _report_failure(reason: str, log_format: str) -> None:
         _logger.critical(reason)
     else:
         output_of(sys.stderr).write_line(f"nacos-core: {reason}")
-
-
-def _check_command(parser: "argparse.ArgumentParser", arguments: list[str]) -> None:
-    if not arguments or arguments[0].startswith("-") or arguments[0] in SUMMARIES:
-        return
-    from nacos_core.tools.shared.parser import guess_command
-
-    parser.error(f"unknown command {arguments[0]!r}{guess_command(arguments)}")
-
-
-def _check_flags(parser: "argparse.ArgumentParser", arguments: list[str]) -> None:
-    """Report an unknown option. argparse would take its value for the command and report that instead."""
-    known = ["--config", "--help", "--help-all", "--version", "-h", *(option.flag for option in _list_options())]
-    for name in (argument.partition("=")[0] for argument in arguments):
-        if re.match(r"--?[A-Za-z]", name) and name not in known:
-            from nacos_core.common.suggestions import guess_of
-
-            require_core("a node")  # without the core, its options are unknown
-            parser.error(f"unknown option {name}{guess_of(name, known)}")
 
 
 def _use(tool: str, arguments: list[str]) -> int:

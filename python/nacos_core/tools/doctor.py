@@ -1,57 +1,28 @@
-"""``nacos-core doctor``: check why clients cannot use a server, and name the remedy."""
+"""``nacos-core doctor``."""
 
-import argparse
-import os
-from functools import partial
+from __future__ import annotations
 
-import msgspec
+from typing import TYPE_CHECKING
 
-from nacos_core.tools.shared import remote
-from nacos_core.tools.shared.credentials import origin_of
-from nacos_core.tools.shared.parser import Parser
-from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line
+from nacos_core.tools.shared.commands import command
+from nacos_core.tools.shared.exit_codes import DONE, REFUSED
+from nacos_core.tools.shared.remote import connected
 
-
-def build_parser() -> Parser:
-    """Build the parser."""
-    return Parser(
-        prog="nacos-core doctor",
-        parents=[remote.server_options()],
-        description="Check from this machine whether Nacos clients can use a server: HTTP, gRPC, TLS, login, clock, "
-        "versions, proxies, and the troubles of its cluster. Contacts only the servers of --server. Works with Nacos, "
-        "too.",
-        epilog="Exit codes: 0 no problem, 1 problems found, 2 invalid arguments, 130 interrupted.",
-    )
+if TYPE_CHECKING:
+    from nacos_core import BlockingClient
+    from nacos_core.tools.shared.printer import Printer
 
 
-def main(arguments: list[str]) -> int:
-    """Run the command. Return 0, or 1 if there are problems."""
-    return remote.run("doctor", partial(_examine, build_parser().parse_args(arguments)))
+@command("doctor", epilog="The exit code is 1 if there are problems.")
+@connected()
+def main(out: Printer, client: BlockingClient) -> int:
+    """Check from this machine whether Nacos clients can use a server.
 
-
-async def _examine(args: argparse.Namespace) -> int:
-    from nacos_core.client.diagnosis import diagnose
-    from nacos_core.client.servers import parse_servers
-
-    credentials = None if args.username is None else (args.username, args.password)
-    servers = parse_servers(args.server)
-    tls = remote.choose_tls(args, servers)
-    results = []
-    for server in servers:
-        findings = await diagnose(
-            server,
-            environment=os.environ,
-            credentials=credentials,
-            is_login_optional=bool(origin_of(args)),
-            tls=tls,
-            timeout_seconds=args.timeout,
-        )
-        results.append((server, findings))
-    if args.json:
-        print_json([{"server": str(server), "findings": msgspec.to_builtins(found)} for server, found in results])
-    else:
-        for server, findings in results:
-            print_line(f"{server}")
-            for each in findings:
-                print_line(f"  {each.outcome:<8} {each.check:<6} {each.text}")
-    return REFUSED if any(each.outcome == "problem" for _, findings in results for each in findings) else DONE
+    It checks HTTP, gRPC, TLS, login, clock, versions, proxies, and the troubles of the cluster. It contacts only the
+    servers of --server, and works with Nacos, too.
+    """
+    found = client.cluster.diagnose()
+    out.result([{"server": server, "findings": findings} for server, findings in found.items()])
+    for server, findings in found.items():
+        out.text(server, *(f"  {each.outcome:<8} {each.check:<6} {each.text}" for each in findings))
+    return REFUSED if any(each.outcome == "problem" for findings in found.values() for each in findings) else DONE

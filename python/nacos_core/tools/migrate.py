@@ -1,28 +1,35 @@
-"""``python -m nacos_core migrate``: copy the data of a Nacos server, a database or a dump to a running server."""
+"""``nacos-core migrate``: copy the data of a Nacos server, a database or a dump to a running server."""
 
-import argparse
+from __future__ import annotations
+
 import getpass
 import os
-import sys
 from contextlib import AsyncExitStack
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from nacos_core.client.errors import AccessDenied
+import click
+
+import nacos_core
+from nacos_core.client.errors import AccessDenied, NoSuchRoute
 from nacos_core.client.servers import parse_servers
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.accounts.identity import ADMINISTRATOR
-from nacos_core.tools.shared import remote
-from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.shared import kinds, remote
+from nacos_core.tools.shared.commands import argument, check_choice, command, flag, option
+from nacos_core.tools.shared.exit_codes import DONE, INTERRUPTED, REFUSED
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from nacos_core.client.admin import Admin
     from nacos_core.client.any_server.server import Server
     from nacos_core.migration.report import Report
     from nacos_core.migration.source import Source
     from nacos_core.migration.state import State
+    from nacos_core.tools.shared.printer import Printer
 
 _PASSWORD: Final = "NACOS_CORE_SOURCE_PASSWORD"
 _TIMEOUT_SECONDS: Final = 60.0
@@ -32,93 +39,94 @@ _SHOWN_COUNT: Final = 20
 _SERVERS: Final = ("http://", "https://")
 
 
-def build_parser() -> Parser:
-    """Build the parser."""
-    parser = Parser(
-        prog="nacos-core migrate",
-        description="Copy namespaces, configurations, services, persistent instances and users to the server of "
-        "--server, from a running Nacos 1, 2 or 3, r-nacos or nacos-core, from the database of a Nacos, from a dump "
-        "of it, or from an export archive. A later run copies only differences, and removes the copies of objects "
-        "that the source has removed. The exit code is 0 if everything arrived.",
-        epilog=f"{_PASSWORD} is the password for the source; without it, the command asks. {remote.EPILOG}",
-        parents=[remote.server_options(_TIMEOUT_SECONDS)],
-    )
-    add = parser.add_argument
-    add(
-        "source",
-        metavar="SOURCE",
-        help="http://host:8848, mysql://user@host/database, postgresql://..., a dump, or an export archive",
-    )
-    add("--source-username", metavar="USER", help=f"user of the source ({ADMINISTRATOR}, if {_PASSWORD} is set)")
-    add("--source-ca-file", metavar="FILE", help="trusted certificates for a source with https://, or for a database")
-    add("--dialect", choices=["mysql", "postgresql"], help="database that wrote the dump (default: as the dump shows)")
-    add("--database", metavar="NAME", help="database to read, if a dump has the tables of Nacos in several")
-    add(
-        "--prefer-tenant",
-        choices=["empty", DEFAULT_NAMESPACE],
-        help="tenant that counts if Nacos has two versions of a configuration in the default namespace (default: "
-        "refuse both)",
-    )
-    add("--dry-run", action="store_true", help="change nothing, and print what a run would do")
-    add("--overwrite", action="store_true", help="also replace what was changed on the target")
-    add(
-        "--missing",
-        choices=["remove", "keep"],
-        help="what the source no longer has: also remove unchanged copies that the report named as in doubt, or keep "
-        "everything on the target and stop naming it (default: remove only what is certain)",
-    )
-    add(
-        "--namespace",
-        metavar="ID",
-        action="append",
-        default=[],
-        help="only this namespace, also if the source does not list it; may be repeated. For an export archive: the "
-        f"namespace that gets its configurations ({DEFAULT_NAMESPACE})",
-    )
-    add(
-        "--history",
-        metavar="COUNT",
-        type=int,
-        nargs="?",
-        const=_HISTORY_COUNT,
-        default=0,
-        help=f"also copy up to this number of earlier contents of new configurations ({_HISTORY_COUNT})",
-    )
-    add("--follow", action="store_true", help="then keep both servers in step, with all instances, until interrupted")
-    templates = parser.add_mutually_exclusive_group().add_argument
-    finished = "copy templates as clients get them, with their secrets (default: refuse them)"
-    templates("--finished", action="store_true", help=finished)
-    templates("--templates", action="store_true", help="copy templates to a nacos-core that has their named values")
-    add("--no-gray", action="store_true", help="skip gray releases, which Nacos tells only one by one")
-    add("--no-ldap", action="store_true", help="accept that the roles of LDAP users are not copied")
-    add(
-        "--state",
-        metavar="FILE",
-        type=Path,
-        help="file that remembers the last run (default: in the home folder)",
-    )
-    return parser
+_TENANT_HELP: Final = (
+    "tenant that counts if Nacos has two versions of a configuration in the default namespace (default: refuse both)"
+)
+_MISSING_HELP: Final = (
+    "what the source no longer has: also remove unchanged copies that the report named as in doubt, or keep "
+    "everything on the target and stop naming it (default: remove only what is certain)"
+)
+_NAMESPACE_HELP: Final = (
+    "only this namespace, also if the source does not list it; may be repeated. For an export archive: the "
+    f"namespace that gets its configurations ({DEFAULT_NAMESPACE})"
+)
+_HISTORY_HELP: Final = f"also copy up to this number of earlier contents of new configurations ({_HISTORY_COUNT})"
+_SOURCE_HELP: Final = "http://host:8848, mysql://user@host/database, postgresql://..., a dump, or an export archive"
 
 
-def main(arguments: list[str]) -> int:
-    """Run the command. Return one of the exit codes that ``remote`` defines."""
-    args = build_parser().parse_args(arguments)
-    args.namespace = [namespace_of(each) for each in args.namespace]
-    args.source_password = os.environ.get(_PASSWORD)
-    if args.source_password is not None and args.source_username is None:
-        args.source_username = ADMINISTRATOR
-    if args.source_username is not None and args.source_password is None:
-        if not sys.stdin.isatty():
-            remote.print_message("migrate", f"set {_PASSWORD} to the password of {args.source_username} on the source")
-            return remote.USAGE
-        args.source_password = getpass.getpass(f"password of {args.source_username} on the source: ")
+class _Options(NamedTuple):
+    target: remote.Server
+    source_username: str | None
+    source_password: str | None
+    namespace: list[str]
+    source: str
+    source_ca_file: str | None
+    dialect: str | None
+    database: str | None
+    prefer_tenant: str | None
+    dry_run: bool
+    overwrite: bool
+    missing: str | None
+    history: int
+    follow: bool
+    finished: bool
+    templates: bool
+    no_gray: bool
+    no_ldap: bool
+    state: Path | None
+
+
+@command("migrate", epilog=f"{_PASSWORD} is the password for the source; without it, the command asks. {remote.EPILOG}")
+@argument("source", type=kinds.FILE_NAME, help=_SOURCE_HELP)
+@option("--source-username", "user", metavar="USER", help=f"user of the source (nacos, if {_PASSWORD} is set)")
+@option("--source-ca-file", metavar="FILE", type=kinds.FILE_NAME, help="trusted certificates for the source")
+@option("--dialect", type=click.Choice(["mysql", "postgresql"]), help="database that wrote the dump (as it shows)")
+@option("--database", metavar="NAME", help="database to read, if a dump has the tables of Nacos in several")
+@option("--prefer-tenant", type=click.Choice(["empty", DEFAULT_NAMESPACE]), help=_TENANT_HELP)
+@flag("--dry-run", help="change nothing, and print what a run would do")
+@flag("--overwrite", help="also replace what was changed on the target")
+@option("--missing", type=click.Choice(["remove", "keep"]), help=_MISSING_HELP)
+@option("--namespace", metavar="ID", multiple=True, help=_NAMESPACE_HELP)
+@option("--history", metavar="[COUNT]", default=0, alone=str(_HISTORY_COUNT), help=_HISTORY_HELP)
+@flag("--follow", help="then keep both servers in step, with all instances, until interrupted")
+@flag("--finished", help="copy templates as clients get them, with their secrets (default: refuse them)")
+@flag("--templates", help="copy templates to a nacos-core that has their named values")
+@flag("--no-gray", help="skip gray releases, which Nacos tells only one by one")
+@flag("--no-ldap", help="accept that the roles of LDAP users are not copied")
+@option("--state", metavar="FILE", type=kinds.PATH, help="remembers the last run (default: in the home folder)")
+@remote.server_options(_TIMEOUT_SECONDS)
+def main(out: Printer, user: str | None, namespace: Sequence[str], **options: Any) -> int:
+    """Copy namespaces, configurations, services, persistent instances and users to the server of --server.
+
+    The source is a running Nacos 1, 2 or 3, r-nacos or nacos-core, the database of a Nacos, a dump of it, or an export
+    archive. A later run copies only differences, and removes the copies of objects that the source has removed. The
+    exit code is 0 if everything arrived.
+    """
+    import anyio
+
+    from nacos_core.tools.shared.signals import until_signalled
+
+    target = remote.Server.take(options)
+    args = _Options(target, *_read_login(out, user), [namespace_of(each) for each in namespace], **options)
+    check_choice({"--finished": args.finished, "--templates": args.templates})
     if args.follow and (args.dry_run or not args.source.startswith(_SERVERS)):
-        remote.print_message("migrate", "--follow needs a running server as the source, and no --dry-run")
-        return remote.USAGE
-    return remote.run("migrate", partial(_migrate, args), is_endless=args.follow)
+        raise SettingsError("--follow needs a running server as the source, and no --dry-run")
+    out.is_stream = args.follow
+    try:
+        return anyio.run(until_signalled, partial(_migrate, out, args), DONE if args.follow else INTERRUPTED)
+    except NoSuchRoute as error:
+        raise nacos_core.NotSupported(anyio.run(error.explain)) from None
 
 
-async def _migrate(args: argparse.Namespace) -> int:
+def _read_login(out: Printer, user: str | None) -> tuple[str | None, str | None]:
+    if (password := os.environ.get(_PASSWORD)) is not None:
+        return ADMINISTRATOR if user is None else user, password
+    if user is not None and not out.can_ask():
+        raise SettingsError(f"set {_PASSWORD} to the password of {user} on the source")
+    return user, None if user is None else getpass.getpass(f"password of {user} on the source: ")
+
+
+async def _migrate(out: Printer, args: _Options) -> int:
     from nacos_core.client.any_server.server import open_server
     from nacos_core.migration.ledger import Options
     from nacos_core.migration.migration import Migration
@@ -128,14 +136,14 @@ async def _migrate(args: argparse.Namespace) -> int:
 
     if args.history < 0:
         raise SettingsError(f"--history must not be negative, got {args.history}")
-    target_name = parse_servers(args.server)[0].url
+    target_name = parse_servers(args.target.server)[0].url
     source_name = _source_name(args.source)
     if source_name == target_name:
         raise SettingsError(f"source and target are the same server: {source_name} (--server names the target)")
     async with AsyncExitStack() as stack:
-        report, bar = Report(), remote.ProgressBar("configurations")
+        report = Report()
         source = await _open_source(args, stack, report)
-        admin = await stack.enter_async_context(remote.administer(args, DEFAULT_NAMESPACE))
+        admin = await stack.enter_async_context(_administer(args.target, "--ca-file"))
         target = await open_server(admin)
         target.tenants.preferred = args.prefer_tenant or ""
         await _prepare_templates(args, source, target)
@@ -147,41 +155,36 @@ async def _migrate(args: argparse.Namespace) -> int:
         path = args.state or default_path(ids[0] or source_name, ids[1] or target_name)
         state = stack.enter_context(State(path, source_name, target_name, ids, is_read_only=args.dry_run))
         state.take_over(args.state or default_path(source_name, target_name))
-        migration = Migration(
-            source,
-            target,
-            state,
-            report,
-            Options(
-                is_dry_run=args.dry_run,
-                overwrites=args.overwrite,
-                history_count=args.history,
-                missing=args.missing or "",
-                copies_templates=args.templates,
-            ),
-            random_bytes=os.urandom,
-            namespaces=args.namespace,
-            with_grays=not args.no_gray,
-            with_instances=not args.follow,
-            with_ldap=not args.no_ldap,
-            progress=bar,
-            login=args.username or "",
-        )
-        bar.wait()
-        try:
+        with out.progress("configurations") as bar:
+            migration = Migration(
+                source,
+                target,
+                state,
+                report,
+                Options(
+                    is_dry_run=args.dry_run,
+                    overwrites=args.overwrite,
+                    history_count=args.history,
+                    missing=args.missing or "",
+                    copies_templates=args.templates,
+                ),
+                random_bytes=os.urandom,
+                namespaces=args.namespace,
+                with_grays=not args.no_gray,
+                with_instances=not args.follow,
+                with_ldap=not args.no_ldap,
+                progress=bar,
+                login=args.target.username or "",
+            )
             await migration.run()
-        finally:
-            bar.end()
-        if args.json:
-            remote.print_json({"dryRun": args.dry_run} | report.to_builtins(), is_line=args.follow)
-        else:
-            _print_report(report, is_dry_run=args.dry_run)
+        out.result({"dryRun": args.dry_run} | report.to_builtins())
+        _print_report(out, report, is_dry_run=args.dry_run)
         if isinstance(source, RunningServer) and args.follow:
-            await _follow(args, source.server, target, state, migration.skipped)
-    return remote.REFUSED if report.has_refusals() else remote.DONE
+            await _follow(out, args, source.server, target, state, migration.skipped)
+    return REFUSED if report.has_refusals() else DONE
 
 
-async def _prepare_templates(args: argparse.Namespace, source: "Source", target: "Server") -> None:
+async def _prepare_templates(args: _Options, source: Source, target: Server) -> None:
     from nacos_core.migration.source import RunningServer
 
     if not (args.finished or args.templates):
@@ -195,22 +198,19 @@ async def _prepare_templates(args: argparse.Namespace, source: "Source", target:
 
 
 async def _follow(
-    args: argparse.Namespace, source: "Server", target: "Server", state: "State", skipped: set[tuple[str, str, str]]
+    out: Printer, args: _Options, source: Server, target: Server, state: State, skipped: set[tuple[str, str, str]]
 ) -> None:
     from nacos_core.migration.follow import Event, Follower, to_builtins
 
     def notify(event: Event) -> None:
-        if args.json:
-            remote.print_json(to_builtins(event), is_line=True)
-        else:
-            place = f" on {event.target}" if event.target else ""
-            reason = f": {event.reason}" if event.reason else ""
-            remote.print_line(f"{event.change} {event.kind} {event.name}".rstrip() + place + reason)
+        place = f" on {event.target}" if event.target else ""
+        reason = f": {event.reason}" if event.reason else ""
+        out.result(to_builtins(event), f"{event.change} {event.kind} {event.name}".rstrip() + place + reason)
 
     if args.namespace:
         named = ", ".join(args.namespace)
-        remote.print_message("migrate", f"changes and instances cross only in the namespaces of --namespace: {named}")
-    remote.print_message("migrate", "following both servers; Ctrl-C ends, and copied instances stay for 5 minutes")
+        out.note(f"changes and instances cross only in the namespaces of --namespace: {named}")
+    out.note("following both servers; Ctrl-C ends, and copied instances stay for 5 minutes")
     follower = Follower(
         source, target, state, wanted=args.namespace, notify=notify, skipped=skipped, copies_templates=args.templates
     )
@@ -237,7 +237,7 @@ def _source_name(source: str) -> str:
     return str(check_file(source).resolve())
 
 
-async def _open_source(args: argparse.Namespace, stack: AsyncExitStack, report: "Report") -> "Source":
+async def _open_source(args: _Options, stack: AsyncExitStack, report: Report) -> Source:
     if args.database and "://" in args.source:
         raise SettingsError("--database is for dumps: an address names its database itself")
     if args.source.startswith(_SERVERS):
@@ -285,32 +285,33 @@ async def _open_source(args: argparse.Namespace, stack: AsyncExitStack, report: 
     return database
 
 
-def _source_admin(args: argparse.Namespace) -> "Admin":
-    own = {
-        "server": args.source,
-        "username": args.source_username,
-        "password": args.source_password,
-        "ca_file": args.source_ca_file,
-        "ca_option": "--source-ca-file",
-        "cert_file": None,  # the certificate of this client is for the target
-        "key_file": None,
-    }
-    return remote.administer(argparse.Namespace(**vars(args) | own), DEFAULT_NAMESPACE)
+def _source_admin(args: _Options) -> Admin:
+    """The certificate of this client is only for the target."""
+    login = args.source_username, args.source_password
+    server = remote.Server(args.source, *login, args.source_ca_file, None, None, args.target.timeout)
+    return _administer(server, "--source-ca-file")
 
 
-def _print_report(report: "Report", *, is_dry_run: bool) -> None:
+def _administer(server: remote.Server, ca_option: str) -> Admin:
+    from nacos_core.client.admin import Admin
+
+    servers, tls, login = server.prepare(ca_option)
+    return Admin(servers, DEFAULT_NAMESPACE, login, timeout_seconds=server.timeout, tls=tls)
+
+
+def _print_report(out: Printer, report: Report, *, is_dry_run: bool) -> None:
     from nacos_core.migration.report import KINDS, RESULTS
 
     rows = [(kind, *(str(report.counts[kind][result]) for result in RESULTS)) for kind in KINDS if report.counts[kind]]
-    remote.print_table(("", *(result.upper() for result in RESULTS)), rows)
+    out.table(("", *(result.upper() for result in RESULTS)), rows)
     named_results = ("new", "changed", "removed", "refused") if is_dry_run else ("removed", "refused")
     for kind in KINDS:
         for result in named_results:
             names = report.names[kind, result]
             for each in names[:_SHOWN_COUNT]:
                 detail = f": {each['reason']}" if "reason" in each else f" ({kind})" if result == "removed" else ""
-                remote.print_line(f"{result}: {each['name']}{detail}")
+                out.text(f"{result}: {each['name']}{detail}")
             if (rest := report.counts[kind][result] - _SHOWN_COUNT) > 0:
-                remote.print_line(f"{result}: {rest} more {kind} (--json names them)")
+                out.text(f"{result}: {rest} more {kind} (--json names them)")
     for note in report.notes:
-        remote.print_line(f"note: {note}")
+        out.text(f"note: {note}")

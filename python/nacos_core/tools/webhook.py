@@ -1,132 +1,99 @@
-"""``python -m nacos_core webhook``: show, add, change, test and remove the webhooks of a running server."""
+"""``nacos-core webhook``."""
 
-import argparse
+from __future__ import annotations
+
 import os
 import sys
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Unpack
 
-from nacos_core.client.errors import NotFound
+import click
+
 from nacos_core.features.webhooks.rules import FORMATS, TYPES
-from nacos_core.tools.shared import accounts, remote
-from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.shared.commands import Group, argument, combine, option
+from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from nacos_core import BlockingClient
+    from nacos_core.client.administration.webhooks import WebhookSettings
+    from nacos_core.results.webhooks import ListedWebhook
+    from nacos_core.tools.shared.printer import Printer
 
-_PATH: Final = "/nacos/v3/admin/core/webhook"
 _ROBOT_VARIABLE: Final = "WEBHOOK_ROBOT_SECRET"
-_TEST_SECONDS: Final = 20.0
-"""Longer than the server waits for the receiver."""
+_NAMES: Final = live_names(lambda client, _: (each.name for each in client.webhooks.list()))
+
+_of_one: Final = combine(argument("name", shell_complete=_NAMES), connected(HASHING_SECONDS))
+_settings: Final = combine(
+    option("--format", type=click.Choice(FORMATS), help="shape of the requests (standard)"),
+    option("--events", metavar="LIST", help=f"types, separated by commas (all): {', '.join(TYPES)}"),
+    option("--namespaces", metavar="LIST", help="namespace ids, separated by commas (all)"),
+    option("--groups", metavar="LIST", help="groups, separated by commas; '!dubbo' leaves one out (all)"),
+    option(
+        "--robot-secret", help=f"secret of a DingTalk or Feishu robot; with --format, {_ROBOT_VARIABLE} can give it"
+    ),
+)
+main: Final = Group("webhook", "Send events of the server to other programs and to chats.")
 
 
-def build_parser() -> Parser:
-    """Build a parser with one subcommand per operation."""
-    parser = Parser(
-        prog="nacos-core webhook",
-        description="Send events of the server to other programs and to chats.",
-        epilog=accounts.EPILOG,
+@main.command("list")
+@connected(HASHING_SECONDS)
+def list_webhooks(out: Printer, client: BlockingClient) -> None:
+    """List the webhooks and the state of their deliveries."""
+
+    def row(each: ListedWebhook) -> tuple[object, ...]:
+        places = (",".join(each.namespaces) or "all") + (f"/{','.join(each.groups)}" if each.groups else "")
+        counts = each.delivered_count, each.waiting_count, each.dropped_count
+        return each.name, each.address, each.format, ",".join(each.events) or "all", places, *counts, each.error
+
+    heads = ("NAME", "ADDRESS", "FORMAT", "EVENTS", "NAMESPACES", "DELIVERED", "WAITING", "DROPPED", "ERROR")
+    out.items(client.webhooks.list(), heads, row)
+
+
+@main.command("add")
+@argument("name")
+@argument("url", help="receiver; its address must be within --webhook-networks")
+@_settings
+@connected(HASHING_SECONDS)
+def add(out: Printer, client: BlockingClient, name: str, url: str, **settings: Unpack[WebhookSettings]) -> None:
+    """Add a webhook and print its secret; it cannot be shown again."""
+    added, is_signed = (
+        client.webhooks.create(name, url, **_add_secret(settings)),
+        settings["format"] in (None, "standard"),
     )
-    command = accounts.add_commands(parser, "list|add|change|test|remove")
-    command("list", "list the webhooks and the state of their deliveries")
-    add = command("add", "add a webhook and print its secret; it cannot be shown again")
-    change = command("change", "change a webhook; its secret and its waiting events stay")
-    test = command("test", "send a test event and print the result")
-    for each in (add, change, test, command("remove", "remove a webhook and its waiting events")):
-        each.add_argument("name", metavar="NAME")
-    add.add_argument("url", metavar="URL", help="receiver; its address must be within --webhook-networks")
-    change.add_argument("--url", help="receiver")
-    for each in (add, change):
-        each.add_argument("--format", choices=FORMATS, help="shape of the requests (standard)")
-        each.add_argument("--events", metavar="LIST", help=f"types, separated by commas (all): {', '.join(TYPES)}")
-        each.add_argument("--namespaces", metavar="LIST", help="namespace ids, separated by commas (all)")
-        each.add_argument("--groups", metavar="LIST", help="groups, separated by commas; '!dubbo' leaves one out (all)")
-        each.add_argument(
-            "--robot-secret",
-            metavar="TEXT",
-            help=f"secret of a DingTalk or Feishu robot; with --format, {_ROBOT_VARIABLE} can give it",
-        )
-    return parser
+    out.result(added, added.secret if is_signed else f"added {name}")
+    if is_signed and sys.stdout.isatty() and not out.is_json:
+        out.note("the receiver verifies requests with this; it cannot be shown again")
 
 
-def main(arguments: list[str]) -> int:
-    """Run the command. Return one of the exit codes that ``remote`` defines."""
-    args = build_parser().parse_args(arguments)
-    if args.command == "test":
-        args.timeout = max(args.timeout, _TEST_SECONDS)
-    return accounts.run(f"webhook {args.command}", _run, args)
+@main.command("change")
+@option("--url", metavar="URL", help="receiver")
+@_settings
+@_of_one
+def change(
+    out: Printer, client: BlockingClient, name: str, url: str | None, **settings: Unpack[WebhookSettings]
+) -> None:
+    """Change a webhook; its secret and its waiting events stay."""
+    client.webhooks.update(name, url=url, **_add_secret(settings))
+    out.result({"changed": name}, f"changed {name}")
 
 
-async def _run(admin: "Admin", args: argparse.Namespace) -> int:
-    try:
-        found = await admin.request("GET", f"{_PATH}/list", {})
-    except NotFound:
-        raise NotFound("this server has no webhooks: it is Nacos, or an older version", 404) from None
-    if args.command == "list":
-        return _list(found, args)
-    if getattr(args, "groups", None) and not await _knows_groups(admin):
-        remote.print_message(f"webhook {args.command}", "this server would ignore --groups: upgrade it")
-        return remote.REFUSED
-    if args.command == "add":
-        return await _add(admin, args)
-    if all(each["name"] != args.name for each in found):
-        remote.print_message(f"webhook {args.command}", f"there is no webhook {args.name}")
-        return remote.REFUSED
-    if args.command == "change":
-        await admin.request("PUT", _PATH, _form(args))
-        return accounts.report(args, "changed", args.name, f"changed {args.name}")
-    if args.command == "remove":
-        await admin.request("DELETE", _PATH, {"name": args.name})
-        return accounts.report(args, "removed", args.name, f"removed {args.name}")
-    if error := (await admin.request("POST", f"{_PATH}/test", {"name": args.name}))["error"]:
-        remote.print_message("webhook test", f"cannot deliver to {args.name}: {error}")
-        return remote.REFUSED
-    return accounts.report(args, "delivered", args.name, f"delivered to {args.name}")
+@main.command("test")
+@_of_one
+def send_test(out: Printer, client: BlockingClient, name: str) -> None:
+    """Send a test event and print the result."""
+    client.webhooks.test(name)
+    out.result({"delivered": name}, f"delivered to {name}")
 
 
-async def _knows_groups(admin: "Admin") -> bool:
-    """Return whether the server has a route of the version that has added this filter."""
-    try:
-        await admin.request("GET", "/nacos/v3/admin/core/storage", {})
-    except NotFound:
-        return False
-    return True
+@main.command("remove")
+@_of_one
+def remove(out: Printer, client: BlockingClient, name: str) -> None:
+    """Remove a webhook and its waiting events."""
+    client.webhooks.remove(name)
+    out.result({"removed": name}, f"removed {name}")
 
 
-def _list(found: list[dict[str, str]], args: argparse.Namespace) -> int:
-    if args.json:
-        remote.print_json(found)
-        return remote.DONE
-    rows = [
-        (
-            *(each[name] for name in ("name", "address", "format")),
-            ",".join(each["events"]) or "all",
-            (",".join(each["namespaces"]) or "all") + (f"/{','.join(each['groups'])}" if each.get("groups") else ""),
-            *(str(each[name]) for name in ("deliveredCount", "waitingCount", "droppedCount")),
-            each["error"],
-        )
-        for each in found
-    ]
-    titles = ("NAME", "ADDRESS", "FORMAT", "EVENTS", "NAMESPACES", "DELIVERED", "WAITING", "DROPPED", "ERROR")
-    remote.print_table(titles, rows)
-    return remote.DONE
-
-
-async def _add(admin: "Admin", args: argparse.Namespace) -> int:
-    added = await admin.request("POST", _PATH, _form(args))
-    if args.json:
-        remote.print_json(added)
-    elif args.format in (None, "standard"):
-        remote.print_line(added["secret"])
-        if sys.stdout.isatty():
-            remote.print_message("webhook add", "the receiver verifies requests with this; it cannot be shown again")
-    else:
-        remote.print_line(f"added {args.name}")
-    return remote.DONE
-
-
-def _form(args: argparse.Namespace) -> dict[str, str]:
-    form = {name: getattr(args, name) for name in ("name", "url", "format", "events", "namespaces", "groups")}
-    secret = args.robot_secret
-    if secret is None and args.format in ("dingtalk", "feishu"):  # the variable may be meant for another webhook
-        secret = os.environ.get(_ROBOT_VARIABLE)
-    return {name: value for name, value in (form | {"robotSecret": secret}).items() if value is not None}
+def _add_secret(settings: WebhookSettings) -> WebhookSettings:
+    """Without the format of a robot, the variable may be meant for another webhook."""
+    if settings["robot_secret"] is None and settings["format"] in ("dingtalk", "feishu"):
+        return settings | {"robot_secret": os.environ.get(_ROBOT_VARIABLE)}
+    return settings

@@ -17,9 +17,9 @@ from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config import change_sets
 from nacos_core.tools import namespace
 from nacos_core.tools.changes import review
-from nacos_core.tools.config import apply as config_apply
 from nacos_core.tools.config import command as config
-from nacos_core.tools.shared import remote
+from nacos_core.tools.config import folders as config_apply
+from nacos_core.tools.shared import exit_codes
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.examples import copy, path_with_command
@@ -354,7 +354,7 @@ def test_apply_is_repeated_after_an_unknown_outcome(
 
     monkeypatch.setattr(Admin, "send_json", lose_answer)
     folder.write({"configs/new.txt": "new"})
-    assert (folder.run("apply"), "safe to apply again" in folder.errors) == (remote.UNKNOWN, True)
+    assert (folder.run("apply"), "safe to apply again" in folder.errors) == (exit_codes.UNKNOWN, True)
     assert (folder.run("apply"), "No differences" in folder.output) == (0, True)
 
 

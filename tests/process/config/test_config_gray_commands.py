@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from nacos_core.client.administration import gray, one_config
 from nacos_core.features.config.schema import TYPES
 from nacos_core.tools.config import command as config
-from nacos_core.tools.config import gray as config_gray
 from support import stopped
 from wire.client import call_http
 
@@ -129,8 +129,8 @@ def test_start_with_a_wrong_rule_publishes_nothing(commands: Commands, rule: tup
 
 def test_server_without_our_routes_gets_no_release(commands: Commands, monkeypatch: pytest.MonkeyPatch) -> None:
     commands.succeed("gray", "start", "a.yaml", "v: 2", "--tag", "t")
-    for name in ("_VERSIONS", "_CHANGES"):
-        monkeypatch.setattr(config_gray, name, "/nacos/v3/absent")
+    for module, name in ((gray, "_VERSIONS"), (one_config, "_CHANGES")):
+        monkeypatch.setattr(module, name, "/nacos/v3/absent")
     code, _, errors = commands.run("gray", "start", "a.yaml", "v: 3", "--percent", "20")
     assert (code, "cannot manage gray releases" in errors) == (1, True)
     assert [each["grayName"] for each in commands.json("history", "a.yaml")] == ["", None]

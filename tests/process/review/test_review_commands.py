@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from nacos_core.client.administration import remote
 from nacos_core.tools import TOOLS
-from nacos_core.tools.shared import review_options
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
 
@@ -127,7 +127,7 @@ def test_wait_for_a_rollout_under_review_is_no_success(shell: Shell) -> None:
 
 def test_server_without_reviews_gets_no_write(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
     shell.do("nacos", f"namespace unprotect {shell.namespace}")
-    monkeypatch.setattr(review_options, "PROTECTIONS_PATH", "/nacos/v3/admin/unknown")
+    monkeypatch.setattr(remote, "PROTECTIONS_PATH", "/nacos/v3/admin/unknown")
     code, _, errors = shell.run("ann", "config set a.yaml", "threads: 2", "--review", "why")
     assert (code, "has no reviews" in errors, shell.do("ann", "config get a.yaml")) == (1, True, "threads: 1")
 

@@ -224,7 +224,7 @@ def test_mistake_stops_an_apply_before_its_first_write(pure: Pure, name: str, co
 def test_namespace_cannot_lead_an_export_out_of_its_folder(pure: Pure, namespace: str) -> None:
     """The server would refuse these ids, so the test calls the writer itself."""
     program = f"""
-from nacos_core.tools.config.folder import SeedFolder, _write_namespace
+from nacos_core.client.administration.folders.export import SeedFolder, _write_namespace
 _write_namespace(SeedFolder("out"), {namespace!r}, {{}}, prunes=False)
 """
     assert pure.python("-c", program).err.endswith("cannot be the name of a folder\n")

@@ -195,7 +195,7 @@ def test_remaining_secrets_are_named_and_fail_the_command(nacos: Commands) -> No
 def test_change_after_the_plan_stops_all(
     nacos: Commands, monkeypatch: pytest.MonkeyPatch, change: dict[str, str]
 ) -> None:
-    async def confirm(_: Any) -> bool:
+    async def confirm(*_: Any) -> bool:
         async with httpx.AsyncClient(timeout=PATIENCE_S) as client:
             return (await client.post(f"{nacos.url}/nacos/v3/admin/cs/{change['path']}", data=change)).is_success
 

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from nacos_core.client.values import set_value
-from nacos_core.tools.config import apply as config_apply
-from nacos_core.tools.shared import remote
+from nacos_core import open_client
+from nacos_core.tools.config import folders as config_apply
 from support import stopped
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.commands import Commands
@@ -156,9 +155,9 @@ def test_mistake_with_values_stops_the_apply(team: Team, files: dict[str, str], 
 
 @pytest.mark.thorough
 def test_value_that_has_changed_since_the_plan_refuses_the_apply(team: Team, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def confirm(args: object, found: config_apply.Plan) -> bool:
-        async with remote.administer(args, "dev") as admin:  # type: ignore[arg-type]
-            await set_value(admin, "dev", "pool", {"value": "9"})
+    async def confirm(*_: object) -> bool:
+        async with open_client(team.url, namespace="dev") as client:
+            await client.values.set("pool", "9")
         return True
 
     monkeypatch.setattr(config_apply, "_confirm", confirm)

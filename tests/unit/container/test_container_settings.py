@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Protocol
 
 import pytest
 
-from nacos_core import cli, settings
+from nacos_core import settings
 from nacos_core.container import __main__ as container
 from nacos_core.container.variables import find_port, translate
 from nacos_core.errors import SettingsError
+from support.command_lines import parse_flags
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -44,7 +45,7 @@ def start(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captur
         with monkeypatch.context() as patch:
             patch.setattr(os, "environ", environment)
             container._prepare(list(arguments))
-        flags = vars(cli.build_parser().parse_args(arguments))
+        flags = parse_flags(arguments)
         return settings.load(flags, environment), capsys.readouterr().err
 
     return prepare

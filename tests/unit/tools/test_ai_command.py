@@ -126,10 +126,11 @@ def test_mistakes_get_their_cause(run: Run, tmp_path: Path) -> None:
 
 
 def test_path_from_a_server_cannot_leave_the_folder(run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def read(*_: object) -> tuple[str, dict[str, bytes]]:
-        return "1", {"SKILL.md": b"", "../outside": b""}
+    async def request(*_: object, **__: object) -> dict[str, object]:
+        version = {"version": "1", "status": "online", "author": "", "message": "", "createTime": 0, "updateTime": 0}
+        return version | {"files": [{"path": path, "content": ""} for path in ("SKILL.md", "../outside")]}
 
-    monkeypatch.setattr(RemoteResource, "read", read)
+    monkeypatch.setattr(RemoteResource, "request", request)
     assert "could leave" in run("get skill pdf --output out", 1)
     assert list(tmp_path.iterdir()) == []
 

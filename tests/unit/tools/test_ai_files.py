@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from nacos_core.client.administration.ai_files import Selection
 from nacos_core.errors import InvalidParameter
-from nacos_core.tools.ai.files import Selection
 
 if TYPE_CHECKING:
     from pathlib import Path

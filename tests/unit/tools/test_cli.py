@@ -9,17 +9,15 @@ import pytest
 
 import nacos_core
 from nacos_core import cli, settings
+from support.command_lines import parse_flags
 
 
-def test_parser_without_arguments_returns_only_defaults() -> None:
-    parsed = vars(cli.build_parser().parse_args([]))
-    assert parsed.pop("command") == "serve"
-    assert parsed.pop("version") is False
-    assert parsed == dict.fromkeys([option.name for option in settings.OPTIONS] + ["config"])
+def test_parser_without_arguments_leaves_all_to_other_sources() -> None:
+    assert parse_flags([]) == {}
 
 
 def test_flags_reach_the_settings() -> None:
-    flags = vars(cli.build_parser().parse_args(["serve", "--port", "0", "--auth", "on", "--insecure"]))
+    flags = parse_flags(["serve", "--port", "0", "--auth", "on", "--insecure"])
     chosen = settings.load(flags, {})
     assert (chosen.port, chosen.auth, chosen.insecure) == (0, True, True)
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.tools import TOOLS
-from nacos_core.tools.shared import remote
+from nacos_core.tools.shared import exit_codes
 from support.silent_server import disconnecting_server
 
 if TYPE_CHECKING:
@@ -94,20 +94,16 @@ def test_unconfirmed_write_exits_with_4(arguments: list[str], capsys: pytest.Cap
 def test_help_of_each_command_explains_exit_codes(tool: str, capsys: pytest.CaptureFixture[str]) -> None:
     def commands_below(*words: str) -> list[tuple[str, ...]]:
         assert run(tool, *words, "--help") == 0
-        found = re.search(r"\s((?:[a-z-]+[|])+[a-z-]+)\s+[.]{3}", capsys.readouterr().out)
-        return (
-            [words]
-            if found is None
-            else [each for name in found[1].split("|") for each in commands_below(*words, name)]
-        )
+        names = re.findall(r"^  ([a-z-]+)  ", capsys.readouterr().out.partition("Commands:")[2], re.MULTILINE)
+        return [each for name in names for each in commands_below(*words, name)] or [words]
 
     for words in commands_below():
         command = words[-1]
         assert run(tool, *words, "--help") == 0
-        help_text = capsys.readouterr().out
+        help_text = " ".join(capsys.readouterr().out.split())
         needs_server = command not in ("recover", "set-aside")
-        codes = [remote.DONE, remote.REFUSED, remote.USAGE, remote.INTERRUPTED]
-        for code in [*codes, *((remote.UNREACHABLE, remote.UNKNOWN) if needs_server else ())]:
+        codes = [exit_codes.DONE, exit_codes.REFUSED, exit_codes.USAGE, exit_codes.INTERRUPTED]
+        for code in [*codes, *((exit_codes.UNREACHABLE, exit_codes.UNKNOWN) if needs_server else ())]:
             assert re.search(rf"\b{code}\b", help_text.partition("Exit codes:")[2]), command
         keys = ("--namespace", "--group") if tool in ("config", "naming") else ()
         of_servers = ("--server", "--username", "--password", "--timeout") if needs_server else ()

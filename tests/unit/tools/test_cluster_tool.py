@@ -15,7 +15,7 @@ from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
 from nacos_core.tools.cluster import command as tool
-from nacos_core.tools.shared import remote
+from nacos_core.tools.shared import exit_codes
 from support.patience import PATIENCE_S
 from support.ports import closed_address, free_ports
 
@@ -41,10 +41,7 @@ NO_LEADER = "no leader is known at the moment"
 
 
 async def run_tool(*arguments: str) -> int:
-    """Run the tool without ``main``, which must run in the main thread."""
-    return await remote.run_reporting_errors(
-        "cluster", partial(tool.run_command, tool.build_parser().parse_args(arguments))
-    )
+    return await trio.to_thread.run_sync(tool.main, arguments)
 
 
 async def eventually(holds: Callable[[], bool]) -> None:
@@ -158,9 +155,9 @@ async def test_impossible_change_is_refused_with_reason(
             assert await run_at(cluster, *arguments) == 1
             error = capsys.readouterr().err
         assert reason in error, arguments
-    assert await run_tool("list", "--server", closed_address()) == remote.UNREACHABLE
+    assert await run_tool("list", "--server", closed_address()) == exit_codes.UNREACHABLE
     assert "no server answers" in capsys.readouterr().err
-    assert await run_tool("list", "--server", f"ftp://{cluster.addresses[0]}") == remote.USAGE
+    assert await run_tool("list", "--server", f"ftp://{cluster.addresses[0]}") == exit_codes.USAGE
 
 
 @pytest.mark.thorough
@@ -182,7 +179,7 @@ async def test_adding_a_voter_succeeds_only_if_it_answers(
     assert await add() == (0, ""), "the server accepts it, too"
     monkeypatch.setattr(Enrolment, "is_reached", lambda self, node_id: False)
     code, error = await add()
-    assert (code, "is a member, but does not answer" in error) == (remote.REFUSED, True)
+    assert (code, "is a member, but does not answer" in error) == (exit_codes.REFUSED, True)
 
 
 async def test_admin_password_in_environment_logs_in(
@@ -190,10 +187,10 @@ async def test_admin_password_in_environment_logs_in(
 ) -> None:
     async with run_node(Settings(port=0, data=tmp_path, auth=True, admin_password="a secret of tests")) as node:
         list_members = partial(run_tool, "list", "--server", node.address, "--timeout", str(PATIENCE_S))
-        assert await list_members() == remote.REFUSED
+        assert await list_members() == exit_codes.REFUSED
         assert "--username" in capsys.readouterr().err
         monkeypatch.setenv("NACOS_CORE_ADMIN_PASSWORD", "wrong")
-        assert await list_members() == remote.REFUSED
+        assert await list_members() == exit_codes.REFUSED
         assert "wrong user name or password" in capsys.readouterr().err
         login = ("--username", "nacos", "--password", "a secret of tests")
         assert await list_members(*login) == 0

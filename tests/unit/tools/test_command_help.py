@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
 from nacos_core import cli
-from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.printer import Printer
 
 
 def usage_error(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> str:
@@ -57,10 +60,12 @@ def test_help_lists_commands_with_summaries(capsys: pytest.CaptureFixture[str]) 
 def complete(script: str, *words: str) -> set[str]:
     """Return the completions that bash offers for the last word."""
     typed = " ".join(f"'{word}'" for word in words)
-    program = (
-        f'{script}\nCOMP_WORDS=({typed}); COMP_CWORD={len(words) - 1}; _nacos_core; printf "%s\\n" "${{COMPREPLY[@]}}"'
+    program = f"{script}\nCOMP_WORDS=({typed}); COMP_CWORD={len(words) - 1}; "
+    program += '_nacos_core_completion nacos-core; printf "%s\\n" "${COMPREPLY[@]}"'
+    environment = os.environ | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
+    done = subprocess.run(
+        ["bash", "-c", program], env=environment, capture_output=True, text=True, check=True, timeout=60
     )
-    done = subprocess.run(["bash", "-c", program], capture_output=True, text=True, check=True, timeout=60)
     assert done.stderr == ""
     return set(done.stdout.split())
 
@@ -81,14 +86,15 @@ def test_bash_completes_commands_options_and_values(capsys: pytest.CaptureFixtur
 
 def test_control_characters_are_escaped_in_output(capsys: pytest.CaptureFixture[str]) -> None:
     forged = "a\n10.0.0.9:80  \x1b[2J\x9b1m\u202e"
-    remote.print_table(("METADATA",), [(forged,)])
-    remote.print_line(forged)
-    remote.print_message("naming list", forged)
+    out = Printer("naming list")
+    out.table(("METADATA",), [(forged,)])
+    out.text(forged)
+    out.note(forged)
     output = capsys.readouterr()
     shown = r"a\n10.0.0.9:80  \x1b[2J\x9b1m\u202e"
     assert output.out.splitlines() == ["METADATA", shown, shown]
     assert output.err == f"nacos-core naming list: {shown}\n"
-    remote.print_json({"a": forged})
+    Printer("", is_json=True).result({"a": forged})
     written = capsys.readouterr().out
     assert not set("\x1b\x9b\u202e") & set(written)
     assert json.loads(written) == {"a": forged}

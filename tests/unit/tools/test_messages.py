@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 from nacos_core.client.errors import ServerRefused
 from nacos_core.tools.config import command as config
-from nacos_core.tools.shared import remote
+from nacos_core.tools.shared.failures import run_reporting_errors
+from nacos_core.tools.shared.printer import Printer
 from support.ports import closed_address
 
 if TYPE_CHECKING:
@@ -25,9 +26,9 @@ def test_each_mistake_of_a_folder_has_its_line(tmp_path: Path, capsys: pytest.Ca
     assert r"c\x1b[2J\nd" in mistakes[1]
 
 
-async def test_text_of_a_server_stays_on_one_line(capsys: pytest.CaptureFixture[str]) -> None:
-    async def work() -> int:
+def test_text_of_a_server_stays_on_one_line(capsys: pytest.CaptureFixture[str]) -> None:
+    def work() -> int:
         raise ServerRefused("no\n  done\x1b[2J")
 
-    assert await remote.run_reporting_errors("config set", work) == 1
+    assert run_reporting_errors(Printer("config set"), work, {}) == 1
     assert capsys.readouterr().err == "nacos-core config set: no\\n  done\\x1b[2J\n"

@@ -4,9 +4,8 @@ import re
 
 import pytest
 
-from nacos_core.client.any_server.model import Config
-from nacos_core.tools.value import places as value_places
-from nacos_core.tools.value.places import (
+from nacos_core.client.administration.extraction import places as value_places
+from nacos_core.client.administration.extraction.places import (
     HAS_PLACEHOLDER,
     IN_COMMENT,
     IN_KEY,
@@ -15,6 +14,7 @@ from nacos_core.tools.value.places import (
     UNCERTAIN,
     Source,
 )
+from nacos_core.client.any_server.model import Config
 
 PEM = "-----BEGIN PRIVATE KEY-----\nMIIEvQIBADANBg\n\nkqhkiG9w0BAQEF\n-----END PRIVATE KEY-----"
 

@@ -1,13 +1,18 @@
 """Reads a new password from the environment, a terminal or a pipe: arguments are visible in the list of processes."""
 
+from __future__ import annotations
+
 import os
 import sys
 from getpass import getpass
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from nacos_core import limits
+from nacos_core.client.administration.files import decode_text
 from nacos_core.errors import SettingsError
-from nacos_core.tools.shared import remote
+
+if TYPE_CHECKING:
+    from nacos_core.tools.shared.printer import Printer
 
 VARIABLE: Final = "NACOS_CORE_NEW_PASSWORD"
 SOURCES: Final = f"The new password is read from {VARIABLE}, from a prompt, or from the standard input."
@@ -16,23 +21,23 @@ _BYTES_MAX: Final = 8 * limits.CREDENTIAL_CHARACTERS_MAX
 """More than any encoding of the longest password needs."""
 
 
-def read_new_password(name: str, user: str) -> str:
-    """Return the new password of a user. ``name``: of the command, for messages.
+def read_new_password(out: Printer, user: str) -> str:
+    """Return the new password of a user.
 
     Raises:
         SettingsError: there is no password, it is blank, or its repetition in the terminal differs.
     """
-    password = _read(name, user)
-    remote.warn_of_white_space(password, name)
+    password = _read(user)
+    out.warn_of_white_space(password)
     return password
 
 
-def _read(name: str, user: str) -> str:
+def _read(user: str) -> str:
     password = os.environ.get(VARIABLE)
     if password is not None:
         return _check(password, VARIABLE)
     if not sys.stdin.isatty():
-        text = remote.decode_text(sys.stdin.buffer.read(_BYTES_MAX), "stdin", name)
+        text = decode_text(sys.stdin.buffer.read(_BYTES_MAX), "stdin")
         return _check(text.rstrip("\r\n"), "stdin")
     try:
         password = _check(getpass(f"New password of {user}: "), "the input")

@@ -1,93 +1,51 @@
-"""``python -m nacos_core role``: show and change the roles of users of a running server."""
+"""``nacos-core role``."""
 
-import argparse
-from collections import defaultdict
+from __future__ import annotations
+
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.errors import SettingsError
-from nacos_core.tools.shared import accounts, remote
-from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.accounts.user import USERS
+from nacos_core.tools.shared.commands import Group, argument, check_choice, flag
+from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from nacos_core import BlockingClient
+    from nacos_core.results.accounts import Role
+    from nacos_core.tools.shared.printer import Printer
 
-_PATH: Final = f"{accounts.PATH}/role"
+ROLES: Final = live_names(lambda client, _: (each.role for each in client.roles.list()))
 
-
-def build_parser() -> Parser:
-    """Build a parser with one subcommand per operation."""
-    parser = Parser(
-        prog="nacos-core role",
-        description="Show and change the roles of users of a running server (nacos-core, or Nacos 3 or newer).",
-        epilog=accounts.EPILOG,
-    )
-    command = accounts.add_commands(parser, "list|add|remove")
-    command("list", "list the roles with their users and permissions")
-    add = command("add", "give a user a role, and create the role if necessary")
-    add.add_argument("role", metavar="ROLE")
-    add.add_argument("user", metavar="USER")
-    remove = command("remove", "take a role from a user, or delete it")
-    remove.add_argument("role", metavar="ROLE")
-    subject = remove.add_mutually_exclusive_group(required=True)
-    subject.add_argument("user", metavar="USER", nargs="?", default="")
-    subject.add_argument(
-        "--all-users", action="store_true", help="take the role from all users, and delete it with its permissions"
-    )
-    return parser
+main: Final = Group("role", "Show and change the roles of users of a running server (nacos-core, or Nacos 3 or newer).")
 
 
-def main(arguments: list[str]) -> int:
-    """Run the command. Return one of the exit codes that ``remote`` defines."""
-    args = build_parser().parse_args(arguments)
-    return accounts.run(f"role {args.command}", {"list": _list, "add": _add, "remove": _remove}[args.command], args)
+@main.command("list")
+@connected(HASHING_SECONDS)
+def list_roles(out: Printer, client: BlockingClient) -> None:
+    """List the roles with their users and permissions."""
+
+    def row(each: Role) -> tuple[str, ...]:
+        return each.role, " ".join(each.users), ", ".join(f"{it.action} {it.resource}" for it in each.permissions)
+
+    out.items(client.roles.list(), ("ROLE", "USERS", "PERMISSIONS"), row)
 
 
-async def _list(admin: "Admin", args: argparse.Namespace) -> int:
-    users_of: defaultdict[str, list[str]] = defaultdict(list)
-    permissions_of: defaultdict[str, list[dict[str, str]]] = defaultdict(list)
-    for each in await accounts.load_all(admin, "role"):
-        users_of[each["role"]].append(each["username"])
-    for each in await accounts.load_all(admin, "permission"):
-        permissions_of[each["role"]].append({"resource": each["resource"], "action": each["action"]})
-    roles = sorted(users_of.keys() | permissions_of.keys())
-    if args.json:
-        remote.print_json(
-            [{"role": role, "users": users_of[role], "permissions": permissions_of[role]} for role in roles]
-        )
-        return remote.DONE
-    rows = [
-        (
-            role,
-            " ".join(users_of[role]),
-            ", ".join(f"{each['action']} {each['resource']}" for each in permissions_of[role]),
-        )
-        for role in roles
-    ]
-    remote.print_table(("ROLE", "USERS", "PERMISSIONS"), rows)
-    return remote.DONE
+@main.command("add")
+@argument("role", shell_complete=ROLES)
+@argument("user", shell_complete=USERS)
+@connected(HASHING_SECONDS)
+def add(out: Printer, client: BlockingClient, role: str, user: str) -> None:
+    """Give a user a role, and create the role if necessary."""
+    client.roles.grant(role, user)
+    out.result({"added": role}, f"{user} has the role {role}")
 
 
-async def _add(admin: "Admin", args: argparse.Namespace) -> int:
-    await admin.request("POST", _PATH, {"role": args.role, "username": args.user})
-    return accounts.report(args, "added", args.role, f"{args.user} has the role {args.role}")
-
-
-async def _remove(admin: "Admin", args: argparse.Namespace) -> int:
-    if not args.user and not args.all_users:  # the argument of a script may be an unset variable
-        raise SettingsError("USER is empty; --all-users deletes the role")
-    of_user = {"username": args.user} if args.user else {}
-    named = {"role": args.role} | of_user
-    is_known = bool(await accounts.load_all(admin, "role", **named))
-    if not is_known and not args.user:  # a role can have permissions and no users
-        is_known = bool(await accounts.load_all(admin, "permission", role=args.role))
-    if not is_known:
-        text = f"{args.user} does not have the role {args.role}" if args.user else f"there is no role {args.role}"
-        remote.print_message("role remove", text)
-        return remote.REFUSED
-    await admin.request("DELETE", _PATH, named)
-    if not args.user:  # Nacos keeps the permissions, and a later role of this name would have them
-        for each in await accounts.load_all(admin, "permission", role=args.role):
-            permission = {name: each[name] for name in ("role", "resource", "action")}
-            await admin.request("DELETE", f"{accounts.PATH}/permission", permission)
-    done = f"{args.user} no longer has the role {args.role}" if args.user else f"deleted the role {args.role}"
-    return accounts.report(args, "removed", args.role, done)
+@main.command("remove")
+@argument("role", shell_complete=ROLES)
+@argument("user", default="", shell_complete=USERS)
+@flag("--all-users", help="take the role from all users, and delete it with its permissions")
+@connected(HASHING_SECONDS)
+def remove(out: Printer, client: BlockingClient, role: str, user: str, all_users: bool) -> None:
+    """Take a role from a user, or delete it."""
+    check_choice({"USER": user or None, "--all-users": all_users}, is_required=True)
+    client.roles.revoke(role, user) if user else client.roles.remove(role)
+    out.result({"removed": role}, f"{user} no longer has the role {role}" if user else f"deleted the role {role}")

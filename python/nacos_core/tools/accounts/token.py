@@ -1,103 +1,58 @@
-"""``python -m nacos_core token``: show, create and remove the access tokens of a running server."""
+"""``nacos-core token``."""
 
-import argparse
+from __future__ import annotations
+
 import sys
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
-from nacos_core import limits
-from nacos_core.client.errors import NotFound
+from nacos_core.limits import ACCESS_TOKEN_DAYS_MAX
 from nacos_core.system.clock import system_wall_clock
-from nacos_core.tools.shared import accounts, remote
-from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.accounts.role import ROLES
+from nacos_core.tools.shared import kinds
+from nacos_core.tools.shared.commands import Group, argument, option
+from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from nacos_core import BlockingClient
+    from nacos_core.results.accounts import ListedToken
+    from nacos_core.tools.shared.printer import Printer
 
-_PATH: Final = f"{accounts.PATH}/token"
-_DAY_SECONDS: Final = 86_400
-
-
-def build_parser() -> Parser:
-    """Build a parser with one subcommand per operation."""
-    parser = Parser(
-        prog="nacos-core token",
-        description="Show, create and remove access tokens for programs, such as scrapers and pipelines.",
-        epilog=accounts.EPILOG,
-    )
-    command = accounts.add_commands(parser, "list|add|remove")
-    command("list", "list the access tokens with their role, creation and end")
-    add = command("add", "create an access token and print it; it cannot be shown again")
-    add.add_argument("name", metavar="NAME", help="name in the list and in the history of changes")
-    add.add_argument("--role", default="", help="its permissions (default: none, it can only read metrics)")
-    add.add_argument(
-        "--days",
-        type=remote.number(0.001, limits.ACCESS_TOKEN_DAYS_MAX),
-        required=True,
-        help="number of days until its end",
-    )
-    command("remove", "remove an access token and close its connections").add_argument("name", metavar="NAME")
-    return parser
+main: Final = Group("token", "Show, create and remove access tokens for programs, such as scrapers and pipelines.")
 
 
-def main(arguments: list[str]) -> int:
-    """Run the command. Return one of the exit codes that ``remote`` defines."""
-    args = build_parser().parse_args(arguments)
-    return accounts.run(f"token {args.command}", {"list": _list, "add": _add, "remove": _remove}[args.command], args)
+@main.command("list")
+@connected(HASHING_SECONDS)
+def list_tokens(out: Printer, client: BlockingClient) -> None:
+    """List the access tokens with their role, creation and end."""
+
+    def row(each: ListedToken) -> tuple[str, ...]:
+        end = _to_text(each.expires) + (" (expired)" if each.expires <= system_wall_clock() else "")
+        return each.name, each.role, _to_text(each.created), end
+
+    out.items(client.tokens.list(), ("NAME", "ROLE", "CREATED", "END"), row)
 
 
-async def _list(admin: "Admin", args: argparse.Namespace) -> int:
-    found = await _load(admin)
-    if args.json:
-        remote.print_json(found)
-        return remote.DONE
-    now_ms = system_wall_clock()
-    rows = [
-        (
-            str(each["name"]),
-            str(each["role"]),
-            _to_text(each["created"]),
-            _to_text(each["expires"]) + (" (expired)" if each["expires"] <= now_ms else ""),
-        )
-        for each in found
-    ]
-    remote.print_table(("NAME", "ROLE", "CREATED", "END"), rows)
-    return remote.DONE
+@main.command("add")
+@argument("name", help="name in the list and in the history of changes")
+@option("--role", default="", shell_complete=ROLES, help="its permissions (default: none, it can only read metrics)")
+@option("--days", metavar="DAYS", type=kinds.number(0.001, ACCESS_TOKEN_DAYS_MAX), required=True, help="its lifetime")
+@connected(HASHING_SECONDS)
+def add(out: Printer, client: BlockingClient, name: str, role: str, days: float) -> None:
+    """Create an access token and print it; it cannot be shown again."""
+    created = client.tokens.create(name, role=role, days=days)
+    out.result(created, created.access_token)
+    if sys.stdout.isatty() and not out.is_json:
+        out.note(f"valid until {_to_text(created.expires)}; it cannot be shown again")
 
 
-async def _add(admin: "Admin", args: argparse.Namespace) -> int:
-    expires_ms = system_wall_clock() + int(args.days * _DAY_SECONDS * 1000)
-    form = {"name": args.name, "role": args.role, "expires": str(expires_ms)}
-    try:
-        created = await admin.request("POST", _PATH, form)
-    except NotFound:
-        raise _without_tokens() from None
-    if args.json:
-        remote.print_json(created)
-        return remote.DONE
-    remote.print_line(created["accessToken"])
-    if sys.stdout.isatty():
-        remote.print_message("token add", f"valid until {_to_text(expires_ms)}; it cannot be shown again")
-    return remote.DONE
-
-
-async def _remove(admin: "Admin", args: argparse.Namespace) -> int:
-    if all(each["name"] != args.name for each in await _load(admin)):
-        remote.print_message("token remove", f"there is no token {args.name}")
-        return remote.REFUSED
-    await admin.request("DELETE", _PATH, {"name": args.name})
-    return accounts.report(args, "removed", args.name, f"removed {args.name}")
-
-
-async def _load(admin: "Admin") -> list[dict[str, Any]]:
-    try:
-        return await accounts.load_all(admin, "token")
-    except NotFound:
-        raise _without_tokens() from None
-
-
-def _without_tokens() -> NotFound:
-    return NotFound("this server has no access tokens: it is Nacos, or an older version", 404)
+@main.command("remove")
+@argument("name", shell_complete=live_names(lambda client, _: (each.name for each in client.tokens.list())))
+@connected(HASHING_SECONDS)
+def remove(out: Printer, client: BlockingClient, name: str) -> None:
+    """Remove an access token and close its connections."""
+    client.tokens.remove(name)
+    out.result({"removed": name}, f"removed {name}")
 
 
 def _to_text(time_ms: int) -> str:

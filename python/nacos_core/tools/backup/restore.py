@@ -1,50 +1,88 @@
-"""``nacos-core restore``: restore a backup into a new data folder, or show its content. It needs no server."""
+"""``nacos-core restore``. It needs no server."""
 
-from pathlib import Path
+from __future__ import annotations
 
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final
+
+import click
+
+import nacos_core
 from nacos_core.common.optional_core import require_core
 from nacos_core.features.backup.kinds import KINDS
-from nacos_core.tools.backup import key_options
-from nacos_core.tools.shared import streams
-from nacos_core.tools.shared.parser import Parser
+from nacos_core.tools.shared import kinds, streams
+from nacos_core.tools.shared.commands import check_choice, combine, command, flag, json_option, option
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from nacos_core.tools.shared.printer import Printer
+
+_EPILOG: Final = (
+    "Exit codes: 0 success, 1 the backup or the folder cannot be used, or the configuration is not in the backup, "
+    "2 invalid arguments, 130 interrupted."
+)
+_KEYS_HELP: Final = "keys of encrypted data; the first one encrypts the new folder (default: NACOS_CORE_DATA_KEY_FILE)"
+
+key_options: Final = combine(
+    option("--data-key-file", metavar="FILE", type=kinds.PATH, envvar="NACOS_CORE_DATA_KEY_FILE", help=_KEYS_HELP),
+    flag("--decrypt", help="write the new folder in plain text"),
+)
 
 
-def build_parser() -> Parser:
-    """Build the parser."""
-    parser = Parser(
-        prog="nacos-core restore",
-        description="Restore a backup into the data folder of a new node, the first member of a new cluster. Or show "
-        "the content of the backup. Works without a server.",
-        epilog="Exit codes: 0 success, 1 the backup or the folder cannot be used, or the configuration is not in the "
-        "backup, 2 invalid arguments, 130 interrupted.",
-    )
-    add = parser.add_argument
-    add("file", metavar="FILE", type=streams.parse_file, help="file of nacos-core backup; - for standard input")
-    actions = parser.add_mutually_exclusive_group(required=True)
-    actions.add_argument("--data", metavar="DIR", type=Path, help="restore into this data folder, which must be empty")
-    actions.add_argument("--inspect", action="store_true", help="show the number of items, or names with a filter")
-    actions.add_argument("--config", metavar="NAMESPACE/GROUP/NAME", help="print the content of this configuration")
-    add("--replace", action="store_true", help="with --data: move the files of a stopped node into a subfolder first")
-    add("--kind", choices=KINDS, metavar="KIND", help=f"with --inspect: list the names of {', '.join(KINDS)}")
-    add("--match", metavar="PATTERN", help="with --inspect: list the names that match, such as 'dev/*' or '*/app.yaml'")
-    key_options.add(parser)
-    add("--json", action="store_true", help="print JSON")
-    return parser
+@command("restore", epilog=_EPILOG)
+@streams.file_argument(help="file of nacos-core backup; - for standard input")
+@option("--data", metavar="DIR", type=kinds.PATH, help="restore into this data folder, which must be empty")
+@flag("--inspect", help="show the number of items, or names with a filter")
+@option("--config", metavar="NAMESPACE/GROUP/NAME", help="print the content of this configuration")
+@flag("--replace", help="with --data: move the files of a stopped node into a subfolder first")
+@option("--kind", metavar="KIND", type=click.Choice(list(KINDS)), help=f"with --inspect: list {', '.join(KINDS)}")
+@option("--match", metavar="PATTERN", help="with --inspect: list the names that match, such as 'dev/*' or '*/app.yaml'")
+@key_options
+@json_option
+def main(
+    out: Printer,
+    *,
+    file: Path | None,
+    data: Path | None,
+    inspect: bool,
+    config: str | None,
+    replace: bool,
+    kind: str | None,
+    match: str | None,
+    data_key_file: Path | None,
+    decrypt: bool,
+) -> None:
+    """Restore a backup into the data folder of the first member of a new cluster, or show its content.
+
+    Works without a server.
+    """
+    check_choice({"--data": data, "--inspect": inspect, "--config": config}, is_required=True)
+    if not inspect and (kind or match):
+        raise click.UsageError("--kind and --match need --inspect")
+    if replace and data is None:
+        raise click.UsageError("--replace needs --data")
+    if config is not None and config.count("/") != 2:
+        form = "NAMESPACE/GROUP/NAME, such as public/shop/a.yaml"
+        raise click.UsageError(f"--config {config}: name the configuration as {form}")
+    with on_folders("reading a backup"):
+        from nacos_core.tools.backup import restore_work
+
+        content, keyring = restore_work.open_backup(file, data_key_file, None if replace else data)
+        if data is not None:
+            restore_work.write(out, content, data, None if decrypt else keyring, is_replacing=replace)
+        elif config is not None:
+            restore_work.print_config(out, content, config)
+        else:
+            restore_work.inspect(out, content, kind, match)
 
 
-def main(arguments: list[str]) -> int:
-    """Run the command. Return 0, or 1 with a message if the backup or the folder cannot be used."""
-    parser = build_parser()
-    args = parser.parse_args(arguments)
-    if not args.inspect and (args.kind or args.match):
-        parser.error("--kind and --match need --inspect")
-    if args.replace and args.data is None:
-        parser.error("--replace needs --data")
-    if args.config is not None and args.config.count("/") != 2:
-        parser.error(
-            f"--config {args.config}: name the configuration as NAMESPACE/GROUP/NAME, such as public/shop/a.yaml"
-        )
-    require_core("reading a backup")
-    from nacos_core.tools.backup.restore_work import run
-
-    return run(args)
+@contextmanager
+def on_folders(subject: str) -> Iterator[None]:
+    """Run work that needs the core. Each of its errors has the exit code 1, also one about a key file."""
+    require_core(subject)
+    try:
+        yield
+    except nacos_core.SettingsError as error:
+        raise nacos_core.NacosCoreError(str(error)) from None

@@ -1,12 +1,12 @@
 """The work of ``nacos-core restore``, which needs the core."""
 
-import argparse
+from __future__ import annotations
+
 import os
 import shutil
 import sys
 from fnmatch import fnmatchcase
-from pathlib import Path
-from typing import IO
+from typing import IO, TYPE_CHECKING
 
 import msgspec
 
@@ -19,30 +19,23 @@ from nacos_core.node.backup_content import BackupContent
 from nacos_core.system.data_keys import Keyring, open_keyring
 from nacos_core.tools.backup.in_place import describe_old, write_folder
 from nacos_core.tools.shared import streams
-from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line, print_message, print_table
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from nacos_core.tools.shared.printer import Printer
 
 
-def run(args: argparse.Namespace) -> int:
-    """Restore or inspect the backup, and return the exit code."""
-    try:
-        if args.data is not None and not args.replace:
-            check_folder(args.data)
-        keyring = open_keyring(args.data_key_file)
-        content = _open(args.file, keyring)
-        if args.data is not None:
-            return _restore(args, content, None if args.decrypt else keyring)
-        return _inspect(args, content) if args.inspect else _print_config(args, content)
-    except NacosCoreError as error:
-        print_message("restore", str(error))
-        return REFUSED
-
-
-def _open(path: Path | None, keyring: Keyring | None) -> BackupContent:
+def open_backup(path: Path | None, key_file: Path | None, empty: Path | None) -> tuple[BackupContent, Keyring | None]:
+    """Read a backup from a file or from standard input. Check first that the folder ``empty`` can take it."""
+    if empty is not None:
+        check_folder(empty)
+    keyring = open_keyring(key_file)
     try:
         with streams.open_temporary() if path is None else path.open("rb") as file:
             if path is None:
                 _receive(file)
-            return BackupContent(file, None if keyring is None else keyring.keys)
+            return BackupContent(file, None if keyring is None else keyring.keys), keyring
     except OSError as error:
         raise BackupRefused(f"cannot read {path or 'standard input'}: {error.strerror}") from None
     except BackupRefused as error:
@@ -56,60 +49,45 @@ def _receive(file: IO[bytes]) -> None:
     file.seek(0)
 
 
-def _restore(args: argparse.Namespace, content: BackupContent, keyring: Keyring | None) -> int:
-    with write_folder(args.data, is_replacing=args.replace) as folders:
-        cluster_id = restore(
+def write(out: Printer, content: BackupContent, data: Path, keyring: Keyring | None, *, is_replacing: bool) -> None:
+    """Write the data folder."""
+    with write_folder(data, is_replacing=is_replacing) as folders:
+        id = restore(
             content.snapshot, folders.new, os.urandom, keyring=keyring, is_copy=True, shift_ms=content.shift_ms
         )
-    if args.json:
-        result = {"data": str(args.data), "clusterId": cluster_id, "backup": msgspec.to_builtins(content.description)}
-        print_json(result | {"paused": content.paused()} | ({"old": str(folders.old)} if folders.old else {}))
-        return DONE
+    result = {"data": str(data), "clusterId": id, "backup": content.description, "paused": content.paused()}
     if folders.old:
-        print_line(describe_old(args.data, folders.old))
-    print_line(f"{args.data}: restored as the first member of the new cluster {cluster_id}")
-    for line in explain_pause(content.paused()).splitlines():
-        print_line(line)
-    return DONE
+        result["old"] = str(folders.old)
+        out.text(describe_old(data, folders.old))
+    out.result(result, f"{data}: restored as the first member of the new cluster {id}")
+    out.text(*explain_pause(content.paused()).splitlines())
 
 
-def _inspect(args: argparse.Namespace, content: BackupContent) -> int:
-    description = msgspec.to_builtins(content.description)
-    if args.kind is None and args.match is None:
-        counts = content.counts()
-        if args.json:
-            print_json({"backup": description, "counts": counts})
-            return DONE
-        for name in ("created", "version", "clusterId", "index", "keyId"):
-            if name in description:
-                print_line(f"{name}: {description[name]}")
-        print_table(("KIND", "COUNT"), [(kind, str(count)) for kind, count in counts.items()])
-        return DONE
-    kinds = [args.kind] if args.kind else KINDS
+def inspect(out: Printer, content: BackupContent, only: str | None, pattern: str | None) -> None:
+    """Print the numbers of items, or the names of one kind or pattern."""
+    if only is None and pattern is None:
+        description, counts = msgspec.to_builtins(content.description), content.counts()
+        names = (each for each in ("created", "version", "clusterId", "index", "keyId") if each in description)
+        out.result({"backup": description, "counts": counts}, *(f"{name}: {description[name]}" for name in names))
+        out.table(("KIND", "COUNT"), counts.items())
+        return
     found = [
-        (kind, name)
-        for kind in kinds
+        {"kind": kind, "name": name}
+        for kind in ([only] if only else KINDS)
         for name in content.names(kind)
-        if args.match is None or fnmatchcase(name, args.match)
+        if pattern is None or fnmatchcase(name, pattern)
     ]
-    if args.json:
-        print_json([{"kind": kind, "name": name} for kind, name in found])
-    else:
-        print_table(("KIND", "NAME"), found)
-    return DONE
+    out.items(found, ("KIND", "NAME"), lambda each: list(each.values()))
 
 
-def _print_config(args: argparse.Namespace, content: BackupContent) -> int:
-    namespace, group, data_id = args.config.split("/")
-    config = content.config(namespace, group, data_id)
-    if config is None:
-        print_message("restore", f"the backup has no configuration {args.config}: --inspect --match lists names")
-        return REFUSED
+def print_config(out: Printer, content: BackupContent, name: str) -> None:
+    """Print the configuration NAMESPACE/GROUP/NAME."""
+    if (config := content.config(*name.split("/"))) is None:
+        raise NacosCoreError(f"the backup has no configuration {name}: --inspect --match lists names")
     if config.values:
-        print_message("restore", f"{args.config} is a template: publish it with `config set --values`")
-    if args.json:
-        attributes = {name: value for name, value in config.attributes().items() if value is not None}
-        print_json({"content": config.text, "type": config.type, "md5": config.md5, **attributes})
+        out.note(f"{name} is a template: publish it with `config set --values`")
+    if out.is_json:
+        attributes = {field: text for field, text in config.attributes().items() if text is not None}
+        out.result({"content": config.text, "type": config.type, "md5": config.md5, **attributes})
     else:
         sys.stdout.buffer.write(config.content)
-    return DONE

@@ -1,37 +1,94 @@
-"""Finds the change behind an id, and follows it through its review, its time and its steps."""
+"""Prints how far a change is, and with ``--wait`` follows it through its review, its time and its steps."""
 
-import argparse
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from __future__ import annotations
+
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final, TypeVar, cast
 
-from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
-from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.errors import NacosCoreError
-from nacos_core.tools.changes import review, steps
-from nacos_core.tools.config.gray import format_time
-from nacos_core.tools.shared import remote
-from nacos_core.tools.shared.exit_codes import NEEDS_PERSON, NOT_AS_PLANNED
-from nacos_core.tools.shared.remote import DONE, print_json, print_line
-from nacos_core.tools.shared.review_options import CHANGE_PATH, number_of
+import nacos_core
+from nacos_core import BlockingClient
+from nacos_core.client.administration.notes import PENDING, describe_state, format_time
+from nacos_core.tools.shared.exit_codes import DONE, NEEDS_PERSON, NOT_AS_PLANNED, Finished
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from collections.abc import Callable
 
-PENDING: Final = ("draft", "open", "scheduled")
+    from nacos_core.client.administration.rollouts import Status
+    from nacos_core.client.administration.terms import Change
+    from nacos_core.results.reviews import ReviewRequest
+    from nacos_core.results.rollouts import RolloutStatus, WatchedAddresses
+    from nacos_core.tools.shared.printer import Printer
+
+Details = TypeVar("Details")
+
+_RESTING: Final = ("finished", "taken-back", "aborted", "waiting")
 
 
-def id_of(change: dict[str, Any], old: str = "id", new: str = "changeId") -> str:
-    """Return the id to show. Servers up to 0.3.0 return only the old field."""
-    return str(change.get(new) or change[old])
+def settle(out: Printer, client: BlockingClient, change: Change[Details]) -> Details:
+    """Return the details of a write that has ended. Any other one is printed or followed, and ends the command."""
+    if change.request_id is not None:
+        out.result({"request": describe_submitted(change)}, change.note)
+    elif change.state != "running":
+        return cast("Details", change.details)
+    if out.is_stream:
+        raise Finished(code_of(partial(client.changes.wait, change, progress=Reporter(out))))
+    if change.state == "running":
+        try:
+            Reporter(out)(client.changes.status(change.id))
+        except (
+            nacos_core.NotFound,
+            nacos_core.Unreachable,
+        ):  # it has begun, and a pipeline must not take it for failed
+            out.result({"changeId": change.id}, f"{change.id}: running")
+    raise Finished(DONE)
 
 
-def describe_state(change: dict[str, Any]) -> str:
-    """Return the state of a change, with its time or the share of the clients in its step."""
-    if change.get("dueTime"):
-        return f"{change['state']} for {format_time(change['dueTime'])}" + (", outdated" if change["isStale"] else "")
-    return str(change["state"] if change["percent"] is None else "{state} at {percent} %".format(**change))
+def describe_submitted(change: Change[object]) -> dict[str, object]:
+    """Return the JSON of a change that waits for a review or a time."""
+    return {"id": change.request_id, "state": change.state, "changeId": change.id}
+
+
+def code_of(wait: Callable[[], object]) -> int:
+    """Wait for a change, and return the exit code. Its last line has the reason."""
+    try:
+        wait()
+    except nacos_core.ChangeFailed:
+        return NOT_AS_PLANNED
+    except nacos_core.NeedsPerson:
+        return NEEDS_PERSON
+    return DONE
+
+
+class Reporter:
+    """Prints each status whose line is new. ``name`` replaces the name of a rollout."""
+
+    def __init__(self, out: Printer, name: str = "") -> None:
+        self._out, self._name, self._shown = out, name, ""
+
+    def __call__(self, status: Status) -> None:
+        """Print a status."""
+        from nacos_core.results.reviews import ReviewRequest
+        from nacos_core.results.rollouts import RolloutStatus
+
+        id = status.change_id
+        if isinstance(status, RolloutStatus):
+            name = self._name or f"{id} ({and_more(status.data_id, status.configs_count)})"
+            self._print(status, describe_rollout(status, name))
+        elif isinstance(status, ReviewRequest):
+            failure = status.comment if status.state == "open" else ""  # why it was not applied at its time
+            self._print({"changeId": id, "request": status}, id, describe_request(status), failure)
+        else:
+            self._print({"changeId": id, "change": status}, id, describe_state(status), status.reason)
+
+    def _print(self, value: object, *words: str) -> None:
+        if (line := ": ".join(filter(None, words))) != self._shown:
+            self._shown = line
+            self._out.result(value, line)
+
+
+def and_more(first: str, count: int) -> str:
+    """Return the first of some names, and the number of the others."""
+    return f"{first} and {count - 1} more" if count > 1 else first
 
 
 def describe_applied(apply_id: object, change_id: str | None) -> str:
@@ -41,65 +98,32 @@ def describe_applied(apply_id: object, change_id: str | None) -> str:
     return f"Applied as {change_id}. `nacos-core changes undo {change_id}` takes it back."
 
 
-async def load(admin: "Admin", id: str) -> Any:
-    """Return the details of the change with any form of id."""
-    return await admin.request("GET", CHANGE_PATH, {"id": id})
+def describe_request(request: ReviewRequest) -> str:
+    """Return the state of a request, with its time."""
+    time = f" for {format_time(request.scheduled_time)}" if request.scheduled_time and request.state in PENDING else ""
+    return f"{request.state}{time}{', must be renewed' if request.is_stale else ''}"
 
 
-async def warn_of_open(admin: "Admin", command: str, filters: dict[str, str]) -> None:
-    """After a direct write, name the scheduled changes that it has outdated."""
-    with suppress(NacosCoreError):  # the write has succeeded
-        for each in (await admin.request("GET", f"{CHANGE_PATH}/list", filters | {"open": "true"}))["changes"]:
-            if each.get("dueTime") and each["isStale"]:
-                remedy = "it will not be applied unless you renew it, or schedule it again"
-                remote.print_message(command, f"{id_of(each)} is {describe_state(each)}: {remedy}")
+def describe_step(rollout: RolloutStatus) -> str:
+    """Return the current step, with its percentage."""
+    step, steps = rollout.step, rollout.steps
+    return f"{step} of {len(steps)} ({steps[step - 1]} %)" if step else f"0 of {len(steps)}"
 
 
-async def run_to_end(handle: Callable[[argparse.Namespace], Awaitable[int]], args: argparse.Namespace) -> int:
-    """Run a command. With ``--wait``, follow the change that it has left for a review or a later time."""
-    try:
-        return await handle(args)
-    except ServerRefused as error:
-        if error.code != remote.SUBMITTED or not getattr(args, "wait", False):
-            raise
-        request: Any = error.data
-        print_json({"request": request}, is_line=True) if args.json else print_line(str(error))
-    async with remote.administer(args, DEFAULT_NAMESPACE) as admin:
-        return await follow(admin, args, review.id_of(request))
+def describe_rollout(rollout: RolloutStatus, name: str) -> str:
+    """Return the line about a rollout. Once it has ended or waits, that names its evidence."""
+    text = f"{name}: {rollout.state}, step {describe_step(rollout)}"
+    if rollout.step and not rollout.end_time:
+        groups = {"new version": rollout.selected, "old version": rollout.others}
+        if counts := [f"{label}: {_describe_health(group)}" for label, group in groups.items() if group.count]:
+            text += ", " + "; ".join(counts)
+    text += f": {rollout.reason}" if rollout.reason else ""
+    if rollout.state not in _RESTING:
+        return text
+    rejection = rollout.evidence.rejection
+    return text + (f'. A client says: "{rejection}"' if rejection else "") + f". It {rollout.evidence.summary}."
 
 
-async def follow(admin: "Admin", args: argparse.Namespace, id: str) -> int:
-    """Print the state of a change. With ``--wait``, go on until it ends or needs a person, and return the exit code."""
-    try:
-        change = (await load(admin, id))["change"]
-    except (NotFound, Unreachable):  # the change exists, and a pipeline must not take it for failed
-        change = (await steps.refresh(partial(load, admin, id)))["change"]
-    shown = ""
-
-    def show(field: str, found: dict[str, Any], *words: str) -> None:
-        nonlocal shown
-        if (line := ": ".join(filter(None, (id, *words)))) != shown:
-            shown = line
-            print_json({"changeId": id, field: found}, is_line=args.wait) if args.json else print_line(line)
-
-    while change["state"] in PENDING:
-        # Unlike the change, this list costs the server no difference and no question to other members.
-        pending = await steps.refresh(partial(review.list_requests, admin, "pending", change["namespaces"][0]))
-        request = next((each for each in pending if each["id"] == number_of(change, "request")), None)
-        if request is None:
-            change = (await steps.refresh(partial(load, admin, id)))["change"]
-            continue
-        failure = request["comment"] if request["state"] == "open" else ""  # why it was not applied at its time
-        show("request", request, review.describe_state(request), failure)
-        if failure or request["isStale"] or request["state"] == "draft":
-            return NEEDS_PERSON
-    rollouts = [] if (number := number_of(change, "rollout")) is None else await steps.load(admin, {"namespaceId": "*"})
-    if rollout := next((each for each in rollouts if each["id"] == number), None):
-        return await steps.report(admin, args, rollout)
-    while True:  # it has no steps, or the user may write a value but not view its templates
-        show("change", change, describe_state(change), change["reason"])
-        if not args.wait or change["state"] == "done":
-            return DONE
-        if change["state"] == "waiting" or not change["isOpen"]:
-            return NEEDS_PERSON if change["isOpen"] else NOT_AS_PLANNED
-        change = (await steps.refresh(partial(load, admin, id)))["change"]
+def _describe_health(group: WatchedAddresses) -> str:
+    failed_count = sum(getattr(group, field) for field in group.__struct_fields__ if field != "count")
+    return f"{group.count - failed_count} of {group.count} healthy"

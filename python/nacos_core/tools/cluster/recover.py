@@ -1,135 +1,128 @@
 """``nacos-core cluster recover`` and ``set-aside``: make a new cluster from the folders of stopped members."""
 
-import argparse
+from __future__ import annotations
+
 import http.client
 import os
 import ssl
 from contextlib import closing, suppress
-from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.common.optional_core import require_core
 from nacos_core.errors import MembershipRefused, NacosCoreError
-from nacos_core.tools.backup import key_options
-from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line, print_message
+from nacos_core.tools.backup.restore import key_options, on_folders
+from nacos_core.tools.shared import kinds
+from nacos_core.tools.shared.commands import argument, check_choice, command, flag, json_option, option
 
 if TYPE_CHECKING:
-    from nacos_core.node.survivor import Survivor
+    from pathlib import Path
 
-DESCRIPTION = (
-    "Make a new cluster from the data folder of one member, after a majority of the members was lost for good. Stop "
-    "the member first. Its files are kept. Works without a server, and refuses if the majority still runs."
-)
+    from nacos_core.node.survivor import Survivor
+    from nacos_core.tools.shared.printer import Printer
+
 EPILOG = "Exit codes: 0 success, 1 a folder cannot be used or the majority runs, 2 invalid arguments, 130 interrupted."
 _PROBE_SECONDS: Final = 1.0
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of the command."""
-    parser.add_argument("survivor", metavar="FOLDER", type=Path, help="data folder of the stopped member")
-    actions = parser.add_mutually_exclusive_group(required=True)
-    actions.add_argument("--data", metavar="DIR", type=Path, help="new data folder, for the first member")
-    actions.add_argument("--inspect", action="store_true", help="only show how new the data is, to compare survivors")
-    replace = "with --data: move the files in DIR into a subfolder first; DIR may be FOLDER"
-    parser.add_argument("--replace", action="store_true", help=replace)
-    parser.add_argument("--force", action="store_true", help="make a second cluster even if the first one still runs")
-    accept = "with --data: if the log is damaged, use the changes before the damage"
-    parser.add_argument("--accept-loss", action="store_true", help=accept)
-    key_options.add(parser)
-    parser.add_argument("--json", action="store_true", help="print JSON")
+@command("recover", epilog=EPILOG)
+@argument("survivor", metavar="FOLDER", type=kinds.PATH, help="data folder of the stopped member")
+@option("--data", metavar="DIR", type=kinds.PATH, help="new data folder, for the first member")
+@flag("--inspect", help="only show how new the data is, to compare survivors")
+@flag("--replace", help="with --data: move the files in DIR into a subfolder first; DIR may be FOLDER")
+@flag("--force", help="make a second cluster even if the first one still runs")
+@flag("--accept-loss", help="with --data: if the log is damaged, use the changes before the damage")
+@key_options
+@json_option
+def recover(
+    out: Printer,
+    *,
+    survivor: Path,
+    data: Path | None,
+    inspect: bool,
+    replace: bool,
+    force: bool,
+    accept_loss: bool,
+    data_key_file: Path | None,
+    decrypt: bool,
+) -> None:
+    """Make a new cluster from the folder of one member, after a majority was lost for good.
 
+    Stop the member first. Its files are kept. Works without a server, and refuses if the majority still runs.
+    """
+    check_choice({"--data": data, "--inspect": inspect}, is_required=True)
+    with on_folders("the data folder of a node"):
+        from nacos_core.features.backup.restoration import check_folder, restore
+        from nacos_core.node.survivor import read_survivor
+        from nacos_core.system.data_keys import open_keyring
+        from nacos_core.tools.backup.in_place import describe_old, write_folder
 
-def recover(args: argparse.Namespace) -> int:
-    """Run the command. Return 0, or 1 with a message if it is refused."""
-    require_core("the data folder of a node")
-    from nacos_core.features.backup.restoration import check_folder, restore
-    from nacos_core.node.survivor import read_survivor
-    from nacos_core.system.data_keys import open_keyring
-    from nacos_core.tools.backup.in_place import describe_old, write_folder
-
-    cluster_id, old = "", None
-    try:
-        if args.data is not None and not args.replace:
-            check_folder(args.data)
-        keyring = open_keyring(args.data_key_file)
-        survivor = read_survivor(args.survivor, keyring)
-        if survivor.loss and not (survivor.index and (args.data is None or args.accept_loss)):
-            remedy = "Give --accept-loss to go on without the later changes" if survivor.index else "Restore a backup"
-            raise NacosCoreError(f"{survivor.loss}. {remedy}, or use the folder of another member")
-        if not survivor.index:
-            raise NacosCoreError(
-                f"the node of {args.survivor} has never received data: use the folder of another member"
+        if data is not None and not replace:
+            check_folder(data)
+        keyring = open_keyring(data_key_file)
+        found = read_survivor(survivor, keyring)
+        if found.loss and not (found.index and (data is None or accept_loss)):
+            remedy = "Give --accept-loss to go on without the later changes" if found.index else "Restore a backup"
+            raise NacosCoreError(f"{found.loss}. {remedy}, or use the folder of another member")
+        if not found.index:
+            raise NacosCoreError(f"the node of {survivor} has never received data: use the folder of another member")
+        if data is None:
+            _print_survivor(out, survivor, found, None, None)
+            return
+        if not force:
+            _check_majority_is_lost(found)
+        with write_folder(data, is_replacing=replace) as folders:
+            cluster_id = restore(
+                found.snapshot,
+                folders.new,
+                os.urandom,
+                keyring=None if decrypt else keyring,
+                shift_ms=found.shift_ms,
+                site=found.site,
+                is_successor=bool(found.others) and not (force or found.was_removed),
             )
-        if args.data is not None and not args.force:
-            _check_majority_is_lost(survivor)
-        keyring = None if args.decrypt else keyring
-        if args.data is not None:
-            with write_folder(args.data, is_replacing=args.replace) as folders:
-                cluster_id = restore(
-                    survivor.snapshot,
-                    folders.new,
-                    os.urandom,
-                    keyring=keyring,
-                    shift_ms=survivor.shift_ms,
-                    site=survivor.site,
-                    is_successor=bool(survivor.others) and not (args.force or survivor.was_removed),
-                )
-            old = folders.old
-    except NacosCoreError as error:
-        print_message("cluster recover", str(error))
-        return REFUSED
-    warnings = _warnings(survivor)
-    if args.json:
-        changed = None if survivor.changed is None else survivor.changed.isoformat()
-        position = {"term": survivor.term, "index": survivor.index, "changed": changed}
-        print_json(
-            {**position, "clusterId": cluster_id or None, "warnings": warnings} | ({"old": str(old)} if old else {})
-        )
-        return DONE
-    changed = "never" if survivor.changed is None else f"{survivor.changed:%Y-%m-%d %H:%M:%S} UTC"
-    print_line(f"{args.survivor}: term {survivor.term}, entry {survivor.index}, last change {changed}")
-    for warning in warnings:
-        print_line(f"- {warning}")
-    if old:
-        print_line(describe_old(args.data, old))
-    if cluster_id and "STATEFULSET_NAME" in os.environ:
-        print_line(
-            f"{args.data}: first member of the new cluster {cluster_id}. Run `cluster set-aside` in all other pods"
-        )
-    elif cluster_id and survivor.loss and not survivor.others:
-        print_line(f"{args.data}: start the node as before")
-    elif cluster_id and survivor.standby_site:
-        print_line(f"{args.data}: first member of the new cluster {cluster_id}. Start it with its usual options, and")
-        print_line("then the other members of both sites, after you have moved their data folders aside")
-    elif cluster_id:
-        print_line(
-            f"{args.data}: first member of the new cluster {cluster_id}. Start it with --advertise HOST:PORT, and"
-        )
-        print_line("all others with --join HOST:PORT, after you have moved their data folders aside")
-    return DONE
+    _print_survivor(out, survivor, found, cluster_id, folders.old)
+    if folders.old:
+        out.text(describe_old(data, folders.old))
+    _print_next_step(out, data, found, cluster_id)
 
 
-def set_aside(args: argparse.Namespace) -> int:
-    """Run ``cluster set-aside``. Return 0, or 1 with a message if it is refused."""
-    require_core("the data folder of a node")
-    from nacos_core.tools.backup.in_place import describe_old, write_folder
+def _print_survivor(out: Printer, folder: Path, found: Survivor, cluster_id: str | None, old: Path | None) -> None:
+    warnings = _warnings(found)
+    position = {"term": found.term, "index": found.index, "changed": found.changed and found.changed.isoformat()}
+    out.result({**position, "clusterId": cluster_id, "warnings": warnings} | ({"old": str(old)} if old else {}))
+    changed = "never" if found.changed is None else f"{found.changed:%Y-%m-%d %H:%M:%S} UTC"
+    out.text(f"{folder}: term {found.term}, entry {found.index}, last change {changed}")
+    out.text(*(f"- {each}" for each in warnings))
 
-    try:
-        if not args.folder.is_dir():
-            raise NacosCoreError(f"{args.folder} is not a folder: name the data folder of a stopped member")
-        with write_folder(args.folder, is_replacing=True) as folders:
-            pass
-    except NacosCoreError as error:
-        print_message("cluster set-aside", str(error))
-        return REFUSED
-    if args.json:
-        print_json({"old": folders.old and str(folders.old)})
+
+def _print_next_step(out: Printer, data: Path, survivor: Survivor, cluster_id: str) -> None:
+    if "STATEFULSET_NAME" in os.environ:
+        out.text(f"{data}: first member of the new cluster {cluster_id}. Run `cluster set-aside` in all other pods")
+    elif survivor.loss and not survivor.others:
+        out.text(f"{data}: start the node as before")
+    elif survivor.standby_site:
+        out.text(f"{data}: first member of the new cluster {cluster_id}. Start it with its usual options, and")
+        out.text("then the other members of both sites, after you have moved their data folders aside")
     else:
-        print_line(describe_old(args.folder, folders.old))
-    return DONE
+        out.text(f"{data}: first member of the new cluster {cluster_id}. Start it with --advertise HOST:PORT, and")
+        out.text("all others with --join HOST:PORT, after you have moved their data folders aside")
 
 
-def _check_majority_is_lost(survivor: "Survivor") -> None:
+@command("set-aside", epilog=EPILOG)
+@argument("folder", type=kinds.PATH, help="data folder of the stopped member")
+@json_option
+def set_aside(out: Printer, folder: Path) -> None:
+    """Move the files of a stopped member into a subfolder, so that it starts empty and joins again."""
+    with on_folders("the data folder of a node"):
+        from nacos_core.tools.backup.in_place import describe_old, write_folder
+
+        if not folder.is_dir():
+            raise NacosCoreError(f"{folder} is not a folder: name the data folder of a stopped member")
+        with write_folder(folder, is_replacing=True) as folders:
+            pass
+    out.result({"old": folders.old and str(folders.old)}, describe_old(folder, folders.old))
+
+
+def _check_majority_is_lost(survivor: Survivor) -> None:
     """Raise MembershipRefused if the voters that still serve clients are a majority together with the survivor."""
     voters = survivor.voters
     running = [address for node_id, address in voters.items() if node_id != survivor.node_id and _serves(address)]
@@ -153,7 +146,7 @@ def _serves(address: str) -> bool:
     return False
 
 
-def _warnings(survivor: "Survivor") -> list[str]:
+def _warnings(survivor: Survivor) -> list[str]:
     """Describe the differences between the new cluster and the confirmed changes of the old one."""
     found = [f"missing: all later changes, because {survivor.loss}"] if survivor.loss else []
     if site := survivor.standby_site:

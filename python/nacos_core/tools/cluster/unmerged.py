@@ -1,91 +1,66 @@
-"""``nacos-core cluster unmerged``: the changes that only the former primary had after a forced promotion."""
+"""``nacos-core cluster unmerged``."""
 
-import argparse
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from __future__ import annotations
 
-from nacos_core.client.errors import NotFound, ServerRefused
-from nacos_core.features.backup.unmerged_list import REVOCATIONS
+from typing import TYPE_CHECKING, Final
+
 from nacos_core.system.clock import timestamp
-from nacos_core.tools.shared.remote import DONE, REFUSED, print_json, print_line, print_message, print_table
+from nacos_core.tools.shared import kinds
+from nacos_core.tools.shared.commands import check_choice, command, flag, option
+from nacos_core.tools.shared.exit_codes import DONE, REFUSED
+from nacos_core.tools.shared.remote import HASHING_SECONDS, connected
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from pathlib import Path
 
-_NAME: Final = "cluster unmerged"
-_PATH: Final = "/nacos/v3/admin/core/cluster/unmerged"
+    from nacos_core import BlockingClient
+    from nacos_core.results.cluster import UnmergedChanges
+    from nacos_core.tools.shared.printer import Printer
+
 _SHOWN: Final = {"conflict": "conflict: changed on both sides"}
+_FOLDER_HELP: Final = "write the missing configurations and values into a new folder; conflicts go beside it"
 
 
-def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of the command."""
-    actions = parser.add_mutually_exclusive_group()
-    folder = "write the missing configurations and values into a new folder, for `config apply`; conflicts go beside it"
-    actions.add_argument("--folder", metavar="DIR", type=Path, help=folder)
-    actions.add_argument("--dismiss", action="store_true", help="delete the changes and their backups on all members")
+@command("unmerged", epilog="The exit code is 1 if a member has not answered, or if an empty list may be incomplete.")
+@option("--folder", metavar="DIR", type=kinds.PATH, help=_FOLDER_HELP)
+@flag("--dismiss", help="delete the changes and their backups on all members")
+@connected(HASHING_SECONDS)
+def unmerged(out: Printer, client: BlockingClient, folder: Path | None, dismiss: bool) -> int:
+    """List the changes that only the former primary had at a forced promotion."""
+    check_choice({"--folder": folder, "--dismiss": dismiss})
+    if dismiss:
+        found, is_whole = client.cluster.dismiss_unmerged(), True
+        out.result(found, f"changes dismissed: {len(found.changes)}")
+    else:
+        saved = None if folder is None else client.cluster.save_unmerged(folder)
+        found = saved.unmerged if saved else client.cluster.unmerged()
+        _print_changes(out, found, saved.advice if saved else [])
+        is_whole = bool(found.changes or found.is_complete) and (not saved or saved.is_complete)
+    if found.silent:
+        out.note(f"no answer from {', '.join(found.silent)}: further changes may be kept there")
+    return DONE if is_whole and not found.silent else REFUSED
 
 
-async def run(admin: "Admin", args: argparse.Namespace) -> int:
-    """Run the command. Return 1 if a member has not answered, or if an empty list may be incomplete."""
-    from nacos_core.tools.cluster import unmerged_folders
-
-    if args.folder is not None:
-        unmerged_folders.check_new(args.folder)
-    try:
-        found = await admin.request("DELETE" if args.dismiss else "GET", _PATH, {})
-    except NotFound:
-        raise ServerRefused("this server has no sites: it is Nacos, or older than 0.4.0", 404) from None
-    if "gaps" not in found:
-        _complete_released(found)
-    advice, is_written = list[str](), True
-    if args.folder is not None:
-        advice, is_written = await unmerged_folders.write(admin, _PATH, found["changes"], args.folder)
-    if not args.dismiss and (count := sum(each["isRevocation"] for each in found["changes"])):
-        print_message(
-            _NAME,
+def _print_changes(out: Printer, found: UnmergedChanges, advice: list[str]) -> None:
+    if count := sum(each.is_revocation for each in found.changes):
+        out.note(
             f"warning: lost revocations: {count}. Removed users, tokens, roles and permissions, and old passwords, "
-            "work again until you repeat these changes. They stand first in the list",
+            "work again until you repeat these changes. They stand first in the list"
         )
-    if args.json:
-        print_json(found)
-    elif args.dismiss:
-        print_line(f"changes dismissed: {len(found['changes'])}")
+    out.result(found)
+    if found.changes:
+        rows = [
+            (timestamp(it.time_ms), it.user, it.action, it.object, it.detail, _SHOWN.get(it.now, it.now))
+            for it in found.changes
+        ]
+        out.table(("TIME", "USER", "ACTION", "OBJECT", "DETAIL", "NOW"), rows)
+    elif found.silent:
+        out.text("no member that answers has unmerged changes")
     else:
-        _print_changes(found)
+        out.text("there are no unmerged changes" if found.is_complete else "changes may be lost, but none is known")
+    out.text(*(f"{address} has a backup of its former data in {folder}" for address, folder in found.backups.items()))
+    out.text(*(f"{address} has its damaged log in {folder}" for address, folder in found.damaged.items()))
     for line in advice:
-        print_message(_NAME, line) if args.json else print_line(line)
-    if not args.dismiss:
-        for gap in found["gaps"]:
-            print_message(_NAME, f"the list may be incomplete: {gap}")
-    if found["silent"]:
-        print_message(_NAME, f"no answer from {', '.join(found['silent'])}: further changes may be kept there")
-    is_unknown = not (args.dismiss or found["changes"] or found["isComplete"])
-    return REFUSED if found["silent"] or is_unknown or not is_written else DONE
-
-
-def _complete_released(found: Any) -> None:
-    """Add the fields that a server of 0.4.0 does not send."""
-    equal = set(map(tuple, found["equal"]))
-    for each in found["changes"]:
-        now = "" if each["key"] is None else "equal" if tuple(each["key"]) in equal else "differs"
-        each.update(now=now, value=None, isRevocation=each["action"] in REVOCATIONS)
-    found["changes"].sort(key=lambda each: not each["isRevocation"])
-    gap = "this server runs 0.4.0, which omits values and does not notice newer changes: ask an upgraded member"
-    found.update(gaps=[gap], damaged={})
-
-
-def _print_changes(found: Any) -> None:
-    if found["changes"]:
-        rows = []
-        for each in found["changes"]:
-            change = each["action"], each["object"], each["detail"]
-            rows.append((timestamp(each["timeMs"]), each["user"] or "", *change, _SHOWN.get(each["now"], each["now"])))
-        print_table(("TIME", "USER", "ACTION", "OBJECT", "DETAIL", "NOW"), rows)
-    elif found["silent"]:
-        print_line("no member that answers has unmerged changes")
-    else:
-        print_line("there are no unmerged changes" if found["isComplete"] else "changes may be lost, but none is known")
-    for address, folder in found["backups"].items():
-        print_line(f"{address} has a backup of its former data in {folder}")
-    for address, folder in found["damaged"].items():
-        print_line(f"{address} has its damaged log in {folder}")
+        out.note(line) if out.is_json else out.text(line)
+    for gap in found.gaps:
+        out.note(f"the list may be incomplete: {gap}")

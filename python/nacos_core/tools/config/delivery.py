@@ -1,54 +1,47 @@
-"""``python -m nacos_core config delivery``: which clients have received, applied or rejected a version."""
+"""``nacos-core config delivery``."""
 
-import argparse
+from __future__ import annotations
+
 from collections import Counter
-from functools import partial
-from typing import Any, Final
+from typing import TYPE_CHECKING, Final
 
-from nacos_core.tools.config.gray import key_of
-from nacos_core.tools.shared import remote
-from nacos_core.tools.shared.remote import DONE, REFUSED, administer, print_json, print_line, print_table
+from nacos_core.tools.config.content import data_id_argument
+from nacos_core.tools.shared.commands import command
+from nacos_core.tools.shared.exit_codes import DONE, REFUSED
+from nacos_core.tools.shared.remote import in_group
 
-SUMMARY: Final = "show which clients have received, applied or rejected a configuration; exit code 1 after a rejection"
-_DELIVERY: Final = "/nacos/v3/console/cs/config/delivery"
+if TYPE_CHECKING:
+    from nacos_core import BlockingClient
+    from nacos_core.results.config import ListeningClient, OtherRejection
+    from nacos_core.tools.shared.printer import Printer
+
 _STATES: Final = ("rejected", "behind", "received", "applied")
 _MD5_CHARACTERS: Final = 8
 
 
-async def show(args: argparse.Namespace) -> int:
-    """Print the clients of a configuration, the rejections first."""
-    async with administer(args, args.namespace) as admin:
-        delivery = await admin.request("GET", _DELIVERY, key_of(args))
-    clients = [*({**each, "state": "rejected"} for each in delivery.get("otherRejections", ())), *delivery["clients"]]
-    clients.sort(key=lambda each: _STATES.index(_state_of(each)))
-    counts = Counter(map(_state_of, clients))
-    if args.json:
-        print_json(delivery)
-    elif clients:
-        print_table(("CLIENT", "APPLICATION", "VERSION", "STATE", "REASON"), [_describe(each) for each in clients])
-        print_line(", ".join(f"{counts[state]} {state}" for state in _STATES if counts[state]))
-    warn = partial(remote.print_message, "config delivery")
-    if not delivery["clients"]:
-        warn(f"no client listens to {args.data_id} of group {args.group}")
+@command("delivery")
+@data_id_argument
+@in_group()
+def show(out: Printer, client: BlockingClient, data_id: str, group: str) -> int:
+    """Show which clients have received, applied or rejected a configuration; exit code 1 after a rejection."""
+    found = client.config.delivery(data_id, group=group)
+    rows = [_row(each, " (does not listen)", "rejected") for each in found.other_rejections]
+    rows += [_row(each, f":{each.client_port}" if each.client_port else "", each.state) for each in found.clients]
+    rows.sort(key=lambda row: _STATES.index(row[3]))
+    counts = Counter(row[3] for row in rows)
+    out.result(found)
+    if rows:
+        out.table(("CLIENT", "APPLICATION", "VERSION", "STATE", "REASON"), rows)
+        out.text(", ".join(f"{counts[state]} {state}" for state in _STATES if counts[state]))
+    if not found.clients:
+        out.note(f"no client listens to {data_id} of group {group}")
     if counts["received"]:
-        warn("received means that the client has not reported whether it uses the version")
-    if silent_count := delivery["silentMemberCount"]:
-        warn(f"clients are missing, because {silent_count} of the members did not respond")
+        out.note("received means that the client has not reported whether it uses the version")
+    if found.silent_member_count:
+        out.note(f"clients are missing, because {found.silent_member_count} of the members did not respond")
     return REFUSED if counts["rejected"] else DONE
 
 
-def _state_of(client: dict[str, Any]) -> str:
-    """Return the state of a client. Servers of 0.2.0 know no reports."""
-    return client.get("state") or ("behind" if client["isBehind"] else "received")
-
-
-def _describe(client: dict[str, Any]) -> tuple[str, ...]:
-    address = client["clientIp"] + (f":{client['clientPort']}" if client.get("clientPort") else "")
-    version = client["md5"][:_MD5_CHARACTERS] or "none"
-    return (
-        address if "currentMd5" in client else f"{address} (does not listen)",
-        client["appName"] or "",
-        f"{version} (gray release {client['grayName']})" if client["grayName"] else version,
-        _state_of(client),
-        client.get("reason", ""),
-    )
+def _row(each: ListeningClient | OtherRejection, suffix: str, state: str) -> tuple[str, ...]:
+    version = (each.md5[:_MD5_CHARACTERS] or "none") + (f" (gray release {each.gray_name})" if each.gray_name else "")
+    return each.client_ip + suffix, each.app_name or "", version, state, each.reason

@@ -1,30 +1,68 @@
 """``nacos-core dev``: a node for development and tests."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
+
+import click
+
 from nacos_core import settings
-from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.errors import SettingsError
 from nacos_core.system.hosts import resolve
 from nacos_core.system.platforms import PLATFORM
-from nacos_core.tools.dev.options import build_parser, print_error
+from nacos_core.tools.dev.options import PASSWORD, Options
+from nacos_core.tools.shared import kinds
+from nacos_core.tools.shared.commands import command, flag, option
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from nacos_core.tools.shared.printer import Printer
+
+_EPILOG: Final = (
+    "Ctrl-C, SIGTERM and SIGHUP stop the node. The manual (docs/reference/testing-other-languages.md) has examples for "
+    "JUnit, Go, Node.js and GitHub Actions."
+)
+_PORT_HELP: Final = "HTTP port; gRPC uses this port + 1000; 0 picks a free pair (8848)"
+_HOST_HELP: Final = f"loopback addresses to listen on, separated by commas ({settings.LOOPBACK})"
+_AUTH_HELP: Final = f"require a login as nacos, with the password {PASSWORD} or that in NACOS_CORE_ADMIN_PASSWORD (off)"
 
 
-def main(arguments: list[str]) -> int:
-    """Run the node until it is stopped. Return 0, or 1 if it failed, or 2 if the options or the seeds are wrong."""
-    has_parent_ended = PLATFORM.watch_parent()
-    args = build_parser().parse_args(arguments)
-    try:
-        if args.watch and args.seed is None:
-            raise SettingsError("--watch needs --seed FOLDER")
-        _check_hosts(args.host)
-        from nacos_core.tools.dev.server import run
+def _parser_of(name: str) -> Callable[[str], Any]:
+    """Return the parser of an option of ``serve``."""
+    parse = next(option.parse for option in settings.OPTIONS if option.name == name)
 
-        run(args, has_parent_ended if args.exit_with_parent else None)
-    except SettingsError as error:
-        print_error(error)
-        return 2
-    except (NacosCoreError, OSError) as error:
-        print_error(error)
-        return 1
-    return 0
+    def read(text: str) -> object:
+        try:
+            return parse(text)
+        except ValueError as error:
+            raise click.BadParameter(f"{text!r} {error}") from None
+
+    return read
+
+
+@command("dev", epilog=_EPILOG)
+@option("--port", metavar="PORT", type=_parser_of("port"), default="8848", help=_PORT_HELP)
+@option("--host", metavar="ADDRESS", type=_parser_of("host"), default=settings.LOOPBACK, help=_HOST_HELP)
+@option("--seed", metavar="FOLDER", type=kinds.PATH, help="start with the configurations and services of this folder")
+@flag("--watch", help="update them when files in the folder are saved or deleted")
+@option("--auth", type=click.Choice(["on", "off"]), default="off", help=_AUTH_HELP)
+@flag("--stopped-clock", help="let time pass only through POST /dev/advance")
+@option("--address-file", metavar="FILE", type=kinds.PATH, help="write host:port to it as soon as the node is ready")
+@flag("--exit-with-parent", help="stop as soon as the parent process ends or closes the standard input")
+@option("--log-level", type=click.Choice(settings.LOG_LEVELS), default="warning", help="minimum level (warning)")
+def main(out: Printer, exit_with_parent: bool, **given: Any) -> None:
+    """Run a node for development and tests.
+
+    Its data is in memory and disappears with it. Only programs on this machine can connect.
+    """
+    has_parent_ended, options = PLATFORM.watch_parent(), Options(**given)
+    if options.watch and options.seed is None:
+        raise SettingsError("--watch needs --seed FOLDER")
+    _check_hosts(options.host)
+    from nacos_core.tools.dev.server import run
+
+    run(options, has_parent_ended if exit_with_parent else None)
 
 
 def _check_hosts(host: str) -> None:

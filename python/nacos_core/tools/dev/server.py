@@ -30,7 +30,7 @@ from nacos_core.tools.cli import say
 from nacos_core.tools.dev.options import PASSWORD, format_error
 
 if TYPE_CHECKING:
-    from argparse import Namespace
+    from nacos_core.tools.dev.options import Options
 
 _SCAN_SECONDS: Final = 0.1
 """Minimum interval between two scans of the seed folder."""
@@ -40,8 +40,8 @@ _PARENT_SECONDS: Final = 0.5
 """Interval between two checks whether the parent process still runs."""
 
 
-def run(args: "Namespace", has_parent_ended: Callable[[], bool] | None) -> None:
-    """Run a node with the options of ``tools.dev_options``, until a signal stops it.
+def run(args: "Options", has_parent_ended: Callable[[], bool] | None) -> None:
+    """Run a node with these options, until a signal stops it.
 
     Args:
         has_parent_ended: stops the node as well.
@@ -58,7 +58,7 @@ def run(args: "Namespace", has_parent_ended: Callable[[], bool] | None) -> None:
     trio.run(_serve, args, has_parent_ended, clock, clock=clock)
 
 
-async def _serve(args: "Namespace", has_parent_ended: Callable[[], bool] | None, clock: MovableClock) -> None:
+async def _serve(args: "Options", has_parent_ended: Callable[[], bool] | None, clock: MovableClock) -> None:
     with trio.open_signal_receiver(*_stop_signals()) as signals:
         try:
             async with trio.open_nursery() as nursery:
@@ -72,7 +72,7 @@ async def _serve(args: "Namespace", has_parent_ended: Callable[[], bool] | None,
             raise only_error(group) from None
 
 
-async def _serve_until_cancelled(args: "Namespace", clock: MovableClock) -> None:
+async def _serve_until_cancelled(args: "Options", clock: MovableClock) -> None:
     settings = Settings(
         host=args.host,
         port=args.port,

@@ -1,20 +1,15 @@
 """``nacos-core key``: create and rotate the keys of ``--data-key-file``, and show how far the data is encrypted."""
 
-import argparse
+from __future__ import annotations
+
 import io
 import os
 import re
 import sys
 from contextlib import redirect_stdout
-from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
-import anyio
-import msgspec
-
-from nacos_core.client.errors import NotFound
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.results.cluster import EncryptionStatus
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.system.data_keys import (
     DATA_KEY_FILE_BYTES_MAX,
@@ -27,115 +22,84 @@ from nacos_core.system.data_keys import (
     read_secrets,
 )
 from nacos_core.system.platforms import PLATFORM
-from nacos_core.tools.shared import accounts, remote, streams
-from nacos_core.tools.shared.parser import Parser
-from nacos_core.tools.shared.remote import DONE, REFUSED
+from nacos_core.tools.shared import kinds, streams
+from nacos_core.tools.shared.commands import Group, argument, json_option, option
+from nacos_core.tools.shared.exit_codes import DONE, REFUSED
+from nacos_core.tools.shared.remote import HASHING_SECONDS, connected
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from pathlib import Path
 
-_TIMEOUT_SECONDS: Final = 10.0
-_POLL_SECONDS: Final = 0.5
+    from nacos_core import BlockingClient
+    from nacos_core.results.cluster import MemberEncryption
+    from nacos_core.tools.shared.printer import Printer
+
 _FILE_HELP: Final = "key file; with -, the old content comes from standard input, and the new one is printed"
 
 
-class _Member(msgspec.Struct):
-    address: str
-    status: EncryptionStatus
+_EXPECT_HELP: Final = "all members must use this key, or the first key of this file (- for standard input)"
+_WAIT_HELP: Final = (
+    "wait until they are gone. Without --expect, this covers only the key files that the members have now"
+)
+_ARCHIVE_HELP: Final = "new file; downloaded backups may still need it. Not with -: keep the input instead"
+
+main: Final = Group("key", "Create and rotate the keys with which --data-key-file encrypts the stored data.")
 
 
-def build_parser() -> Parser:
-    """Build a parser with one subcommand per operation."""
-    parser = Parser(
-        prog="nacos-core key",
-        description="Create and rotate the keys with which --data-key-file encrypts the stored data.",
-        epilog=accounts.EPILOG,
-    )
-    commands = parser.add_subparsers(dest="command", required=True, metavar="new|rotate|status|retire")
-    server = remote.server_options(_TIMEOUT_SECONDS)
-
-    def add(name: str, summary: str, *parents: Parser) -> argparse.ArgumentParser:
-        return commands.add_parser(name, parents=parents, help=summary, description=summary, epilog=accounts.EPILOG)
-
-    for name, summary in (
-        ("new", "create a file with a new key; it never replaces an existing file"),
-        ("rotate", "put a new key in front of those in a file; a running node begins to use it"),
-    ):
-        local = add(name, summary)
-        local.add_argument("file", metavar="FILE", type=streams.parse_file, help=_FILE_HELP)
-        local.add_argument("--json", action="store_true", help="print JSON")
-    status = add("status", "show the keys of all members, and whether old keys and plain text are gone", server)
-    status.add_argument(
-        "--expect",
-        metavar="FILE|ID",
-        help="all members must use this key, or the first key of this file (- for standard input); else exit with 1",
-    )
-    status.add_argument(
-        "--wait",
-        type=remote.number(0, 86_400),
-        metavar="SECONDS",
-        help="wait until they are gone on all members, and exit with 1 if they are not after this time. Without "
-        "--expect, this covers only the key files that the members have now",
-    )
-    retire = add("retire", "move the old keys of a file to a new file, if no member needs them any more", server)
-    retire.add_argument("file", metavar="FILE", type=streams.parse_file, help=_FILE_HELP)
-    archive = "new file; downloaded backups may still need it. Not with -: keep the input instead"
-    retire.add_argument("archive", metavar="ARCHIVE", type=Path, nargs="?", help=archive)
-    return parser
+@main.command("new")
+@streams.file_argument(help=_FILE_HELP)
+@json_option
+def create(out: Printer, file: Path | None) -> None:
+    """Create a file with a new key; it never replaces an existing file."""
+    secret, id, text = _generate(file)
+    _create(file, [secret])
+    advice = "Keep a copy in a safe place: without it, the data and its backups cannot be read"
+    _report(out, file, {"created": id}, f"{text}. {advice}")
 
 
-def main(arguments: list[str]) -> int:
-    """Run the command. Return one of the exit codes that ``remote`` defines."""
-    args = build_parser().parse_args(arguments)
-    name = f"key {args.command}"
-    if args.command in ("status", "retire"):
-        return accounts.run(name, _status if args.command == "status" else _retire, args)
-    return remote.run(name, lambda: _add(args))
+@main.command("rotate")
+@streams.file_argument(help=_FILE_HELP)
+@json_option
+def rotate(out: Printer, file: Path | None) -> None:
+    """Put a new key in front of those in a file; a running node begins to use it."""
+    secret, id, text = _generate(file)
+    if len(old := _read(file)) >= DATA_KEYS_COUNT_MAX:
+        raise NacosCoreError(f"{_name(file)} has {len(old)} keys already: `nacos-core key retire` removes old ones")
+    _replace(file, [secret, *old])
+    advice = f"Renew your copy of the file. `nacos-core key status --expect {id}` shows the progress"
+    _report(out, file, {"created": id}, f"{text}. {advice}")
 
 
-async def _add(args: argparse.Namespace) -> int:
+def _generate(file: Path | None) -> tuple[bytes, str, str]:
+    """Return a new key, its id, and the sentence about it."""
     secret = os.urandom(KEY_BYTES)
-    (key_id,) = build_keys([secret]).ids
-    if args.command == "new":
-        _create(args.file, [secret])
-        advice = "Keep a copy in a safe place: without it, the data and its backups cannot be read"
-    else:
-        old = _read(args.file)
-        if len(old) >= DATA_KEYS_COUNT_MAX:
-            raise NacosCoreError(
-                f"{_name(args.file)} has {len(old)} keys already: `nacos-core key retire` removes old ones"
-            )
-        _replace(args.file, [secret, *old])
-        advice = f"Renew your copy of the file. `nacos-core key status --expect {key_id}` shows the progress"
-    place = "" if args.file is None else f"{args.file}: "
-    return _report(args, "created", key_id, f"{place}created the key {key_id}. {advice}")
+    (id,) = build_keys([secret]).ids
+    return secret, id, f"{file}: created the key {id}" if file else f"created the key {id}"
 
 
-async def _status(admin: "Admin", args: argparse.Namespace) -> int:
-    expected = None if args.expect is None else _read_id(args.expect)
-    deadline = anyio.current_time() + (args.wait or 0)
-    while not (found := await _load(admin, expected))["isComplete"] and anyio.current_time() < deadline:  # noqa: ASYNC110
-        await anyio.sleep(_POLL_SECONDS)
-    if args.json:
-        remote.print_json(found | {"expectedKey": expected})
-    else:
-        members = msgspec.convert(found["members"], list[_Member])
-        remote.print_table(("MEMBER", "STATE", "KEY", "PLAIN FILES", "OLD KEYS"), [_row(each) for each in members])
-        for each in members:
-            if each.status.problem:
-                remote.print_line(f"{each.address}: {each.status.problem}")
-            if count := each.status.foreign_files:
-                remote.print_line(f"{each.address}: scheduled backups whose key is not in the key file: {count}")
-        if found["isComplete"]:
-            remote.print_line("No member stores plain text or needs an old key.")
-            remote.print_line(_describe_evidence(members, expected))
-    if found["isComplete"] and expected is None:
-        text = "a new key that has reached no member yet is not noticed: after a rotation, name it with --expect"
-        remote.print_message("key status", text)
-    return DONE if found["isComplete"] or (args.wait is None and expected is None) else REFUSED
+@main.command("status", epilog="With --expect or --wait, the exit code is 1 unless all members are complete.")
+@option("--expect", metavar="FILE|ID", type=kinds.FILE_NAME, help=_EXPECT_HELP)
+@option("--wait", metavar="SECONDS", type=kinds.number(0, 86_400), help=_WAIT_HELP)
+@connected(HASHING_SECONDS)
+def show_status(out: Printer, client: BlockingClient, expect: str | None, wait: float | None) -> int:
+    """Show the keys of all members, and whether old keys and plain text are gone."""
+    expected = None if expect is None else _read_id(expect)
+    found = client.cluster.encryption(expect=expected, wait_seconds=wait or 0)
+    out.result(out.merge(found, expectedKey=expected))
+    out.table(("MEMBER", "STATE", "KEY", "PLAIN FILES", "OLD KEYS"), map(_row, found.members))
+    for each in found.members:
+        if each.status.problem:
+            out.text(f"{each.address}: {each.status.problem}")
+        if count := each.status.foreign_files:
+            out.text(f"{each.address}: scheduled backups whose key is not in the key file: {count}")
+    if found.is_complete:
+        out.text("No member stores plain text or needs an old key.", _describe_evidence(found.members, expected))
+    if found.is_complete and expected is None:
+        out.note("a new key that has reached no member yet is not noticed: after a rotation, name it with --expect")
+    return DONE if found.is_complete or (wait is None and expected is None) else REFUSED
 
 
-def _describe_evidence(members: list[_Member], expected: str | None) -> str:
+def _describe_evidence(members: list[MemberEncryption], expected: str | None) -> str:
     """Return the conclusion from a complete state. A member does not know of a key file that has not reached it."""
     if expected is not None:
         return f"All members use the expected key {expected}."
@@ -149,7 +113,7 @@ def _read_id(text: str) -> str:
     return build_keys(_read(streams.parse_file(text))).ids[0]
 
 
-def _row(member: _Member) -> tuple[str, ...]:
+def _row(member: MemberEncryption) -> tuple[str, ...]:
     status = member.status
     if not status.keys:
         return member.address, status.state, "-", "-", "-"
@@ -158,50 +122,43 @@ def _row(member: _Member) -> tuple[str, ...]:
     return member.address, status.state, status.keys[0].id, str(status.plain_files), old or "-"
 
 
-async def _retire(admin: "Admin", args: argparse.Namespace) -> int:
-    if (args.file is None) != (args.archive is None):
+@main.command("retire")
+@streams.file_argument(help=_FILE_HELP)
+@argument("archive", type=kinds.PATH, required=False, help=_ARCHIVE_HELP)
+@connected(HASHING_SECONDS)
+def retire(out: Printer, client: BlockingClient, file: Path | None, archive: Path | None) -> None:
+    """Move the old keys of a file to a new file, if no member needs them any more."""
+    if (file is None) != (archive is None):
         raise SettingsError("give FILE and ARCHIVE, or only - for standard input and output")
-    secrets = _read(args.file)
+    secrets = _read(file)
     current, *old = build_keys(secrets).ids
     if not old:
-        raise NacosCoreError(f"{_name(args.file)} has no old key")
-    members = msgspec.convert((await _load(admin))["members"], list[_Member])
+        raise NacosCoreError(f"{_name(file)} has no old key")
+    members = client.cluster.encryption().members
     for each in members:
         if each.status.state in ("unknown", "rewriting") or any(key.id in old for key in each.status.keys[:1]):
             raise NacosCoreError(f"{each.address} may still need an old key: see `nacos-core key status`")
     if not any(key.id == current for each in members for key in each.status.keys[:1]):
-        raise NacosCoreError(f"no member of this cluster uses the key {current} of {_name(args.file)}: check --server")
+        raise NacosCoreError(f"no member of this cluster uses the key {current} of {_name(file)}: check --server")
     retired = ", ".join(old)
-    if args.file is None:
+    if file is None:
         _print_keys(secrets[:1])
-        return _report(args, "retired", retired, f"left out {retired}; older backups need the file that was the input")
-    if read_secrets(args.file) != secrets:
-        raise NacosCoreError(f"{args.file} has changed meanwhile: try again")
-    _create(args.archive, secrets[1:])
-    _replace(args.file, secrets[:1])
-    return _report(args, "retired", retired, f"moved {retired} to {args.archive}; older backups need that file")
-
-
-async def _load(admin: "Admin", expected: str | None = None) -> dict[str, Any]:
-    """Return the state of all members. It is incomplete while one of them lacks the key with the expected id."""
-    try:
-        found = dict(await admin.request("GET", "/nacos/v3/admin/core/encryption", {}))
-    except NotFound:
-        raise NotFound("this server cannot encrypt its data: it is Nacos, or an older version", 404) from None
-    for status in (member["status"] for member in found["members"]):
-        if expected is not None and [key["id"] for key in status["keys"][:1]] != [expected]:
-            status["problem"] = status["problem"] or f"does not use the key {expected} yet"
-            found["isComplete"] = False
-    return found
+        _report(out, file, {"retired": retired}, f"left out {retired}; older backups need the file that was the input")
+        return
+    if read_secrets(file) != secrets:
+        raise NacosCoreError(f"{file} has changed meanwhile: try again")
+    _create(archive, secrets[1:])
+    _replace(file, secrets[:1])
+    _report(out, file, {"retired": retired}, f"moved {retired} to {archive}; older backups need that file")
 
 
 def _name(path: Path | None) -> str:
     return "the input" if path is None else str(path)
 
 
-def _report(args: argparse.Namespace, change: str, subject: str, sentence: str) -> int:
-    with redirect_stdout(sys.stderr if args.file is None else sys.stdout):
-        return accounts.report(args, change, subject, sentence)
+def _report(out: Printer, file: Path | None, value: object, sentence: str) -> None:
+    with redirect_stdout(sys.stderr if file is None else sys.stdout):
+        out.result(value, sentence)
 
 
 def _read(path: Path | None) -> list[bytes]:

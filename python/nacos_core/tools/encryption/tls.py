@@ -1,17 +1,23 @@
 """``nacos-core tls``: certificates for trials and private clusters. It needs no server."""
 
-import argparse
+from __future__ import annotations
+
 import os
 import re
 from importlib.util import find_spec
-from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from nacos_core.errors import SettingsError
+from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.clock import system_wall_clock
 from nacos_core.system.platforms import PLATFORM
-from nacos_core.tools.shared.parser import Parser
-from nacos_core.tools.shared.remote import DONE, REFUSED, USAGE, print_json, print_line, print_message
+from nacos_core.tools.shared import kinds
+from nacos_core.tools.shared.commands import Group, argument, json_option, option
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from nacos_core.tools.shared.printer import Printer
 
 AUTHORITY: Final = "ca"
 _NAME: Final = re.compile(r"[A-Za-z0-9*_.:-]{1,253}")
@@ -19,61 +25,37 @@ _ALWAYS: Final = ("localhost", "127.0.0.1", "::1")
 """Names that every certificate has, so that commands on the same machine work."""
 
 
-def build_parser() -> Parser:
-    """Build the parser."""
-    parser = Parser(prog="nacos-core tls", description="Create certificates for encrypted connections.")
-    commands = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
-    init = commands.add_parser(
-        "init",
-        help="create an authority and certificates",
-        description="Create a certificate authority, and a certificate with its key for each member. If the folder "
-        "contains an authority, use that one.",
-        epilog="Start each member with --tls-cert NAME.pem --tls-key NAME-key.pem. Clients trust the authority with "
-        "ca.pem, commands with --ca-file ca.pem. Keep ca-key.pem secret: it is needed only for further certificates.",
-    )
-    add = init.add_argument
-    add(
-        "names",
-        nargs="*",
-        metavar="NAME",
-        default=["localhost"],
-        help="host name or address of a member; several names of one member are separated by commas (localhost)",
-    )
-    add("--folder", metavar="DIR", type=Path, default=Path(), help="where to write the files (current folder)")
-    add("--days", metavar="DAYS", type=int, default=365, help="validity of the certificates (%(default)s)")
-    add("--json", action="store_true", help="print JSON")
-    return parser
+_NAMES_HELP: Final = "host name or address of a member; several names of one member are separated by commas (localhost)"
+_EPILOG: Final = (
+    "Start each member with --tls-cert NAME.pem --tls-key NAME-key.pem. Clients trust the authority with ca.pem, "
+    "commands with --ca-file ca.pem. Keep ca-key.pem secret: it is needed only for further certificates."
+)
+
+main: Final = Group("tls", "Create certificates for encrypted connections.")
 
 
-def main(arguments: list[str]) -> int:
-    """Run the command and return the exit code."""
-    args = build_parser().parse_args(arguments)
+@main.command("init", epilog=_EPILOG)
+@argument("names", metavar="[NAME]...", nargs=-1, help=_NAMES_HELP)
+@option("--folder", metavar="DIR", type=kinds.PATH, default=".", help="where to write the files (current folder)")
+@option("--days", metavar="DAYS", default=365, help="validity of the certificates (365)")
+@json_option
+def init(out: Printer, names: Sequence[str], folder: Path, days: int) -> None:
+    """Create an authority, unless the folder has one, and a certificate with its key for each member."""
     if find_spec("cryptography") is None:
-        print_message("tls", "this command needs the package cryptography: pip install 'nacos-core[tls]'")
-        return REFUSED
-    try:
-        written = _init(args)
-    except SettingsError as error:
-        print_message("tls", str(error))
-        return USAGE
-    if args.json:
-        print_json([str(path) for path in written])
-    else:
-        for path in written:
-            print_line(str(path))
-    return DONE
+        raise NacosCoreError("this command needs the package cryptography: pip install 'nacos-core[tls]'")
+    written = [str(path) for path in _issue(names or ["localhost"], folder, days)]
+    out.result(written, *written)
 
 
-def _init(args: argparse.Namespace) -> list[Path]:
+def _issue(given: Sequence[str], folder: Path, days: int) -> list[Path]:
     from nacos_core.tools.encryption.authority import issue_certificate
 
-    if not 1 <= args.days <= 3650:
-        raise SettingsError(f"--days {args.days}: use 1 to 3650")
-    members = [tuple(dict.fromkeys(name.strip() for name in each.split(","))) for each in args.names]
+    if not 1 <= days <= 3650:
+        raise SettingsError(f"--days {days}: use 1 to 3650")
+    members = [tuple(dict.fromkeys(name.strip() for name in each.split(","))) for each in given]
     for name in (name for member in members for name in member):
         if not _NAME.fullmatch(name):
             raise SettingsError(f"{name!r} is not a host name or an address")
-    folder: Path = args.folder
     titles = [member[0].replace(":", "_").replace("*", "any") for member in members]
     targets = [folder / f"{title}{end}" for title in titles for end in (".pem", "-key.pem")]
     taken = next((path for path in targets if path.exists()), None)
@@ -86,7 +68,7 @@ def _init(args: argparse.Namespace) -> list[Path]:
         authority_key, written = _authority(folder, now)
         for title, member in zip(titles, members, strict=True):
             names = list(dict.fromkeys((*member, *_ALWAYS)))
-            written += _write(folder, title, issue_certificate(authority_key, names, args.days, now))
+            written += _write(folder, title, issue_certificate(authority_key, names, days, now))
     except OSError as error:
         raise SettingsError(f"cannot write {error.filename}: {error.strerror}") from None
     except ValueError as error:

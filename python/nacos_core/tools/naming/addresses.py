@@ -1,6 +1,22 @@
-"""Addresses of instances, as the commands read and print them."""
+"""Services and the addresses of instances, as the commands read and print them."""
 
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+import click
+
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
+from nacos_core.tools.shared.commands import argument
+from nacos_core.tools.shared.remote import live_names
+
+_SERVICES: Final = live_names(
+    lambda client, _: client.naming.names(group=click.get_current_context().params.get("group") or DEFAULT_GROUP)
+)
+
+service_argument: Final = partial(argument, "service", shell_complete=_SERVICES)
 
 
 def parse_address(text: str) -> tuple[str, int]:

@@ -1,49 +1,38 @@
 """Decides as which user a command logs in. The rule is the same for all commands (docs/reference/commands.md)."""
 
-import argparse
 import os
 import sys
 from getpass import getpass
 from typing import Final
 
-from nacos_core.errors import SettingsError
-from nacos_core.features.accounts.identity import ADMINISTRATOR
+import click
+
 from nacos_core.system.platforms import PLATFORM
 
 ADMIN_VARIABLE: Final = "NACOS_CORE_ADMIN_PASSWORD"
 
 
-def complete(args: argparse.Namespace) -> None:
-    """Set ``username`` and ``password`` of the options to both or neither. Ask for a missing password in a terminal.
+def complete(username: str | None, password: str | None, *, may_ask: bool) -> tuple[str | None, str | None, str]:
+    """Return both user and password or neither, and the variable that they come from if no option asked for a login."""
+    from nacos_core.features.accounts.identity import ADMINISTRATOR
 
-    Raises:
-        SettingsError: a user has no password.
-    """
-    admin_password = os.environ.get(ADMIN_VARIABLE) or None
-    args.username = args.username or None  # scripts and compose files leave unused variables empty
-    if args.username is None and args.password:
-        args.username = ADMINISTRATOR
-    elif args.username is None:
-        args.username, args.password = admin_password and ADMINISTRATOR, admin_password
-        args.unasked_login = (args.username, args.password)
-    elif not args.password:
-        args.password = admin_password if args.username == ADMINISTRATOR and admin_password else _ask(args.username)
-
-
-def origin_of(args: argparse.Namespace) -> str:
-    """Return the variable that the login comes from if no option asked for one; otherwise an empty text."""
-    return ADMIN_VARIABLE if getattr(args, "unasked_login", None) == (args.username, args.password) else ""
+    admin_password = os.environ.get(ADMIN_VARIABLE)
+    if password:  # scripts and compose files leave unused variables empty
+        return username or ADMINISTRATOR, password, ""
+    if admin_password and (not username or username == ADMINISTRATOR):
+        return ADMINISTRATOR, admin_password, "" if username else ADMIN_VARIABLE
+    return (username, _ask(username), "") if username and may_ask else (None, None, "")
 
 
 def _ask(user: str) -> str:
     if not _has_terminal():
-        raise SettingsError(f"user {user} needs a password: set NACOS_CORE_PASSWORD, or give --password")
+        raise click.UsageError(f"user {user} needs a password: set NACOS_CORE_PASSWORD, or give --password")
     try:
         password = getpass(f"Password of {user}: ")
     except EOFError:
         password = ""
     if not password:
-        raise SettingsError("no password was typed")
+        raise click.UsageError("no password was typed")
     return password
 
 

@@ -24,3 +24,10 @@ MEANINGS: Final = {
     NEEDS_PERSON: "a change that the command waited for needs a person: it has no evidence, is a draft or is outdated",
     INTERRUPTED: "interrupted",
 }
+
+
+class Finished(Exception):
+    """Ends a command that has printed its result."""
+
+    def __init__(self, code: int) -> None:
+        self.code = code

@@ -3,11 +3,14 @@
 import io
 import os
 import sys
+from functools import partial
 from pathlib import Path
 from typing import IO, Final
 
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.platforms import PLATFORM
+from nacos_core.tools.shared.commands import argument
+from nacos_core.tools.shared.kinds import FILE_NAME
 
 _PIECE_BYTES: Final = 1024 * 1024
 
@@ -22,6 +25,9 @@ def prepare() -> None:
 def parse_file(text: str) -> Path | None:
     """Return the path in an argument, or None for ``-``."""
     return None if text == "-" else Path(text)
+
+
+file_argument: Final = partial(argument, "file", type=FILE_NAME, callback=lambda _, __, text: parse_file(text or ""))
 
 
 def open_input(content: str) -> IO[bytes]:

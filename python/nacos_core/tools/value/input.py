@@ -1,50 +1,57 @@
 """Reads the text of ``value set``. A secret is never an argument, which the list of processes would show."""
 
-import argparse
-import shlex
+from __future__ import annotations
+
 import sys
 from getpass import getpass
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from nacos_core.errors import SettingsError
-from nacos_core.features.values.changes import VALUE_BYTES_MAX
+import click
+
+from nacos_core.client.administration.files import decode_text
+from nacos_core.errors import ConfigRefused, SettingsError
+from nacos_core.features.values.changes import VALUE_BYTES_MAX, check_name
 from nacos_core.system.platforms import PLATFORM
-from nacos_core.tools.shared import remote
+
+if TYPE_CHECKING:
+    from nacos_core.tools.shared.printer import Printer
 
 _READ_BYTES_MAX: Final = 4 * (VALUE_BYTES_MAX + 3)
 """More than any encoding of the longest value needs."""
 
 
-def read_text(args: argparse.Namespace) -> str:
-    """Return the new text. Call this before the event loop, so that Ctrl-C works.
+def read_name(text: str) -> str:
+    """Check the name of a value."""
+    try:
+        check_name(text)
+    except ConfigRefused:  # its message quotes the text, which may be NAME=SECRET
+        raise click.BadParameter("use letters, digits and _ . - only; --namespace names the namespace") from None
+    return text
+
+
+def read_text(out: Printer, name: str, given: str | None, *, is_secret: bool, keeps_line_break: bool) -> str:
+    """Return the new text.
 
     Raises:
         SettingsError: there is no usable text. The message never quotes it.
     """
-    if args.secret and args.text not in (None, "-"):
+    if is_secret and given not in (None, "-"):
         raise SettingsError("a secret cannot be an argument, which other programs see: pipe it to stdin, or type it")
-    if args.text is None and not args.secret:
+    if given is None and not is_secret:
         raise SettingsError("give TEXT, or - to read it from stdin; for a secret, give --secret instead")
-    if args.text not in (None, "-"):
-        text = str(args.text)
+    if given not in (None, "-"):
+        text = str(given)
     elif sys.stdin is None:
         raise SettingsError("stdin is closed")
-    elif args.secret and sys.stdin.isatty():
-        text = _ask(args.name)
+    elif is_secret and sys.stdin.isatty():
+        text = _ask(name)
     else:
-        text = _read_stdin(keeps_line_break=args.keep_line_break)
-    if args.secret and not text.strip():  # as from a variable that a pipeline has not set
-        raise SettingsError("the secret is blank; nothing was changed")
+        text = _read_stdin(out, keeps_line_break=keeps_line_break)
     if len(text.encode(errors="surrogateescape")) > VALUE_BYTES_MAX:
         raise _refuse_length()
-    if args.secret and not args.keep_line_break:
-        remote.warn_of_white_space(text, "value set")
+    if is_secret and text.strip() and not keeps_line_break:
+        out.warn_of_white_space(text)
     return text
-
-
-def describe_setting(namespace: str, name: str) -> str:
-    """Return the command that sets a secret."""
-    return f"nacos-core value set {name} --secret --namespace {shlex.quote(namespace)}"
 
 
 def _ask(name: str) -> str:
@@ -57,15 +64,15 @@ def _ask(name: str) -> str:
     return text
 
 
-def _read_stdin(*, keeps_line_break: bool) -> str:
+def _read_stdin(out: Printer, *, keeps_line_break: bool) -> str:
     if sys.stdin.isatty():
         keys = PLATFORM.end_of_input_keys
-        remote.print_message("value set", f"type the text, then press {keys} at the beginning of a line")
+        out.note(f"type the text, then press {keys} at the beginning of a line")
     data = sys.stdin.buffer.read(_READ_BYTES_MAX + 1)
     if len(data) > _READ_BYTES_MAX:
         raise _refuse_length()
     try:
-        text = remote.decode_text(data, "stdin", "value set")
+        text = decode_text(data, "stdin")
     except SettingsError:  # its message quotes a byte
         raise SettingsError("stdin is not UTF-8: convert it, or encode binary data with base64") from None
     return text if keeps_line_break or not text.endswith("\n") else text[:-1].removesuffix("\r")

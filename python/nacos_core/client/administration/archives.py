@@ -1,0 +1,81 @@
+"""Exports and imports the configurations of a namespace as an archive of Nacos."""
+
+import os
+from contextlib import AbstractContextManager, nullcontext
+from pathlib import Path
+from typing import IO, Final
+
+from nacos_core.client.administration import effects
+from nacos_core.client.administration.files import check_target, read_bytes
+from nacos_core.client.administration.namespaces import Namespaces, explain_missing
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.remote import Remote
+from nacos_core.client.administration.terms import Change, Progress
+from nacos_core.client.answers import decode
+from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
+from nacos_core.client.values import NO_VALUES, has_values
+from nacos_core.errors import SettingsError
+from nacos_core.results.config import BulkResult
+from nacos_core.system.atomic_file import replace_atomically
+
+_NAMESPACE_ABSENT: Final = 22001
+
+
+async def export(
+    remote: Remote,
+    file: str | os.PathLike[str] | IO[bytes],
+    data_id: str,
+    group: str,
+    progress: Progress | None,
+    *,
+    finished: bool,
+) -> int:
+    """Write an archive, and return its size in bytes."""
+    with _open(Path(file)) if isinstance(file, str | os.PathLike) else nullcontext(file) as target:
+        if not [each async for each in remote.admin.search(data_id=data_id, group=group, count=1)]:
+            if missing := await explain_missing(remote, remote.namespace):
+                raise NotFound(missing)
+            warn(f"no configuration in namespace {remote.namespace} matches")
+        return await remote.admin.export(target, data_id=data_id, group=group, finished=finished, progress=progress)
+
+
+def _open(path: Path) -> AbstractContextManager[IO[bytes]]:
+    """After a failure, a file keeps its old content. Pipes and devices are written directly."""
+    check_target(path)
+    return path.open("wb") if path.exists() and not path.is_file() else replace_atomically(path)
+
+
+async def load(remote: Remote, file: Path, policy: str, progress: Progress | None) -> Change[BulkResult]:
+    """Publish the configurations of an archive."""
+    if policy not in ("abort", "skip", "overwrite"):
+        raise SettingsError(f"policy must be abort, skip or overwrite, got {policy!r}")
+    content = read_bytes(file)
+    if _has_templates(content) and not await has_values(remote.admin):
+        raise NotSupported(f"{file} has templates, but {NO_VALUES}. Export it with --finished")
+    find_id = await effects.track(remote, {"namespaceId": remote.namespace, "kind": "import"})
+    try:
+        found = await remote.admin.import_(content, policy=policy.upper(), progress=progress)
+    except ServerRefused as error:
+        if error.code != _NAMESPACE_ABSENT:
+            raise
+        # Servers accept publishing to any namespace, but importing only into namespaces that were created.
+        await Namespaces(remote).create(remote.namespace)
+        found = await remote.admin.import_(content, policy=policy.upper(), progress=progress)
+        warn(f"namespace {remote.namespace} did not exist, and was created")
+    if policy == "overwrite":
+        await effects.warn_of_configs(remote, remote.namespace)
+    result = decode({name: each for name, each in found.items() if each is not None}, BulkResult)
+    warn(*(f"{each.group}/{each.data_id}: {each.message}" for each in result.converted_data))
+    if result.fail_data:
+        names = f"{len(result.fail_data)} were not, such as {result.fail_data[0].data_id}"
+        raise ServerRefused(f"{result.succ_count} configurations were published, and {names}", data=result)
+    return Change(await find_id(), "done", result) if result.succ_count else Change("", "unchanged", result)
+
+
+def _has_templates(content: bytes) -> bool:
+    from nacos_core.features.config import archive, metadata_yaml
+
+    try:
+        return any(each.values.lower() not in ("", "false") for each in archive.unpack(content).configs)
+    except (archive.ArchiveRefused, metadata_yaml.MetadataIllegal):  # the server says what is wrong
+        return False

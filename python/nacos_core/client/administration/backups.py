@@ -1,0 +1,78 @@
+"""``client.backups``."""
+
+import os
+from contextlib import AbstractContextManager, nullcontext
+from pathlib import Path
+from typing import IO, NamedTuple
+
+from nacos_core.client.administration.files import check_target
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.remote import Remote
+from nacos_core.client.administration.terms import Progress
+from nacos_core.client.errors import NotFound, NotSupported
+from nacos_core.common.blocking_methods import FoundPart, blocking
+from nacos_core.errors import NacosCoreError, SettingsError
+from nacos_core.features.backup import file_format
+from nacos_core.features.backup.file_format import BackupRefused, Description
+from nacos_core.system.atomic_file import replace_atomically
+from nacos_core.system.data_keys import load_keys
+
+
+class Backup(NamedTuple):
+    """A backup that was saved and verified."""
+
+    size_bytes: int
+    description: Description
+
+
+class Backups:
+    """The backups of all data. ``nacos-core restore`` reads them without a server."""
+
+    def __init__(self, remote: Remote) -> None:
+        self._remote = remote
+
+    async def save(
+        self,
+        file: str | os.PathLike[str] | IO[bytes],
+        *,
+        data_key_file: str | os.PathLike[str] | None = None,
+        progress: Progress | None = None,
+    ) -> Backup:
+        """Download a backup and verify it.
+
+        Args:
+            file: a path, which is replaced once the backup is complete, or an empty file that is open with ``w+b``.
+            data_key_file: accept only a backup that is encrypted with one of these keys.
+            progress: counts bytes.
+        """
+        keys = None if data_key_file is None else load_keys(Path(data_key_file))
+        with _open(Path(file)) if isinstance(file, str | os.PathLike) else nullcontext(file) as target:
+            try:
+                size_bytes = await self._remote.admin.backup(target, progress=progress)
+                target.seek(0)
+                description = file_format.verify(target)
+            except NotFound as error:
+                raise NotSupported(str(error)) from None
+            except BackupRefused as error:
+                raise BackupRefused(f"the server has not sent a usable backup: {error}") from None
+            if keys is not None and description.key_id not in keys.ids:
+                found = f"needs the key {description.key_id}" if description.key_id else "is not encrypted"
+                raise BackupRefused(f"the backup of this server {found}, so it was not kept: check --data-key-file")
+        if not description.is_current:
+            warn("this server knows no leader: the backup may lack the latest changes of other members")
+        return Backup(size_bytes, description)
+
+
+def _open(path: Path) -> AbstractContextManager[IO[bytes]]:
+    check_target(path)
+    if path.exists() and not path.is_file():
+        raise SettingsError(f"{path} is not a regular file: `backup -` writes to standard output")
+    if not os.access(folder := path.resolve().parent, os.W_OK):
+        raise NacosCoreError(f"cannot write to the folder {folder}: name another one, or use `backup - > FILE`")
+    return replace_atomically(path)
+
+
+class BlockingBackups(FoundPart[Backups]):
+    """The methods of ``Backups`` for any thread."""
+
+    save = blocking(Backups.save)

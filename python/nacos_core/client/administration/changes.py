@@ -1,0 +1,211 @@
+"""``client.changes``."""
+
+from collections.abc import Callable, Sequence
+from datetime import datetime
+from functools import partial
+from typing import Unpack
+
+import anyio
+
+from nacos_core.client.administration import effects, rollouts
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
+from nacos_core.client.administration.rollouts import REQUEST_PATH, Status
+from nacos_core.client.administration.terms import Change, Terms, submittable
+from nacos_core.client.answers import decode
+from nacos_core.client.errors import NotFound, NotSupported, ServerRefused, Unreachable
+from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
+from nacos_core.common.items import Items, Page
+from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.errors import SettingsError
+from nacos_core.results.changes import ChangeDetails, ChangeDifferences, ChangePage, ChangeRow, NewChange
+from nacos_core.results.reviews import ReviewRequest, ShownRequest
+from nacos_core.results.rollouts import RolloutStatus
+
+
+class Changes:
+    """The changes of configurations, values and instances in all namespaces, each with an id such as ``change-812``."""
+
+    def __init__(self, remote: Remote) -> None:
+        self._remote = remote
+
+    def list(
+        self,
+        *,
+        namespace: str = "",
+        data_id: str = "",
+        group: str = DEFAULT_GROUP,
+        since: datetime | None = None,
+        until: datetime | None = None,
+        user: str = "",
+        name: str = "",
+        kind: Sequence[str] = (),
+        open_only: bool = False,
+        with_clients: bool = False,
+        page_size: int = 100,
+    ) -> Items[ChangeRow]:
+        """Iterate over the pending requests and active rollouts, and then over the other changes, newest first.
+
+        Args:
+            namespace: empty for all; with ``data_id``, for that of the client.
+            data_id, group: only the changes of this configuration and of the values that it uses.
+            user, name: a part of the name of the author or reviewer, and of the name of an item.
+            kind: only these kinds of a ``ChangeRow``.
+            with_clients: count who has received each change. The server asks all members for that.
+        """
+        filters = {"namespaceId": namespace, "since": since, "until": until, "user": user, "name": name, "kind": kind}
+        if data_id:
+            filters |= {"namespaceId": namespace or self._remote.namespace, "groupName": group, "dataId": data_id}
+        query = {"open": open_only, "clients": with_clients, **{field: it for field, it in filters.items() if it}}
+
+        async def read(position: str) -> Page[ChangeRow]:
+            found = await self._remote.send(
+                "GET", f"{CHANGE_PATH}/list", cursor=position or None, pageSize=page_size, **query
+            )
+            if data_id and any("changeId" not in each for each in found["changes"]):  # it has ignored the filter
+                raise NotSupported("this server has no timelines, because it is an older version: use --name")
+            page = decode(found, ChangePage)
+            if page.next is None and not open_only:
+                effects.warn_of_reach(page, to_ms(since) if since else None)
+            return Page(page.changes, page.next)
+
+        return Items(read)
+
+    async def get(self, id: str) -> ChangeDetails:
+        """Return a change with its items, and whether it can be taken back."""
+        return await self._remote.read_change(id)
+
+    async def diff(self, id: str) -> ChangeDifferences:
+        """Return the difference of each item, with secrets masked."""
+        return await self._remote.get(f"{CHANGE_PATH}/difference", ChangeDifferences, id=id)
+
+    async def status(self, id: str) -> Status:
+        """Return how far a change is: its request while it is pending, its rollout if it has steps, or else itself."""
+        return await rollouts.read_status(self._remote, id)
+
+    async def wait(
+        self,
+        change: str | Change[object],
+        *,
+        progress: Callable[[Status], object] | None = None,
+        timeout_seconds: float | None = None,
+    ) -> None:
+        """Follow a change through its review, its time and its steps. Return only if it has taken effect.
+
+        Args:
+            change: an id, or the result of a write.
+            progress: gets each new ``status``.
+
+        Raises:
+            ChangeFailed: it was taken back, aborted, rejected or withdrawn.
+            NeedsPerson: it is a draft or outdated, or a step has no evidence.
+            TimeoutError: the time is over, and the change goes on.
+            Unreachable: no server has answered for two minutes.
+        """
+        if isinstance(change, Change) and change.state in ("done", "unchanged"):
+            return
+        id = change if isinstance(change, str) else change.id
+        with anyio.fail_after(timeout_seconds):
+            try:
+                status = await self.status(id)
+            except (NotFound, Unreachable):
+                if isinstance(change, str) or not id:
+                    raise
+                status = await rollouts.refresh(partial(self.status, id))  # it exists, so it has not failed
+            await rollouts.follow(self._remote, status, progress)
+
+    @submittable
+    async def undo(self, id: str, *, dry_run: bool = False, **terms: Unpack[Terms]) -> Change[NewChange]:
+        """Take a change back as a whole, by a new change. An active rollout is aborted instead, and keeps its id."""
+        remote = self._remote.on(terms, has_steps=True)
+        if dry_run and remote.steps:
+            raise SettingsError("--dry-run changes nothing, and takes no steps: omit --dry-run or --steps")
+        found = await remote.read_change(id)
+        id = found.change.change_id
+        warn(*found.warnings)
+        if dry_run:
+            # Only a cluster without members of 0.3.0 makes such ids. They would ignore ``dryRun``, and undo it.
+            if id.startswith("change-"):
+                await remote.send("POST", f"{CHANGE_PATH}/undo", id=id, changeMessage=remote.message, dryRun=True)
+            elif found.obstacle:
+                raise ServerRefused(found.obstacle.text)
+            return Change("", "checked", NewChange(None, None))
+        if remote.steps:
+            await self._warn_of_releases(found.change)
+            return await rollouts.start_undo(remote, id)
+        done = await remote.post(f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message)
+        await self._warn_of_releases(found.change)
+        return Change(done.change_id or "", "done", done)
+
+    async def pause(self, id: str) -> RolloutStatus:
+        """Take no further step. The change is still taken back if its clients fail."""
+        return await self._steer(id, "pause")
+
+    async def resume(self, id: str) -> RolloutStatus:
+        """Continue paused steps, or allow the next step if it waits for a person."""
+        return await self._steer(id, "continue")
+
+    async def review(self, id: str, *, reveal: bool = False) -> ShownRequest:
+        """Return the request of a change with its revision and its difference. The audit log records ``reveal``."""
+        return await self._remote.get(REQUEST_PATH, ShownRequest, id=await self._remote.find_request(id), reveal=reveal)
+
+    async def approve(self, id: str, *, revision: int, message: str = "", force: bool = False) -> ReviewRequest:
+        """Approve the request of another person, if it still has the revision that ``review`` has shown."""
+        forced = Changes(self._remote.on({"force": force}))
+        return await forced._edit("POST", "/approve", id, revision=revision, comment=message)
+
+    async def reject(self, id: str, *, message: str = "") -> ReviewRequest:
+        """Reject a request."""
+        return await self._edit("POST", "/reject", id, comment=message)
+
+    async def withdraw(self, id: str, *, message: str = "") -> ReviewRequest:
+        """Withdraw a request of yours."""
+        return await self._edit("POST", "/withdraw", id, comment=message)
+
+    async def submit(self, id: str, *, message: str = "") -> ReviewRequest:
+        """Ask for the review of a draft."""
+        return await self._edit("PUT", "", id, draft=False, changeMessage=message)
+
+    async def renew(self, id: str, *, message: str = "") -> ReviewRequest:
+        """Compare an outdated request with the present configurations and values."""
+        return await self._edit("PUT", "", id, renew=True, changeMessage=message)
+
+    async def schedule(self, id: str, *, at: datetime | None) -> ReviewRequest:
+        """Set the time of a request; None: as soon as it is approved. A reviewed one then needs a new approval."""
+        return await self._edit("PUT", "", id, scheduledTime=0 if at is None else to_ms(at))
+
+    async def _edit(self, method: str, path: str, id: str, **fields: object) -> ReviewRequest:
+        number = await self._remote.find_request(id)
+        return decode(await self._remote.send(method, REQUEST_PATH + path, id=number, **fields), ReviewRequest)
+
+    async def _steer(self, id: str, order: str) -> RolloutStatus:
+        change = (await self.get(id)).change
+        if change.rollout_id is None or not change.is_open:
+            raise ServerRefused(f"{change.change_id} takes no steps now: its state is {change.state}")
+        return await rollouts.steer(self._remote, change.rollout_id, order)
+
+    async def _warn_of_releases(self, change: ChangeRow) -> None:
+        formal = [each for each in change.items if each.type == "config" and not each.gray_name]
+        await effects.warn_of_configs(self._remote, "*", {(it.namespace_id, it.group_name, it.name) for it in formal})
+        values = [(each.namespace_id, each.name) for each in change.items if each.type == "value"]
+        await effects.warn_of_values(self._remote, values)
+
+
+class BlockingChanges(FoundPart[Changes]):
+    """The methods of ``Changes`` for any thread."""
+
+    list = blocking_items(Changes.list)
+    get = blocking(Changes.get)
+    diff = blocking(Changes.diff)
+    status = blocking(Changes.status)
+    wait = blocking(Changes.wait)
+    undo = blocking(Changes.undo)
+    pause = blocking(Changes.pause)
+    resume = blocking(Changes.resume)
+    review = blocking(Changes.review)
+    approve = blocking(Changes.approve)
+    reject = blocking(Changes.reject)
+    withdraw = blocking(Changes.withdraw)
+    submit = blocking(Changes.submit)
+    renew = blocking(Changes.renew)
+    schedule = blocking(Changes.schedule)

@@ -1,0 +1,188 @@
+"""``client.cluster``."""
+
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+import anyio
+import msgspec
+
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.remote import Remote
+from nacos_core.client.answers import decode
+from nacos_core.client.errors import NotSupported
+from nacos_core.common.blocking_methods import FoundPart, blocking
+from nacos_core.errors import OutcomeUnknown, SettingsError
+from nacos_core.features.backup.unmerged_list import REVOCATIONS
+from nacos_core.results.cluster import (
+    ClusterEncryption,
+    ClusterStatus,
+    MemberDetail,
+    Promotion,
+    RaftState,
+    SavedChanges,
+    Sites,
+    UnmergedChanges,
+    Upgrade,
+)
+
+if TYPE_CHECKING:
+    from nacos_core.client.diagnosis import Finding
+
+_CORE: Final = "/nacos/v3/admin/core"
+_PATH: Final = f"{_CORE}/cluster"
+_POLL_SECONDS: Final = 0.5
+
+
+class Cluster:
+    """The members and the sites. A member is named by its id or by ``host:port``."""
+
+    def __init__(self, remote: Remote) -> None:
+        self._remote = remote
+        self._sites = remote.lacking("this server has no sites: it is Nacos, or older than 0.4.0")
+        self._upgrades = remote.lacking(
+            "this server has no such step: it is Nacos, or older than 0.3.0 (upgrade all members first)"
+        )
+
+    async def status(self) -> ClusterStatus:
+        """Return the members, the leader and the lag of replication, as one member sees them."""
+        members = await self._remote.send("GET", f"{_PATH}/node/list")
+        raft = await self._remote.get(f"{_CORE}/raft/state", RaftState)  # Nacos has members of another form
+        status = ClusterStatus(decode(members, list[MemberDetail]), raft, None)
+        with suppress(NotSupported):
+            status.upgrade = await self._upgrades.get(f"{_PATH}/upgrade", Upgrade)
+        if any(each.extend_info.site is not msgspec.UNSET for each in status.members):
+            status.sites = await self._sites.get(f"{_PATH}/sites", Sites)
+        return status
+
+    async def add(self, address: str) -> None:
+        """Add an empty node that waits. One that has a vote already is no error."""
+        for each in await self._remote.send("GET", f"{_PATH}/node/list"):
+            if (each["address"], each["state"], each["extendInfo"].get("part")) == (address, "UP", "voter"):
+                warn(f"{address} is a voter already")
+                return
+        await self._remote.send("POST", f"{_PATH}/member", address=address)
+
+    async def remove(self, member: str) -> None:
+        """Remove a member permanently, unless the majority needs it."""
+        await self._remote.send("DELETE", f"{_PATH}/member", member=member)
+
+    async def transfer(self, member: str = "") -> None:
+        """Begin to transfer the leadership, by default to the voter with the newest data."""
+        await self._remote.send("POST", f"{_CORE}/raft/transfer", member=member or None)
+
+    async def finish_upgrade(self) -> Upgrade:
+        """Allow the features of the new version, once all members have it. This ends the way back."""
+        await self._upgrades.send("GET", f"{_PATH}/upgrade")
+        return await self._upgrades.post(f"{_PATH}/upgrade/finish", Upgrade)
+
+    async def resume(self) -> None:
+        """Release the work that waits after a restore or a forced promotion."""
+        await self._remote.send("POST", f"{_PATH}/resume")
+
+    async def promote(self, site: str, *, force: bool = False, dry_run: bool = False) -> Promotion:
+        """Make a site the primary. ``force`` goes on without the other site and the changes that only it has."""
+        if not site.strip():
+            raise SettingsError("SITE must name a site: `nacos-core cluster list` shows them")
+        try:
+            found = await self._sites.send("POST", f"{_PATH}/sites/promote", site=site, force=force, dryRun=dry_run)
+        except OutcomeUnknown as error:
+            if dry_run or not force or "--force" in str(error):  # the server may have given this advice
+                raise
+            raise OutcomeUnknown(
+                f"{error}. An interrupted promotion does not go on by itself: when the members of {site} run, repeat "
+                f"`nacos-core cluster promote {site} --force`"
+            ) from None
+        if found["source"] is not None and "openWork" not in found:
+            warn("this server has 0.4.0, which does not hold scheduled changes and rollouts")
+        return decode(found, Promotion)
+
+    async def unmerged(self) -> UnmergedChanges:
+        """Return the changes that only the former primary had at a forced promotion."""
+        return _read_unmerged(await self._sites.send("GET", f"{_PATH}/unmerged"))
+
+    async def save_unmerged(self, folder: str | os.PathLike[str]) -> SavedChanges:
+        """Write the unmerged configurations and values into a new folder. Conflicts and secrets go beside it."""
+        from nacos_core.client.administration.folders import unmerged
+
+        unmerged.check_new(Path(folder))
+        found = await self.unmerged()
+        return SavedChanges(
+            found, *await unmerged.write(self._remote.admin, f"{_PATH}/unmerged", found.changes, Path(folder))
+        )
+
+    async def dismiss_unmerged(self) -> UnmergedChanges:
+        """Delete the unmerged changes and their backups on all members, and return them."""
+        return _read_unmerged(await self._sites.send("DELETE", f"{_PATH}/unmerged"))
+
+    async def encryption(self, *, expect: str | None = None, wait_seconds: float = 0) -> ClusterEncryption:
+        """Return the keys of all members, and whether plain text and old keys are gone.
+
+        Args:
+            expect: the id of a key. The result is incomplete while a member does not use it.
+            wait_seconds: wait up to this long for a complete result.
+        """
+        remote = self._remote.lacking("this server cannot encrypt its data: it is Nacos, or an older version")
+        deadline = anyio.current_time() + wait_seconds
+        while True:
+            found = await remote.get(f"{_CORE}/encryption", ClusterEncryption)
+            for each in found.members:
+                if expect is not None and [key.id for key in each.status.keys[:1]] != [expect]:
+                    problem = each.status.problem or f"does not use the key {expect} yet"
+                    each.status = msgspec.structs.replace(each.status, problem=problem)
+                    found.is_complete = False
+            if found.is_complete or anyio.current_time() >= deadline:
+                return found
+            await anyio.sleep(_POLL_SECONDS)
+
+    async def diagnose(self) -> "dict[str, list[Finding]]":
+        """Check for each server of this client whether applications on this machine can use it, as ``doctor`` does."""
+        from nacos_core.client.diagnosis import diagnose
+
+        admin, login = self._remote.admin, self._remote.admin.login
+        return {
+            str(server): await diagnose(
+                server,
+                environment=os.environ,
+                credentials=login.credentials if login else None,
+                is_login_optional=bool(login and login.origin),
+                tls=admin.tls,
+                timeout_seconds=admin.timeout_seconds,
+            )
+            for server in admin.servers
+        }
+
+
+def _read_unmerged(found: Any) -> UnmergedChanges:
+    if "gaps" not in found:
+        _complete_released(found)
+    return decode(found, UnmergedChanges)
+
+
+def _complete_released(found: Any) -> None:
+    """Add the fields that a server of 0.4.0 does not send."""
+    equal = set(map(tuple, found["equal"]))
+    for each in found["changes"]:
+        now = "" if each["key"] is None else "equal" if tuple(each["key"]) in equal else "differs"
+        each.update(now=now, value=None, isRevocation=each["action"] in REVOCATIONS)
+    found["changes"].sort(key=lambda each: not each["isRevocation"])
+    gap = "this server runs 0.4.0, which omits values and does not notice newer changes: ask an upgraded member"
+    found.update(gaps=[gap], damaged={})
+
+
+class BlockingCluster(FoundPart[Cluster]):
+    """The methods of ``Cluster`` for any thread."""
+
+    status = blocking(Cluster.status)
+    add = blocking(Cluster.add)
+    remove = blocking(Cluster.remove)
+    transfer = blocking(Cluster.transfer)
+    finish_upgrade = blocking(Cluster.finish_upgrade)
+    resume = blocking(Cluster.resume)
+    promote = blocking(Cluster.promote)
+    unmerged = blocking(Cluster.unmerged)
+    save_unmerged = blocking(Cluster.save_unmerged)
+    dismiss_unmerged = blocking(Cluster.dismiss_unmerged)
+    encryption = blocking(Cluster.encryption)
+    diagnose = blocking(Cluster.diagnose)

@@ -1,0 +1,229 @@
+"""``client.config``: the methods for operators, beside those for applications."""
+
+import os
+from collections.abc import Sequence
+from copy import copy
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Final, Literal, TypeAlias, Unpack
+
+from nacos_core.client.administration.terms import Change, Confirm, Progress, Scope, ScopeAndTerms, Terms, submittable
+from nacos_core.client.config import ConfigClient
+from nacos_core.common.items import Items, Page
+from nacos_core.common.names import DEFAULT_GROUP
+
+if TYPE_CHECKING:
+    from nacos_core.client.administration.one_config import OneConfig
+    from nacos_core.results.applies import ApplySummary, ExportedFolder, Plan
+    from nacos_core.results.config import (
+        AttachedSchema,
+        BulkResult,
+        Delivery,
+        FoundConfig,
+        HistoryEvent,
+        ListedEvent,
+        StoredConfig,
+    )
+
+Policy: TypeAlias = Literal["abort", "skip", "overwrite"]
+
+_EVENTS_COUNT_MAX: Final = 500
+"""Servers shorten larger pages."""
+
+
+class Configurations(ConfigClient):
+    """The configurations of a namespace."""
+
+    def list(
+        self,
+        data_id: str = "",
+        *,
+        group: str = "",
+        content: str = "",
+        tags: Sequence[str] = (),
+        application: str = "",
+        type: Sequence[str] = (),
+        progress: Progress | None = None,
+    ) -> Items["FoundConfig"]:
+        """Iterate over the configurations of all groups, or over those that match all filters.
+
+        Args:
+            data_id, group, content: patterns in which ``*`` matches any text.
+            progress: counts configurations.
+        """
+        from nacos_core.client.admin import CLIENT_PAGE_COUNT, parse_config
+        from nacos_core.client.administration.remote import encode, to_page
+
+        filters = encode(data_id=data_id, group=group, content=content, tags=tags, application=application, types=type)
+
+        async def read(position: str) -> Page["FoundConfig"]:
+            number = int(position or 1)
+            found = await self._session.remote.admin.search_page(
+                encode(pageNo=number, pageSize=CLIENT_PAGE_COUNT), **filters
+            )
+            if progress and (total := found.get("totalCount")):
+                progress(min(number * CLIENT_PAGE_COUNT, total), total)
+            return to_page(found, position, parse_config)
+
+        return Items(read)
+
+    async def stored(self, data_id: str, *, group: str = DEFAULT_GROUP) -> "StoredConfig | None":
+        """Return a configuration as it was written, with its attributes. ``get`` returns a template filled in."""
+        return await self._one(data_id, group).read_stored()
+
+    async def schema(self, data_id: str, *, group: str = DEFAULT_GROUP) -> "AttachedSchema":
+        """Return the JSON Schema of a configuration, and whether the server enforces it."""
+        return await self._one(data_id, group).read_schema()
+
+    async def delivery(self, data_id: str, *, group: str = DEFAULT_GROUP) -> "Delivery":
+        """Return which clients have received, applied or rejected a configuration."""
+        return await self._one(data_id, group).read_delivery()
+
+    def history(self, data_id: str, *, group: str = DEFAULT_GROUP, page_size: int = 100) -> Items["ListedEvent"]:
+        """Iterate over the events of a configuration, newest first."""
+        return Items(
+            lambda position: self._one(data_id, group).read_history(position, min(page_size, _EVENTS_COUNT_MAX))
+        )
+
+    async def event(self, data_id: str, event: str, *, group: str = DEFAULT_GROUP) -> "HistoryEvent":
+        """Return an event with the content before it. The event that created a configuration has its first content."""
+        return await self._session.remote.admin.event(data_id, event, group=group)
+
+    async def diff(self, data_id: str, old: str, new: str | None = None, *, group: str = DEFAULT_GROUP) -> str:
+        """Compare the contents of two events, or that of one with the current content, as ``diff -u`` does."""
+        return await self._one(data_id, group).compare(old, new)
+
+    @submittable
+    async def set(
+        self,
+        data_id: str,
+        content: str,
+        *,
+        group: str = DEFAULT_GROUP,
+        type: str | None = None,
+        cas_md5: str = "",
+        create_only: bool = False,
+        encrypted_data_key: str = "",
+        description: str | None = None,
+        application: str | None = None,
+        tags: str | None = None,
+        schema: str | None = None,
+        values: bool | None = None,
+        **terms: Unpack[Terms],
+    ) -> Change[str]:
+        """Publish as an operator: with terms, an id and warnings, which take further requests. The details are the MD5.
+
+        The other arguments are those of ``publish``.
+        """
+        from nacos_core.client.administration.one_config import Publication
+        from nacos_core.features.config.rules import known_type
+
+        wanted = Publication(
+            content=content,
+            type=known_type(type) if type else None,
+            cas_md5=cas_md5,
+            create_only=create_only,
+            encrypted_data_key=encrypted_data_key,
+            description=description,
+            application=application,
+            tags=tags,
+            schema=schema,
+            values=values,
+        )
+        return await self._one(data_id, group, terms).publish(wanted)
+
+    @submittable
+    async def unset(self, data_id: str, *, group: str = DEFAULT_GROUP, **terms: Unpack[Terms]) -> Change[None]:
+        """Remove a configuration as an operator: with terms and an id. Succeed if it does not exist."""
+        return await self._one(data_id, group, terms).remove()
+
+    @submittable
+    async def roll_back(
+        self, data_id: str, event: str, *, group: str = DEFAULT_GROUP, values: bool = True, **terms: Unpack[Terms]
+    ) -> Change[str]:
+        """Publish the content of an event. The details are its MD5.
+
+        Args:
+            values: False also restores a version from before values were extracted, with the passwords of its time.
+        """
+        return await self._one(data_id, group, terms).roll_back(event, values=values)
+
+    async def export_archive(
+        self,
+        file: str | os.PathLike[str] | IO[bytes],
+        *,
+        data_id: str = "",
+        group: str = "",
+        finished: bool = False,
+        progress: Progress | None = None,
+    ) -> int:
+        """Write the configurations, or some of them, to an archive. Return its size in bytes.
+
+        Args:
+            finished: fill in the templates, as for Nacos. The archive then has secrets, and the audit log records this.
+        """
+        from nacos_core.client.administration import archives
+
+        return await archives.export(self._session.remote, file, data_id, group, progress, finished=finished)
+
+    @submittable
+    async def import_archive(
+        self,
+        file: str | os.PathLike[str],
+        *,
+        policy: Policy = "abort",
+        progress: Progress | None = None,
+        **terms: Unpack[Terms],
+    ) -> Change["BulkResult"]:
+        """Publish the configurations of an archive. ``policy`` decides on those that exist.
+
+        Raises:
+            ServerRefused: if some were not published, its ``data`` is the ``BulkResult``.
+        """
+        from nacos_core.client.administration import archives
+
+        return await archives.load(self._session.remote.on(terms), Path(file), policy, progress)
+
+    async def export_folder(
+        self, folder: str | os.PathLike[str], *, namespace: str | None = None, prune: bool = False
+    ) -> "ExportedFolder":
+        """Write all namespaces, or one, as files for ``apply``. ``prune`` deletes the files that the server lacks."""
+        from nacos_core.client.administration.folders.export import export
+
+        return await self._session.remote.explain(export(self._session.remote, Path(folder), namespace, prunes=prune))
+
+    async def plan(self, folder: str | os.PathLike[str], **scope: Unpack[Scope]) -> "Plan":
+        """Return the differences between a folder and the server, with all mistakes. Change nothing."""
+        from nacos_core.client.administration.folders.apply import Run
+
+        return await self._session.remote.explain(Run(self._session.remote, Path(folder), scope).plan())
+
+    @submittable
+    async def apply(
+        self,
+        folder: str | os.PathLike[str],
+        *,
+        confirm: "Confirm[Plan] | None" = None,
+        one_by_one: bool = False,
+        **options: Unpack[ScopeAndTerms],
+    ) -> Change["ApplySummary"]:
+        """Make the server match a folder, all or nothing. It takes the arguments of ``plan``, and terms.
+
+        Args:
+            confirm: gets the plan before anything is written, and returns whether to apply it.
+            one_by_one: give up all or nothing, for very many changes. The result then has no id.
+
+        Raises:
+            PlanRefused: the plan has errors, or was not confirmed.
+        """
+        from nacos_core.client.administration.folders.apply import Run
+
+        return await Run(self._session.remote, Path(folder), options).apply(confirm, one_by_one=one_by_one)
+
+    def _one(self, data_id: str, group: str, terms: Terms | None = None) -> "OneConfig":
+        from nacos_core.client.administration.one_config import OneConfig
+        from nacos_core.client.administration.remote import name_override
+        from nacos_core.client.http_fallback import Fallback
+
+        remote, plain = self._session.remote.on(name_override(terms or {}), has_steps=True), copy(self)
+        plain._requests = Fallback(self._session, remote)
+        return OneConfig(remote, plain, data_id, group)

@@ -1,0 +1,1 @@
+"""Moves the secrets of configurations into values."""

@@ -1,0 +1,1 @@
+"""Configurations and values in a folder: plan, apply and export."""

@@ -1,0 +1,303 @@
+"""Plans and applies a folder (docs/reference/git.md)."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final, NamedTuple, cast
+
+import msgspec
+
+from nacos_core.client.administration import rollouts
+from nacos_core.client.administration.folders import checkout, line_ends, open_changes
+from nacos_core.client.administration.folders import drift as config_drift
+from nacos_core.client.administration.folders import plan as config_plan
+from nacos_core.client.administration.folders.describing import describe_plan
+from nacos_core.client.administration.folders.drift import Drift
+from nacos_core.client.administration.folders.line_ends import to_lf
+from nacos_core.client.administration.folders.open_changes import OpenChange
+from nacos_core.client.administration.folders.plan import APPLY_PATH, Plan, Step, query_of
+from nacos_core.client.administration.folders.values import ValueStep
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.remote import Remote, ask, encode, name_override
+from nacos_core.client.administration.terms import Change, Confirm, Scope, Terms, submittable
+from nacos_core.client.answers import decode
+from nacos_core.client.any_server import configs
+from nacos_core.client.any_server.model import Namespace
+from nacos_core.client.any_server.server import Server, open_server
+from nacos_core.client.errors import PlanRefused, ServerRefused
+from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
+from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
+from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.features.config.rules import read_message
+from nacos_core.results import applies
+from nacos_core.results.applies import ApplySummary
+from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder
+
+_NOT_ATOMIC: Final = (
+    "changes are made one by one, not all or nothing, and cannot be taken back as a whole: "
+    "this server has no atomic apply"
+)
+
+
+class _Prepared(NamedTuple):
+    """A plan with all that was found about it."""
+
+    server: Server
+    plan: Plan
+    drift: Drift
+    opened: list[OpenChange]
+    shown: applies.Plan
+
+    def with_effect(self, effect: applies.Effect) -> list[OpenChange]:
+        """Return some of the open changes."""
+        return [each for each in self.opened if each.effect == effect]
+
+
+class Run:
+    """One plan or apply. Those of its options that are not of ``Scope`` are terms."""
+
+    def __init__(self, remote: Remote, root: Path, options: Scope) -> None:
+        terms = cast("Terms", {name: each for name, each in options.items() if name not in Scope.__optional_keys__})
+        self._remote = remote.on(name_override(terms), has_steps=True)
+        self._direct = remote
+        """Ending a change needs no review, so those requests must not carry the terms."""
+        self._root, self._scope = root, options
+        self._group, self._prunes = options.get("group", ""), options.get("prune", False)
+        self._message = read_message(self._remote.reason)
+
+    async def plan(self) -> applies.Plan:
+        """Compare the folder with the server."""
+        return (await self._prepare(None)).shown
+
+    async def apply(self, confirm: Confirm[applies.Plan] | None, *, one_by_one: bool) -> Change[ApplySummary]:
+        """Compare the folder with the server, and remove the differences."""
+        if one_by_one and (self._remote.review or self._remote.steps):
+            raise SettingsError("a review, a time or a rollout concerns the whole apply: omit --one-by-one")
+        prepared = await self._prepare(self._remote.terms)
+        shown = prepared.shown
+        shown.is_atomic &= not one_by_one
+        if confirm is None:
+            warn(*shown.warnings)
+        elif not await ask(confirm, shown):
+            raise PlanRefused("nothing was applied", shown)
+        if shown.errors:
+            raise PlanRefused(f"nothing was applied: {'; '.join(shown.errors)}", shown)
+
+        # Requests end afterwards where possible, so that a refused apply leaves them.
+        replaced = prepared.with_effect("replaced")
+        first = [each for each in replaced if each.is_rolling or self._remote.terms.get("at")]
+        await open_changes.end(self._direct, first)
+        change = await self._make(prepared)
+        await open_changes.end(self._direct, [each for each in replaced if each not in first])
+        return change
+
+    @submittable
+    async def _make(self, prepared: _Prepared) -> Change[ApplySummary]:
+        server, found, drift = prepared.server, prepared.plan, prepared.drift
+        is_emergency = self._remote.terms.get("override") is not None
+        is_recorded = not drift.obstacle and not is_emergency
+        if is_recorded:
+            await _record(server, drift.unconfirmed)
+        query = {"folder": "true"} if is_recorded else {}
+        if repeated := prepared.with_effect("repeated"):
+            return repeated[0].resume()
+        if not found.has_changes:
+            return Change("", "unchanged")
+        if self._remote.steps:
+            try:
+                return await rollouts.start(self._remote, _build_set(found), **query)
+            except ServerRefused as error:
+                if NOTHING_TO_ROLL_OUT not in str(error):
+                    raise
+                warn("no client gets a new content, so this apply takes no steps")
+        if not prepared.shown.is_atomic:
+            await _apply_one_by_one(self._message, server, found)
+            if is_recorded:
+                _, after = await self._compare(server)
+                await _record(server, config_drift.list_removed(found) | config_drift.list_agreed(after))
+            return Change("", "done")
+
+        query |= encode(changeMessage=self._message or None)
+        try:
+            answer = await server.admin.send_json(APPLY_PATH, query, msgspec.json.encode(_build_set(found)))
+        except OutcomeUnknown as error:
+            remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
+            raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
+        applied = decode(answer, ApplySummary)
+        return Change(applied.change_id or f"apply-{applied.id}", "done", applied)
+
+    async def _compare(self, server: Server) -> tuple[SeedFolder, Plan]:
+        if (mode := self._scope.get("line_ends", line_ends.DEFAULT)) not in line_ends.MODES:
+            raise SettingsError(f"line_ends must be auto or exact, got {mode!r}")
+        checkout.check_root(self._root)
+        folder = config_plan.read_folder(self._root)
+        namespaces = config_plan.list_namespaces(folder)
+        if (only := self._scope.get("namespace")) is not None:
+            if namespace_of(only) not in namespaces:
+                raise SettingsError(f"{self._root} has no namespace {only}, only: {', '.join(namespaces)}")
+            namespaces = [namespace_of(only)]
+        elif not namespaces:
+            raise SettingsError(f"{self._root} has no configurations: create configs/ or namespaces/ID/configs/ in it")
+        progress = self._scope.get("progress")
+        return folder, await config_plan.make_plan(
+            server, folder, namespaces, self._group, prunes=self._prunes, line_ends=mode, progress=progress
+        )
+
+    async def _prepare(self, terms: Terms | None) -> _Prepared:
+        """Make the plan and find its mistakes. Only an apply has ``terms``."""
+        server = await open_server(self._remote.admin)
+        opened = await open_changes.load(server)
+        folder, found = await self._compare(server)
+        opened = open_changes.compare(opened, found, folder, self._scope, terms)
+        if self._group and not (found.steps or found.unchanged or found.unmanaged or found.kept or found.blank):
+            raise SettingsError(f"neither {self._root} nor its namespaces on the server have the group {self._group}")
+        if (reveals := self._scope.get("reveal", False)) and found.is_atomic:  # for the audit log
+            revealed = [query_of(each.key) | {"secrets": "reveal"} for each in found.steps if each.old]
+            await server.admin.read_many(config_plan.VERSION_PATH, revealed)
+        drift = await config_drift.find_drift(server, found, is_author=terms is not None)
+        shown = describe_plan(found, drift, opened, is_revealed=reveals)
+
+        if self._scope.get("check", True):
+            shown.errors, shown.warnings = await config_plan.find_mistakes(found)
+        if shown.errors:
+            shown.errors.append(f"{len(shown.errors)} of the new contents failed the checks; --no-check skips them")
+        shown.errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
+        shown.warnings += self._list_warnings(folder, found)
+        if found.steps and server.is_own:
+            rolled = {key for each in opened if each.is_rolling for key in each.versions}
+            shown.warnings += await _find_releases(server, found, rolled)
+        if not found.is_atomic:
+            shown.warnings.append(f"{_NOT_ATOMIC} ({server.kind}{' 0.1.0' if server.is_own else ''})")
+        shown.warnings += drift.list_warnings()
+        return _Prepared(server, found, drift, opened, shown)
+
+    def _list_errors(self, folder: SeedFolder, found: Plan, drift: Drift, opened: list[OpenChange]) -> Iterator[str]:
+        yield from (*config_plan.find_losses(found, folder), *found.values.errors)
+        for each in opened:
+            if each.effect == "blocking":
+                remedy = f"nacos-core changes {'undo' if each.is_rolling else 'withdraw'} {each.id}"
+                yield f"{each.id} would move the server away from this folder: end it with `{remedy}`"
+        for key, is_stored in found.blank.items():
+            if is_stored:
+                yield f"{folder.paths[key]} is blank, but the server has a content for it. {BLANK_REMEDY}"
+        removed = [step.key for step in found.steps if step.new is None]
+        yield from (f"--prune is refused: {why}" for why in checkout.find_doubts(folder, removed))
+        accepted = self._scope.get("accept_drift", "").strip()
+        if drift.is_doubtful and (self._scope.get("stop_on_drift") or accepted) and accepted != drift.code:
+            yield self._explain_stop(drift, accepted)
+
+    def _explain_stop(self, drift: Drift, accepted: str) -> str:
+        why = "the code of --accept-drift is for other changes" if accepted else "--stop-on-drift"
+        keep = f"run `nacos-core config export --folder {self._root} --prune` and commit the files concerned"
+        undo = f"apply with --accept-drift {drift.code}"
+        if drift.obstacle:
+            return f"stopped ({why}): check the differences, then {undo}"
+        return f"stopped ({why}). To keep the changes of the server, {keep}. To undo them, {undo}"
+
+    def _list_warnings(self, folder: SeedFolder, found: Plan) -> Iterator[str]:
+        own = self._remote.namespace
+        if (
+            self._scope.get("namespace") is None
+            and own != DEFAULT_NAMESPACE
+            and any(it.key[0] != own for it in found.steps)
+        ):
+            yield f"a client's namespace or NACOS_CORE_NAMESPACE does not limit a folder to {own}: --namespace does"
+        for key, is_stored in found.blank.items():
+            if not is_stored:
+                yield f"{folder.paths[key]} is blank and is skipped. {BLANK_REMEDY}"
+        yield from (*_find_accidents(found), *config_plan.find_unmarked(found, folder), *found.values.warnings)
+        kept = found.kept if self._prunes else {}
+        yield from (f"--prune keeps {'/'.join(key)}: {why}" for key, why in kept.items())
+        for key in sorted(folder.items.keys() - folder.paths.keys() - kept.keys()):
+            yield f"the metadata lists {'/'.join(key)}, but there is no such file"
+
+
+async def _record(server: Server, revisions: dict[Key, str]) -> None:
+    """Record versions that the folder has. A failure only causes later warnings, so it stops no apply."""
+    try:
+        await config_drift.confirm(server, revisions)
+    except (ServerRefused, OutcomeUnknown) as error:
+        effect = "a later plan may take them for changes on the server"
+        warn(f"cannot record the versions of this folder, so {effect}: {error}")
+
+
+def _find_accidents(found: Plan) -> Iterator[str]:
+    for step in found.steps:
+        if step.old is None and step.name.endswith((".orig", ".rej", ".bak")):
+            yield f"{step.name} looks like a backup of an editor or of Git"
+        contents = {each.content for each in (step.old and step.old.config, step.new) if each}
+        if len(set(map(to_lf, contents))) < len(contents):
+            remedy = "`* -text` in .gitattributes keeps them, and `--line-ends auto` ignores them"
+            yield f"{step.name} differs only in its line ends: {remedy}"
+    if count := found.other_line_ends_count:
+        yield f"the line ends of {count} of the files are converted: `--line-ends exact` keeps them"
+
+
+async def _find_releases(server: Server, found: Plan, rolled: set[Key]) -> list[str]:
+    with suppress(ServerRefused):
+        releases = await server.admin.request("GET", "/nacos/v3/console/cs/config/gray/all", {"namespaceId": "*"})
+        keys = {(each["namespaceId"], each["groupName"], each["dataId"]) for each in releases} - rolled
+        return [
+            f"{each.name} has a gray release, "
+            + ("which ends with the removal" if each.new is None else "whose clients keep its content")
+            for each in found.steps
+            if each.key in keys
+        ]
+    return []
+
+
+def _build_set(found: Plan) -> dict[str, Any]:
+    publish, remove = [], []
+    for key, old, new, _ in found.steps:
+        read = query_of(key) | {"revision": old.revision if old else ""}
+        if new is None:
+            remove.append(read)
+            continue
+        attributes = {each.name: getattr(new, field) for field, each in ATTRIBUTES.items()}
+        if not found.has_values:  # the server refuses unknown names
+            del attributes["values"]
+        version = {"content": new.content, "type": new.type, "encryptedDataKey": new.encrypted_data_key}
+        publish.append({**read, **version, "attributes": attributes})
+    return {
+        "publish": publish,
+        "remove": remove,
+        "unchanged": [query_of(key) | {"revision": each.revision} for key, each in found.unchanged.items()],
+        "counts": found.counts,
+        "newNamespaces": found.new_namespaces,
+    } | ({"values": [each.to_json() for each in found.values.steps]} if found.values.steps else {})
+
+
+async def _apply_one_by_one(message: str, server: Server, found: Plan) -> None:
+    """Compare the server with the plan once more, then write until the first failure. Removals come last."""
+    read = found.unchanged | {step.key: step.old for step in found.steps}
+    for namespace in sorted({key[0] for key in read}):
+        now = await config_plan.read_configs(server, {key: "" for key in read if key[0] == namespace})
+        for key, old in read.items():
+            if key[0] == namespace and (old and old.config) != (now[key].config if key in now else None):
+                raise ConfigRefused(f"nothing was applied, because this has changed since it was read: {'/'.join(key)}")
+    for namespace in found.new_namespaces:
+        await server.create_namespace(Namespace(namespace, namespace))
+    # A value must exist before its users, and can be removed only after them.
+    steps: list[Step | ValueStep] = [each for each in found.values.steps if each.new is not None]
+    steps += sorted(found.steps, key=lambda step: step.new is None)
+    steps += [each for each in found.values.steps if each.new is None]
+    for number, step in enumerate(steps):
+        try:
+            await _write_step(message, server, step)
+        except (NacosCoreError, configs.Changed) as error:
+            for each in steps[:number]:
+                warn(f"done: {each.action} {each.name}")
+            text = f"stopped at {step.name}, after {number} of {len(steps)} changes: {error}"
+            raise (OutcomeUnknown if isinstance(error, OutcomeUnknown) else ConfigRefused)(text) from None
+
+
+async def _write_step(message: str, server: Server, step: Step | ValueStep) -> None:
+    if isinstance(step, ValueStep):
+        body = msgspec.json.encode({"values": [step.to_json()]})
+        await server.admin.send_json(APPLY_PATH, {"changeMessage": message}, body)
+    elif step.new is None:
+        await configs.remove_config(server, step.key[0], step.key[1:])
+    else:
+        expected = (step.old and step.old.md5) or None
+        await configs.publish(server, step.key[0], step.new, is_new=step.old is None, expected=expected)

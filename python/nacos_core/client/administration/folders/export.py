@@ -1,0 +1,279 @@
+"""Writes a server's configurations in the layout of a seed folder (reference/git.md)."""
+
+import os
+from collections import Counter
+from collections.abc import Collection
+from contextlib import suppress
+from pathlib import Path
+
+from nacos_core.client.administration.folders import checkout, line_ends, plan
+from nacos_core.client.administration.folders.plan import Current
+from nacos_core.client.administration.folders.values import find_secret_texts, name_some, to_seed
+from nacos_core.client.administration.git_ignore import Ignored
+from nacos_core.client.administration.namespaces import explain_missing
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.remote import Remote
+from nacos_core.client.any_server.model import Config
+from nacos_core.client.any_server.server import Server, open_server
+from nacos_core.client.errors import AccessDenied, NotFound
+from nacos_core.client.values import list_values
+from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.common.windows_names import is_reserved
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.config import archive, hiding, metadata_yaml
+from nacos_core.features.config.attributes import by_api_name
+from nacos_core.results.applies import ExportedFolder
+from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values
+from nacos_core.seeds.reading import check_config, check_namespace
+from nacos_core.seeds.values import SeedValue, ValueKey, write_values
+from nacos_core.system.platforms import PLATFORM
+
+_SUSPECTS_COUNT = 20
+"""The search for secrets is slow, and the warning names only a few files. So it ends when it has found this many."""
+_WINDOWS_PATH_CHARACTERS_MAX = 247
+"""Without a setting of the system, Windows creates no folder with a longer path. Git has a similar limit."""
+
+
+async def export(remote: Remote, root: Path, only: str | None, *, prunes: bool) -> ExportedFolder:
+    """Write all namespaces, or only one. Nothing is written until all are read."""
+    admin = remote.admin
+    checkout.check_root(root)
+    folder = _read_target(root)
+    server = await open_server(admin)
+    namespaces = await _list_namespaces(server) if only is None else [namespace_of(only)]
+    found, values = {}, dict[str, dict[str, SeedValue]]()
+    for each in namespaces:
+        try:
+            found[each] = await plan.read_configs(server, await plan.list_keys(server, each))
+        except AccessDenied:
+            if not found and each == namespaces[-1]:
+                raise
+            warn(f"{each} is not written: the user may not read all of it")
+    with_secrets = set[Key]()
+    with_values = list(found) if await server.has_values() else []
+    for each in with_values:
+        try:
+            listed = await list_values(admin, each)
+        except AccessDenied:
+            warn(f"the values of {each} are not written: the user may not read them")
+            continue
+        values[each] = {it.name: to_seed(it) for it in listed if it.namespace_id == each}
+        if any(it.is_secret for it in listed):
+            with_secrets.update(await find_secret_texts(admin, each))
+    obstacles = {each: why for each in found if (why := _find_obstacle(folder, each, found))}
+    for each, why in obstacles.items():
+        warn(f"{each} is not written: {why}")
+        del found[each]
+    common = {base: members for base, members in folder.common.items() if not found.keys().isdisjoint(members)}
+    for base in (*(locate_configs(root, each) for each in found), *common):
+        checkout.check_no_links(base, root)
+    if (
+        only is not None
+        and not any((*found.values(), *values.values()))
+        and (missing := await explain_missing(remote, only))
+    ):
+        raise NotFound(missing)
+    count, is_complete = 0, not obstacles
+    for namespace, current in found.items():
+        configs = {key: each.config for key, each in sorted(current.items()) if _is_valid(key, each.config)}
+        is_complete &= len(configs) == len(current)
+        if configs or not current:
+            _write_namespace(folder, namespace, configs, prunes=prunes)
+            if namespace in values:
+                _write_values(folder, namespace, values[namespace], prunes=prunes)
+        count += len(configs)
+        for key, it in configs.items():
+            if len(with_secrets) < _SUSPECTS_COUNT and hiding.hide(it.content, it.type, it.data_id) != it.content:
+                with_secrets.add(key)
+    for base in common:
+        is_complete &= _write_common(server, folder, base, found, prunes=prunes)
+    if with_secrets:
+        remedy = "check the lines that `nacos-core value extract --dry-run` names" if values else "check them"
+        names = name_some(sorted(map("/".join, with_secrets)))
+        more = " or more" if len(with_secrets) >= _SUSPECTS_COUNT else ""
+        finding = f"{len(with_secrets)}{more} of the files have secrets, or settings that look like secrets"
+        warn(f"{finding}: {remedy} before you commit {names}")
+    return ExportedFolder(list(found), count, is_complete)
+
+
+def write_new_folder(root: Path, configs: dict[Key, Config], values: dict[ValueKey, SeedValue]) -> bool:
+    """Write configurations and values of any namespaces into a new folder. Return whether it can hold all of them."""
+    valid = {key: each for key, each in sorted(configs.items()) if _is_valid(key, each)}
+    for namespace in sorted({key[0] for key in valid}):
+        own = {key: each for key, each in valid.items() if key[0] == namespace}
+        _write_namespace(SeedFolder(root), namespace, own, prunes=False)
+    for namespace in sorted({key[0] for key in values}):
+        if namespace != DEFAULT_NAMESPACE:
+            _check_namespace(namespace)
+        named = {key[1]: each for key, each in values.items() if key[0] == namespace}
+        _write_values(SeedFolder(root), namespace, named, prunes=False)
+    if not valid and not values:
+        locate_configs(root, DEFAULT_NAMESPACE).mkdir(parents=True)  # so that its apply changes nothing
+    return len(valid) == len(configs)
+
+
+def _read_target(root: Path) -> SeedFolder:
+    has_files = root.exists() and any(not name.startswith((".git", "README", "LICENSE")) for name in os.listdir(root))
+    return plan.read_folder(root) if has_files else SeedFolder(root)
+
+
+async def _list_namespaces(server: Server) -> list[str]:
+    found = {each.id for each in await server.namespaces(is_brief=True)}
+    if await server.count_unlisted():  # clients can publish to namespaces that nobody has created
+        async for items in server.pages("/nacos/v3/console/cs/config/search", {"namespaceId": "*"}):
+            found.update(each["namespaceId"] for each in items)
+    return sorted(found)
+
+
+def _find_obstacle(folder: SeedFolder, namespace: str, namespaces: Collection[str]) -> str:
+    """Return why this system cannot have a folder for a namespace; an empty text if it can."""
+    if not PLATFORM.has_windows_names or namespace == DEFAULT_NAMESPACE:
+        return ""
+    if is_reserved(namespace):
+        return "Windows cannot have a folder with this name"
+    twins = [each for each in (*folder.seeds.namespaces, *namespaces) if each.lower() == namespace.lower()]
+    return "" if twins[0] == namespace else f"Windows takes its folder for that of {twins[0]}: use another --folder"
+
+
+def _is_valid(key: Key, config: Config) -> bool:
+    """Return whether a folder can have a configuration. Old servers accepted names such as ``..``."""
+    try:
+        if key[0] != DEFAULT_NAMESPACE:
+            _check_namespace(key[0])
+        check_config(key, archive.ArchivedConfig(**{name: getattr(config, name) for name in config.__struct_fields__}))
+    except InvalidParameter as error:
+        warn(f"{'/'.join(key)} is not written: {getattr(error, 'detail', '') or error}")
+        return False
+    return True
+
+
+def _check_namespace(namespace: str) -> None:
+    """The id becomes a path. Only the core knows which ids a node accepts, and it may be absent."""
+    check_namespace(namespace)
+    if not is_file_name(namespace) or Path(namespace).name != namespace:
+        raise InvalidParameter(f"the namespace {namespace!r} cannot be the name of a folder")
+
+
+def _write_namespace(folder: SeedFolder, namespace: str, configs: dict[Key, Config], *, prunes: bool) -> None:
+    if namespace != DEFAULT_NAMESPACE:
+        _check_namespace(namespace)
+    base = locate_configs(folder.path, namespace)
+    own = {key: each for key, each in configs.items() if folder.bases.get(key, base) == base}
+    is_described = namespace in folder.value_paths or any(namespace in each for each in folder.common.values())
+    if own or base.is_dir() or not is_described:
+        _write_configs(folder, base, namespace, own, prunes=prunes)
+
+
+def _write_common(
+    server: Server, folder: SeedFolder, base: Path, found: dict[str, dict[Key, Current]], *, prunes: bool
+) -> bool:
+    """Update the common files on which all their namespaces agree. Return whether the others match the server."""
+    members, configs, undecided, is_complete = folder.common[base], {}, set[Key](), True
+    for key in (key for key, each in folder.bases.items() if each == base and key[0] == members[0]):
+        keys = [(each, *key[1:]) for each in members if each in found]
+        versions = {it: found[it[0]][it].config if it in found[it[0]] else None for it in keys}
+        if len(keys) == len(members) and len(set(versions.values())) == 1:
+            if (config := versions[key]) is not None:
+                configs[key] = config
+            continue
+        undecided.add(key)
+        for it, config in versions.items():
+            if config and (
+                it not in folder.seeds.configs or plan.complete(server, folder, it, config, line_ends.DEFAULT) != config
+            ):
+                remedy = "put the difference into a value, or give that namespace a file of its own"
+                why = f"it differs from its file in {base}, which serves {', '.join(members)}: {remedy}"
+                warn(f"{'/'.join(it)} is not written: {why}")
+                is_complete = False
+    _write_configs(folder, base, members[0], configs, prunes=prunes, undecided=undecided)
+    return is_complete
+
+
+def _write_values(folder: SeedFolder, namespace: str, values: dict[str, SeedValue], *, prunes: bool) -> None:
+    """Write the file of a namespace, unless it has these values: a new file has no comments."""
+    old = {key[1]: each for key, each in folder.seeds.values.items() if key[0] == namespace}
+    new = values if prunes else old | values
+    for name in sorted(new.keys() - values.keys()):
+        warn(f"the value {namespace}/{name} is only in the folder: --prune deletes it")
+    if new != old:
+        _write(folder.value_paths.get(namespace, locate_values(folder.path, namespace)), "".join(write_values(new)))
+
+
+def _write_configs(
+    folder: SeedFolder,
+    base: Path,
+    namespace: str,
+    configs: dict[Key, Config],
+    *,
+    prunes: bool,
+    undecided: Collection[Key] = (),
+) -> None:
+    """Write a ``configs`` folder. The files and items of ``undecided`` stay as they are."""
+    base.mkdir(parents=True, exist_ok=True)
+    metadata, ignored = base / archive.METADATA_V2, Ignored(folder.path)
+    old_paths = {key: path for key, path in folder.paths.items() if key[0] == namespace and folder.bases[key] == base}
+    kept = set(undecided)
+    for key in sorted(old_paths.keys() - configs.keys() - kept):
+        if not prunes or ignored.find_source(old_paths[key]):
+            remedy = "Git ignores its file, so it stays" if prunes else "--prune deletes it"
+            warn(f"{'/'.join(key)} is only in the folder: {remedy}")
+            kept.add(key)
+    paths = _choose_paths(base, configs, {key: old_paths[key] for key in old_paths if key in configs or key in kept})
+    for key, path in old_paths.items():
+        if path != metadata and key not in kept and paths.get(key) != path:
+            path.unlink()
+            if path.parent != base:
+                with suppress(OSError):  # if empty, it could pass for a new group that differs only in case
+                    path.parent.rmdir()
+    for key, path in paths.items():
+        _write(path, configs[key].content)
+    items: dict[Key, dict[str, str | None]] = {key: dict(folder.items[key]) for key in kept if key in folder.items}
+    for key, config in configs.items():
+        items[key] = {"dataId": key[2], "group": key[1], "type": config.type, **by_api_name(config.attributes())}
+        if not config.values and "values" in folder.items.get(key, {}):
+            items[key]["values"] = "false"  # it confirms a text that looks like a reference
+        items[key]["encryptedDataKey"] = config.encrypted_data_key or None
+        items[key]["content"] = None if key in paths else config.content
+    if items:
+        _write(metadata, "".join(metadata_yaml.write(items[key] for key in sorted(items))))
+        (base / ".gitkeep").unlink(missing_ok=True)  # it would allow --prune to empty the namespace
+    else:
+        metadata.unlink(missing_ok=True)
+        _write(base / ".gitkeep", "")  # Git keeps no empty folders
+
+
+def _choose_paths(base: Path, configs: dict[Key, Config], old_paths: dict[Key, Path]) -> dict[Key, Path]:
+    """Return the files of the configurations that fit one. No two differ only in case, which macOS does not notice."""
+    taken = {str(path).lower() for path in old_paths.values()}
+    groups = Counter(each.lower() for each in {key[1] for key in (*configs, *old_paths)} | {DEFAULT_GROUP})
+    paths = {}
+    for key, config in configs.items():
+        _, group, data_id = key
+        if not is_file_content(config.content):
+            continue
+        if key in old_paths and old_paths[key] != base / archive.METADATA_V2:
+            paths[key] = old_paths[key]
+        elif is_file_name(group) and is_file_name(data_id) and groups[group.lower()] == 1:
+            is_short = group == DEFAULT_GROUP and data_id.lower() not in groups and not (base / data_id).is_dir()
+            path = base / data_id if is_short else base / group / data_id
+            if not _fits_windows(base, key) and (PLATFORM.has_windows_names or key in old_paths):
+                continue  # other systems leave it in the metadata, so that Windows can still check the folder out
+            if taken.isdisjoint((str(path).lower(), str(path.parent).lower())):
+                taken.add(str(path).lower())
+                paths[key] = path
+    return paths
+
+
+def _fits_windows(base: Path, key: Key) -> bool:
+    """Return whether Windows can have a file for a configuration."""
+    length = len(os.path.abspath(base)) + len(f"/{key[1]}/{key[2]}")
+    return length <= _WINDOWS_PATH_CHARACTERS_MAX and not any(map(is_reserved, key[1:]))
+
+
+def _write(path: Path, text: str) -> None:
+    """Write a file unless it has this content, on Windows also with CRLF. Only its owner can read a new one."""
+    old = path.read_bytes().decode(errors="surrogateescape") if path.is_file() else None
+    if old is None or line_ends.choose_content(old, text, line_ends.DEFAULT) != text:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with open(path, "wb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+            file.write(text.encode())

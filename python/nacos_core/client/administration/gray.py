@@ -1,0 +1,162 @@
+"""``client.gray``."""
+
+import hashlib
+from collections.abc import Sequence
+from typing import Final, Unpack
+
+from nacos_core.client.administration import effects
+from nacos_core.client.administration.notes import describe_formal_change
+from nacos_core.client.administration.remote import Remote, encode
+from nacos_core.client.administration.terms import Change, Terms, submittable
+from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.values import require_values
+from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
+from nacos_core.common.items import one_page
+from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.errors import InvalidParameter, SettingsError
+from nacos_core.features.config.gray import parse_terms
+from nacos_core.features.config.rules import known_type
+from nacos_core.results.config import ChangedRelease, GrayVersion
+
+_CONFIG: Final = "/nacos/v3/admin/cs/config"
+_VERSIONS: Final = "/nacos/v3/console/cs/config/gray/versions"
+
+
+class GrayReleases:
+    """The contents that only some clients of a configuration get (gray.md)."""
+
+    def __init__(self, remote: Remote) -> None:
+        self._remote = remote.lacking("this server cannot manage gray releases: it is Nacos, or an older version")
+
+    @one_page
+    async def list(self, data_id: str, *, group: str = DEFAULT_GROUP) -> Sequence[GrayVersion]:
+        """Iterate over the releases of a configuration. A client gets the first one that selects it."""
+        return await _load(self._remote, self._remote.name_config(data_id, group))
+
+    @submittable
+    async def start(
+        self,
+        data_id: str,
+        content: str | None,
+        *,
+        group: str = DEFAULT_GROUP,
+        percent: float | str | None = None,
+        labels: str | None = None,
+        ips: Sequence[str] | None = None,
+        tag: str | None = None,
+        name: str | None = None,
+        priority: int | str | None = None,
+        type: str | None = None,
+        encrypted_data_key: str = "",
+        values: bool | None = None,
+        **terms: Unpack[Terms],
+    ) -> Change[ChangedRelease]:
+        """Publish a content to some clients. This replaces a release of the same name.
+
+        Args:
+            content: None changes only the rule of a running release.
+            percent, labels, ips, tag: one of them selects the clients.
+            name, priority: of a release by percent or labels. The highest priority wins.
+            type, encrypted_data_key, values: as in ``config.publish``.
+        """
+        remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
+        if sum(each is not None for each in (percent, labels, ips, tag)) > 1:
+            raise SettingsError("give only one of percent, labels, ips and tag")
+        if (ips or tag) and (name or priority):
+            raise SettingsError("releases by --ips or --tag have a fixed name and priority")
+        if content is None and (type or encrypted_data_key or values is not None):
+            raise SettingsError("--same-content cannot be combined with a content, its type, its key or --values")
+        given = encode(
+            betaIps=ips, tag=tag, grayLabels=labels, grayPercent=percent, grayName=name, grayPriority=priority
+        )
+        form = {field: text for field, text in given.items() if text}
+        try:
+            rule = parse_terms(form.get("betaIps"), tag, form.get)
+        except InvalidParameter as error:
+            raise SettingsError(str(error)) from None
+        if rule is None:  # all clients would get the content
+            raise SettingsError("the rule is empty: give --percent, --labels, --ips or --tag a value")
+
+        releases = await _load(remote, key)
+        if values:
+            await require_values(remote.admin)
+        type = known_type(type) if type else ""
+        if content is None:
+            old = _choose(releases, key, rule.name)
+            content, type, encrypted_data_key = old.version.content, old.version.type, old.version.encrypted_data_key
+            values, form["casMd5"] = bool(old.version.attributes.get("values")), old.version.md5
+            if priority is None and old.release.kind == rule.kind and not (ips or tag):
+                form["grayPriority"] = str(old.release.priority)
+        form |= encode(content=content, type=type, encryptedDataKey=encrypted_data_key, values=values)
+        id = await _write(remote, "POST", "", key, **form)
+        if values is None:
+            await effects.warn_if_unfilled(remote, key, content, rule.name)
+        md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
+        is_new = all(each.release.gray_name != rule.name for each in releases)
+        return Change(id, "done", ChangedRelease(rule.name, md5, is_new))
+
+    @submittable
+    async def promote(
+        self,
+        data_id: str,
+        name: str | None = None,
+        *,
+        group: str = DEFAULT_GROUP,
+        overwrite: bool = False,
+        **terms: Unpack[Terms],
+    ) -> Change[ChangedRelease]:
+        """Make the content of a release the formal version for all clients.
+
+        Args:
+            name: None for the only release.
+            overwrite: also if the formal version has changed during the release.
+        """
+        remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
+        found = _choose(await _load(remote, key), key, name)
+        if (change := describe_formal_change(found)) and not overwrite:
+            raise ServerRefused(f"{change}; a promotion would undo that. See `config history`, then use --force")
+        name, md5 = found.release.gray_name, found.version.md5
+        id = await _write(remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5)
+        await effects.warn_of_releases(remote, key)
+        return Change(id, "done", ChangedRelease(name, md5))
+
+    @submittable
+    async def stop(
+        self, data_id: str, name: str | None = None, *, group: str = DEFAULT_GROUP, **terms: Unpack[Terms]
+    ) -> Change[ChangedRelease]:
+        """End a release, by default the only one. Its clients return to the formal version."""
+        remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
+        found = _choose(await _load(remote, key), key, name)
+        id = await _write(remote, "DELETE", "/gray", key, grayName=found.release.gray_name)
+        return Change(id, "done", ChangedRelease(found.release.gray_name, found.version.md5))
+
+
+async def _load(remote: Remote, key: dict[str, str]) -> list[GrayVersion]:
+    """Return the releases. This fails with Nacos, which would ignore our rules and publish to all clients."""
+    return await remote.get(_VERSIONS, list[GrayVersion], **key)
+
+
+async def _write(remote: Remote, method: str, path: str, key: dict[str, str], /, **fields: str) -> str:
+    find_id = await effects.track(remote, key)
+    await remote.send(method, _CONFIG + path, **key, **fields, changeMessage=remote.message or None)
+    return await find_id()
+
+
+def _choose(releases: list[GrayVersion], key: dict[str, str], name: str | None) -> GrayVersion:
+    chosen = [each for each in releases if name in (None, each.release.gray_name)]
+    if len(chosen) == 1:
+        return chosen[0]
+    config = "{dataId} of group {groupName} in namespace {namespaceId}".format(**key)
+    names = ", ".join(each.release.gray_name for each in releases)
+    if chosen:
+        raise SettingsError(f"{config} has several gray releases; name one of {names}")
+    raise NotFound(f"{config} has no gray release" + (f" {name}, but {names}" if releases else ""))
+
+
+class BlockingGrayReleases(FoundPart[GrayReleases]):
+    """The methods of ``GrayReleases`` for any thread."""
+
+    list = blocking_items(GrayReleases.list)
+    start = blocking(GrayReleases.start)
+    promote = blocking(GrayReleases.promote)
+    stop = blocking(GrayReleases.stop)

@@ -1,0 +1,184 @@
+"""``client.naming``: the methods for operators, beside those for applications."""
+
+from collections.abc import Sequence
+from copy import copy
+from datetime import datetime
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+from nacos_core.client.errors import DrainUnconfirmed, NoSuchRoute, NotFound, ServerRefused
+from nacos_core.client.naming import NamingClient
+from nacos_core.common.items import Items, Page, one_page
+from nacos_core.common.names import DEFAULT_GROUP, namespace_of
+from nacos_core.errors import SettingsError
+from nacos_core.features.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT
+from nacos_core.features.naming.model import Instance
+
+if TYPE_CHECKING:
+    from nacos_core.results.naming import Callers, DrainReport, History, NearestRules
+
+_PATH: Final = "/nacos/v3/admin/ns"
+_PAGE_COUNT: Final = 1000
+_ANSWER_SECONDS: Final = 15.0
+"""Time for the server beyond the waits that it was asked for."""
+
+
+class StoredInstance(Instance, frozen=True, kw_only=True):
+    """An instance as operators see it. Only a cluster with two sites sets its further fields."""
+
+    site: str | msgspec.UnsetType = msgspec.UNSET
+    unreachable: bool | msgspec.UnsetType = msgspec.UNSET
+
+
+class _Details(msgspec.Struct, rename="camel"):
+    cluster_map: dict[str, object]
+
+
+class Services(NamingClient):
+    """The services of a namespace."""
+
+    def names(self, *, group: str = DEFAULT_GROUP) -> Items[str]:
+        """Iterate over the names of all services of a group."""
+        from nacos_core.client.http_fallback import Fallback
+
+        plain = copy(self)
+        plain._requests = Fallback(self._session)
+
+        async def read(position: str) -> Page[str]:
+            number = int(position or 1)
+            page = await plain.services(group=group, page=number, page_size=_PAGE_COUNT)
+            return Page(page.names, str(number + 1) if page.names and number * _PAGE_COUNT < page.count else None)
+
+        return Items(read)
+
+    @one_page
+    async def stored(self, service: str, *, group: str = DEFAULT_GROUP, clusters: str = "") -> Sequence[StoredInstance]:
+        """Iterate over all instances with their true health, also those that ``list`` hides from applications."""
+        from nacos_core.client.answers import decode
+        from nacos_core.client.any_server import services
+        from nacos_core.client.any_server.server import Server
+
+        server, key = Server(self._session.remote.admin, 3), (group, service)
+        try:
+            details = await services.load_service(server, self._namespace, key)
+        except NoSuchRoute:
+            server = Server(server.admin, 1)
+            details = await services.load_service(server, self._namespace, key)
+        known = decode(details, _Details).cluster_map
+        wanted = [name for part in clusters.split(",") if (name := part.strip())]
+        found = []
+        for cluster in sorted(known.keys() & (wanted or known)):  # Nacos lists one at a time, and refuses unknown ones
+            found += decode(await services.load_cluster(server, self._namespace, key, cluster), list[StoredInstance])
+        return found
+
+    async def remove_unreachable(self, service: str, ip: str, port: int, *, group: str = DEFAULT_GROUP) -> None:
+        """Remove an ephemeral instance whose site cannot be reached."""
+        instance = {"ip": ip, "port": port, "ephemeral": True}
+        await self._session.remote.send("DELETE", f"{_PATH}/instance", **self._name(service, group), **instance)
+
+    async def history(
+        self,
+        service: str,
+        *,
+        group: str = DEFAULT_GROUP,
+        ip: str | None = None,
+        port: int | None = None,
+        since: datetime | None = None,
+        limit: int = 100,
+    ) -> "History":
+        """Return when and why the instances of a service, or one of them, have arrived, left or changed."""
+        from nacos_core.results.naming import History
+
+        filters = {"ip": ip, "port": port, "since": since or 0, "limit": limit}
+        return await self._session.remote.get(f"{_PATH}/history", History, **self._name(service, group), **filters)
+
+    async def callers(self, service: str, *, group: str = DEFAULT_GROUP) -> "Callers":
+        """Return who subscribes or subscribed to a service, and to what it subscribes."""
+        from nacos_core.results.naming import Callers
+
+        found = await self._session.remote.get(f"{_PATH}/callers", Callers, **self._name(service, group))
+        is_known = found.is_registered or found.callers or found.callees or found.hidden_count
+        if not is_known and not found.missing_members:  # a wrong name must not look like a service that nobody uses
+            raise NotFound(f"no service {group}/{service} is known in {self._namespace}")
+        return found
+
+    async def dismiss(self, service: str, *, group: str = DEFAULT_GROUP) -> None:
+        """Accept a service that is down, degraded or flapping, until its next failure."""
+        await self._session.remote.send("DELETE", f"{_PATH}/attention", **self._name(service, group))
+
+    async def drain(
+        self,
+        ip: str,
+        port: int,
+        *,
+        service: str | None = None,
+        group: str | None = None,
+        namespace: str | None = None,
+        timeout_seconds: float = TIMEOUT_SECONDS_DEFAULT,
+        cache_seconds: float = 0.0,
+    ) -> "DrainReport":
+        """Take an address offline, and return once all subscribers have acknowledged a list without it.
+
+        Args:
+            service, group, namespace: None for all. A service is by default in the namespace of the client.
+            cache_seconds: then also wait this long for the caches of callers.
+
+        Raises:
+            DrainUnconfirmed: it is not known to be safe to stop the process.
+        """
+        from nacos_core.client.administration.notes import warn
+        from nacos_core.client.answers import decode
+        from nacos_core.results.naming import DrainReport
+
+        query = self._name_address(ip, port, service, group, namespace)
+        query |= {"timeoutSeconds": str(timeout_seconds), "cacheSeconds": str(cache_seconds)}
+        try:
+            found = await self._send_drain("POST", query, timeout_seconds + cache_seconds)
+        except ServerRefused as error:
+            if not isinstance(error.data, dict):
+                raise
+            found = error.data
+        report = decode(found, DrainReport)
+        warn(*report.warnings)
+        if report.problems:
+            raise DrainUnconfirmed(report)
+        return report
+
+    async def undrain(
+        self, ip: str, port: int, *, service: str | None = None, group: str | None = None, namespace: str | None = None
+    ) -> str:
+        """Bring a drained address online again, and return the sentence of the server about it."""
+        return str(await self._send_drain("DELETE", self._name_address(ip, port, service, group, namespace), 0))
+
+    async def nearest(self, service: str | None = None, *, group: str = DEFAULT_GROUP) -> "NearestRules":
+        """Return when clients get only the instances of their own site, for a service or for the whole namespace."""
+        from nacos_core.results.naming import NearestRules
+
+        return await self._session.remote.get(f"{_PATH}/nearest", NearestRules, **self._name(service, group))
+
+    async def set_nearest(self, service: str | None = None, *, minimum: int | None, group: str = DEFAULT_GROUP) -> None:
+        """List only the own site while ``minimum`` instances serve there. 0 lists all sites; None unsets it."""
+        method = "DELETE" if minimum is None else "PUT"
+        await self._session.remote.send(method, f"{_PATH}/nearest", minimum=minimum, **self._name(service, group))
+
+    def _name(self, service: str | None, group: str) -> dict[str, str]:
+        if service is not None:
+            return {"namespaceId": self._namespace, "groupName": group, "serviceName": service}
+        if group != DEFAULT_GROUP:
+            raise SettingsError("a minimum applies to a service or a whole namespace: name a service, or omit --group")
+        return {"namespaceId": self._namespace}
+
+    def _name_address(
+        self, ip: str, port: int, service: str | None, group: str | None, namespace: str | None
+    ) -> dict[str, str]:
+        query = {"ip": ip, "port": str(port)} | ({"groupName": group} if group else {})
+        if service is not None:
+            query |= {"namespaceId": self._namespace, "serviceName": service}
+        return query if namespace is None else query | {"namespaceId": namespace_of(namespace)}
+
+    async def _send_drain(self, method: str, query: dict[str, str], wait_seconds: float) -> object:
+        remote, seconds = self._session.remote, wait_seconds + _ANSWER_SECONDS
+        return await remote.explain(
+            remote.admin.request(method, f"{_PATH}/instance/drain", query, read_seconds=seconds)
+        )

@@ -1,0 +1,54 @@
+"""Warnings of administration, and wording that it shares with the commands."""
+
+import logging
+import shlex
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from nacos_core.results.changes import ChangeRow
+    from nacos_core.results.config import GrayVersion
+
+LOGGER: Final = logging.getLogger("nacos_core.client.administration")
+PENDING: Final = ("draft", "open", "scheduled")
+
+
+def warn(*texts: str) -> None:
+    """Tell the user what a call has not done, or what limits its effect. A command prints these to stderr."""
+    for text in texts:
+        LOGGER.warning("%s", text)
+
+
+def format_time(stamp: int | str) -> str:
+    """Return milliseconds since 1970 as a time in UTC. Texts stay as they are."""
+    if isinstance(stamp, str):
+        return stamp
+    return datetime.fromtimestamp(stamp / 1000, tz=UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+
+def describe_setting(namespace: str, name: str) -> str:
+    """Return the command that sets a secret."""
+    return f"nacos-core value set {name} --secret --namespace {shlex.quote(namespace)}"
+
+
+def describe_state(change: "ChangeRow") -> str:
+    """Return the state of a change, with its time or the share of the clients in its step."""
+    if change.due_time:
+        return f"{change.state} for {format_time(change.due_time)}" + (", outdated" if change.is_stale else "")
+    return change.state if change.percent is None else f"{change.state} at {change.percent} %"
+
+
+def describe_formal_change(gray: "GrayVersion") -> str:
+    """Return how the formal version has changed during a gray release; an empty text if it has not."""
+    change, start = gray.formal_change, f"after the gray release {gray.release.gray_name} began"
+    if change is None:
+        return ""
+    if not change.time:
+        return f"this server does not report whether the formal version changed {start}"
+    user = f" by {change.user}" if change.user else ""
+    return f"the formal version was changed{user} at {format_time(change.time)}, {start}"
+
+
+def count_of(count: int, noun: str) -> str:
+    """Return a number with its noun, as in "2 secrets"."""
+    return f"{count} {noun}{'' if count == 1 else 's'}"

@@ -1,0 +1,252 @@
+"""What an operator reads and writes of one configuration: its stored form, its history, and changes with terms."""
+
+from contextlib import suppress
+from typing import Any, Final
+
+import msgspec
+
+from nacos_core.client.administration import effects, rollouts
+from nacos_core.client.administration.namespaces import explain_missing
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.remote import Remote, encode
+from nacos_core.client.administration.terms import Change
+from nacos_core.client.answers import decode
+from nacos_core.client.config import ConfigClient
+from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
+from nacos_core.common.content_types import DEFAULT_TYPE, format_of, type_of_name
+from nacos_core.common.items import Page
+from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
+from nacos_core.features.config.references import find_reference, list_references
+from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.results.config import AttachedSchema, Delivery, ListedEvent, StoredConfig
+
+_CONFIG: Final = "/nacos/v3/admin/cs/config"
+_CHANGES: Final = "/nacos/v3/console/cs/history/versions"
+_EVENTS: Final = "/nacos/v3/admin/cs/history/list"
+_VERSION_PATH: Final = "/nacos/v3/console/cs/config/version"
+
+
+class Publication(msgspec.Struct, kw_only=True):
+    """The arguments of ``ConfigClient.publish`` that describe a version."""
+
+    content: str
+    type: str | None
+    cas_md5: str
+    create_only: bool
+    encrypted_data_key: str
+    description: str | None
+    application: str | None
+    tags: str | None
+    schema: str | None
+    values: bool | None
+
+
+class OneConfig:
+    """A configuration at a server.
+
+    Args:
+        plain: reads and writes it as applications do, with their permissions.
+    """
+
+    def __init__(self, remote: Remote, plain: ConfigClient, data_id: str, group: str) -> None:
+        self._remote, self._admin, self._plain = remote, remote.admin, plain
+        self._data_id, self._group = data_id, group
+        self._key = remote.name_config(data_id, group)
+
+    async def read_stored(self) -> StoredConfig | None:
+        """Return the stored content, which may be a template, with its attributes."""
+        try:
+            found = await self._admin.request("GET", _CONFIG, self._key)
+        except NotFound as error:
+            if error.code != 404:
+                return None
+            tenant = "" if self._remote.namespace == DEFAULT_NAMESPACE else self._remote.namespace
+            query = {"tenant": tenant, "group": self._group, "dataId": self._data_id, "show": "all"}
+            found = await self._remote.send("GET", "/nacos/v1/cs/configs", **query)
+        return decode(found | {"values": "values" in found}, StoredConfig) if found else None
+
+    async def read_schema(self) -> AttachedSchema:
+        """Return the schema, and why it is not enforced."""
+        remote = self._remote.lacking("this server checks no schemas: it is Nacos, or an older version")
+        return await remote.get(f"{_CONFIG}/schema", AttachedSchema, **self._key)
+
+    async def read_delivery(self) -> Delivery:
+        """Return the clients with their versions."""
+        return await self._remote.get("/nacos/v3/console/cs/config/delivery", Delivery, **self._key)
+
+    async def read_history(self, position: str, size: int) -> Page[ListedEvent]:
+        """Return a page of the history, whose position is its number."""
+        number = int(position or 1)
+        events = await self._admin.history(self._data_id, group=self._group, count=size, page=number)
+        grays, is_own = await self._find_gray_events(number, size) if events else ({}, False)
+        if is_own and len(events) < size:
+            await effects.warn_of_gaps(self._remote, self._key)
+        listed = [ListedEvent(**msgspec.structs.asdict(each), gray_name=grays.get(each.id)) for each in events]
+        return Page(listed, str(number + 1) if len(events) == size else None)
+
+    async def _find_gray_events(self, number: int, size: int) -> tuple[dict[str, str], bool]:
+        """Return the names of the gray releases by the ids of their events, and whether the server is nacos-core."""
+        with suppress(ServerRefused):
+            if (changes := await self._list_changes()) is not None:
+                return {str(each["id"]): each["grayName"] for each in changes if each["grayName"]}, True
+        try:
+            page = await self._admin.request("GET", _EVENTS, self._key | encode(pageNo=number, pageSize=size))
+        except ServerRefused:
+            return {}, False
+        return {str(each["id"]): "" for each in page["pageItems"] if each.get("publishType") == "gray"}, False
+
+    async def _list_changes(self) -> list[dict[str, Any]] | None:
+        """Return the events with their releases; None at Nacos."""
+        with suppress(NotFound):
+            return list(await self._admin.request("GET", _CHANGES, self._key))
+        return None
+
+    async def compare(self, old: str, new: str | None) -> str:
+        """Return the difference between two events, or between one and the present."""
+        now = None
+        if new is None:  # clients get a template filled in, with its secrets, but the history has it as it is stored
+            is_own = await self._list_changes() is not None
+            now = await self.read_stored() if is_own else await self._plain.get(self._data_id, group=self._group)
+        return await self._admin.difference(self._data_id, old, new, now.content if now else "", group=self._group)
+
+    async def publish(self, wanted: Publication) -> Change[str]:
+        """Publish a version, and warn of all that keeps it from its clients."""
+        if self._remote.steps:
+            return await self._publish_in_steps(wanted)
+        remote = self._remote
+        find_id = await effects.track(remote, self._key)
+        is_nacos = not remote.review and await self._plain._requests.is_nacos()
+        sent, losses = await self._keep_attributes(wanted) if is_nacos else (wanted, [])
+        version = msgspec.structs.asdict(sent)
+        md5 = await self._plain.publish(self._data_id, group=self._group, message=remote.message, **version)
+        id = await find_id()
+
+        warn(*losses)
+        if wanted.schema or wanted.type:
+            await self._warn_if_unenforced(wanted)
+        await self._warn_of_clients(wanted)
+        await self._warn_of_syntax(wanted, sent.type)
+        if not is_nacos:
+            await effects.warn_of_outdated(remote, self._key)
+            if missing := await explain_missing(remote, remote.namespace):
+                warn(f"published, but {missing}")
+        return Change(id, "done", md5)
+
+    async def _keep_attributes(self, wanted: Publication) -> tuple[Publication, list[str]]:
+        """Add the omitted attributes, which Nacos would reset. Also return a warning for those that are unknown."""
+        kept: dict[str, str | None] = {"type": type_of_name(self._data_id)}
+        losses = []
+        try:
+            if found := await self.read_stored():
+                kept = {"type": found.type or kept["type"], "description": found.description, "schema": found.schema}
+        except NacosCoreError as error:
+            unknown = ["type", "description"]
+            with suppress(NacosCoreError):  # clients get the type without the admin API, but the user may only write
+                config = await self._plain.get(self._data_id, group=self._group)
+                kept["type"], unknown = (kept["type"], []) if config is None else (config.type, ["description"])
+            if lost := " and the ".join(name for name in unknown if getattr(wanted, name) is None):
+                losses.append(f"Nacos resets the {lost} of {self._data_id}, which could not be read: {error}")
+        omitted = {name: text for name, text in kept.items() if getattr(wanted, name) is None}
+        return msgspec.structs.replace(wanted, **omitted), losses
+
+    async def _warn_of_clients(self, wanted: Publication, release: str = "") -> None:
+        if wanted.values is None:
+            await effects.warn_if_unfilled(self._remote, self._key, wanted.content, release)
+        await effects.warn_of_releases(self._remote, self._key, release)
+
+    async def _warn_if_unenforced(self, wanted: Publication) -> None:
+        try:
+            if why := (await self.read_schema()).why_not_enforced:
+                warn(f"the schema of {self._data_id} is stored, but not enforced: {why}")
+        except NacosCoreError as error:  # the publication has succeeded
+            if wanted.schema:
+                warn(f"cannot tell whether the server enforces the schema: {error}")
+
+    async def _warn_of_syntax(self, wanted: Publication, type: str | None) -> None:
+        """Warn if a published content does not parse. A template is known only when it is filled in."""
+        from nacos_core.client.administration.folders.validation import find_invalid  # it takes long to import
+        from nacos_core.features.config.schema import TYPES, Subject, ValidationResult
+
+        with suppress(NacosCoreError):  # the user may only write
+            if not type and (stored := await self.read_stored()):
+                type = stored.type
+        type, content = wanted.type or format_of(self._data_id, type or DEFAULT_TYPE), wanted.content
+        if len(content) > TYPES.get(type, 0) or wanted.encrypted_data_key or find_reference(content):
+            return
+        key = self._remote.namespace, self._group, self._data_id
+        for _, verdict, why in await find_invalid([Subject(*key, type, "", content.encode(), sets_schema=False)]):
+            if verdict is ValidationResult.TYPE:
+                warn(f"published, but {self._data_id} is not valid {type}: {why}")
+
+    async def _publish_in_steps(self, wanted: Publication) -> Change[str]:
+        if wanted.create_only and wanted.cas_md5:
+            raise SettingsError("--cas and --create-only cannot be combined: --cas updates, --create-only creates")
+        current = await self._read_current()
+        if current and wanted.create_only:
+            raise AlreadyExists
+        if current and wanted.cas_md5 not in ("", current["md5"]):
+            raise CasMismatch
+        described = encode(desc=wanted.description, appName=wanted.application, configTags=wanted.tags)
+        version = encode(content=wanted.content, type=wanted.type or "", encryptedDataKey=wanted.encrypted_data_key)
+        attributes = described | encode(schema=wanted.schema, values=wanted.values)
+        change = await self._roll_out("publish", current, **version, attributes=attributes)
+        await self._warn_of_clients(wanted, RELEASE)
+        return change
+
+    async def remove(self) -> Change[None]:
+        """Remove the configuration. With steps, the server explains why a removal alone has none."""
+        if self._remote.steps:
+            return await self._roll_out("remove", await self._read_current())
+        find_id = await effects.track(self._remote, self._key)
+        await self._plain.remove(self._data_id, group=self._group, message=self._remote.message)
+        return Change(await find_id(), "done")
+
+    async def roll_back(self, event: str, *, values: bool) -> Change[str]:
+        """Publish the version that an event shows."""
+        if self._remote.steps:
+            return await self._roll_back_in_steps(event, values=values)
+        find_id = await effects.track(self._remote, self._key)
+        message = self._remote.message
+        md5 = await self._admin.roll_back(self._data_id, event, group=self._group, message=message, values=values)
+        await effects.warn_of_releases(self._remote, self._key)
+        return Change(await find_id(), "done", md5)
+
+    async def _roll_back_in_steps(self, id: str, *, values: bool) -> Change[str]:
+        current, events = await self._read_current(), await self._list_changes()
+        if events is None:
+            raise NotSupported(rollouts.NOT_SUPPORTED)
+        formal = [each for each in events if not each["grayName"]]
+        event = next((each for each in formal if str(each["id"]) == id.lstrip("0")), None)
+        if event is None:
+            raise NotFound(f"there is no event {id} of the formal version of {self._data_id}")
+        old = await self._read_shown(event)
+        latest = current or await self._read_shown(max(formal, key=lambda each: each["id"]))
+        if values and (lost := sorted(_list_references(latest) - _list_references(old))):
+            effect = "Clients would get its old text, such as a retired password. --no-values confirms that"
+            raise ConfigRefused(f"event {id} lacks the reference {lost[0]} of the template. {effect}")
+        attributes = old["attributes"] | {"values": old["attributes"].get("values") or "false"}
+        if not attributes["schema"].strip():  # a rollback keeps a later schema
+            del attributes["schema"]
+        version = {name: old[name] for name in ("content", "type", "encryptedDataKey")}
+        change = await self._roll_out("publish", current, **version, attributes=attributes)
+        await effects.warn_of_releases(self._remote, self._key, RELEASE)
+        return change
+
+    async def _roll_out(self, action: str, current: Any, **version: object) -> Change[Any]:
+        item = {**self._key, "revision": current["revision"] if current else "", **version}
+        return await rollouts.start(self._remote, {action: [item]})
+
+    async def _read_shown(self, event: dict[str, Any]) -> Any:
+        name = f"{'after' if event['operation'] == 'I' else 'before'}:{event['id']}"
+        return (await self._remote.send("GET", effects.PAIR_PATH, **self._key, new=name))["new"]
+
+    async def _read_current(self) -> Any:
+        """Return the current version; None if there is none, or if the server lacks the route and so also steps."""
+        with suppress(NotFound):
+            return await self._admin.request("GET", _VERSION_PATH, self._key)
+        return None
+
+
+def _list_references(version: dict[str, Any]) -> set[str]:
+    return set(list_references(version["content"] if version["attributes"].get("values") else ""))

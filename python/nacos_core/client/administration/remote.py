@@ -1,0 +1,208 @@
+"""The requests of all parts: typed answers, the terms of a write, and one error for what a server lacks."""
+
+from collections.abc import Awaitable, Callable
+from copy import copy
+from datetime import datetime
+from typing import Any, Final, Self, TypeVar
+from urllib.parse import urlencode
+
+from nacos_core.client.admin import Admin
+from nacos_core.client.administration.terms import Confirm, Steps, Terms
+from nacos_core.client.answers import decode
+from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused
+from nacos_core.client.servers import ServerAddress
+from nacos_core.client.threads import run_callback
+from nacos_core.common.items import Items, Page
+from nacos_core.common.names import FORCE_HEADER
+from nacos_core.common.suggestions import guess_of
+from nacos_core.errors import SettingsError
+from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
+from nacos_core.results.changes import ChangeDetails
+
+Answer = TypeVar("Answer")
+
+CHANGE_PATH: Final = "/nacos/v3/admin/change"
+PROTECTIONS_PATH: Final = "/nacos/v3/admin/review/protection"
+
+
+class Remote:
+    """The HTTP API of a cluster, for one namespace. Its copies share their connections."""
+
+    def __init__(self, admin: Admin, namespace: str, *, finds_ids: bool = False) -> None:
+        self.admin = admin
+        self.namespace = namespace
+        self.finds_ids = finds_ids
+        """Whether to spend two requests on the id of a change whose response cannot carry it."""
+        self.terms = Terms()
+        self.review: dict[str, str] = {}
+        """The parameters of the review or the time; none for a direct write."""
+        self.steps: dict[str, Any] = {}
+        """The parameters of the rollout; none if all clients get the change at once."""
+        self.headers: dict[str, str] = {}
+        self._lack = ""
+
+    @property
+    def message(self) -> str:
+        """The reason for the change."""
+        return self.terms.get("message", "")
+
+    @property
+    def reason(self) -> str:
+        """The message, or else that of the review or the override."""
+        return self.message or (
+            self.review.get("changeMessage", "") if self.review.get("review") != "scheduled" else ""
+        )
+
+    def lacking(self, lack: str) -> Self:
+        """Return a copy that explains a missing route with this text."""
+        other = copy(self)
+        other._lack = lack
+        return other
+
+    def on(self, terms: Terms, *, has_steps: bool = False) -> Self:
+        """Return a copy for a write. Its requests fail at a server that would ignore the terms and write at once."""
+        if unknown := sorted(terms.keys() - Terms.__optional_keys__):
+            raise TypeError(f"unknown argument {unknown[0]}{guess_of(unknown[0], Terms.__optional_keys__)}")
+        other = copy(self)
+        other.terms, other.review = terms, _read_review(terms)
+        if other.review.get("review", "scheduled") != "scheduled" and self.admin.login is None:
+            raise SettingsError("a review needs a server with --auth on, and a login: give --username")
+        if (steps := terms.get("steps")) is not None:
+            if not has_steps:
+                raise SettingsError("this kind of change cannot be made in steps")
+            other.steps = (steps if isinstance(steps, Steps) else Steps(steps))._to_fields()
+        other.headers = {FORCE_HEADER: "true"} if terms.get("force") else {}
+        checked: dict[ServerAddress, dict[str, str]] = {}
+
+        async def find_headers(server: ServerAddress) -> dict[str, str]:
+            if other.review and server not in checked:
+                checked[server] = await Remote(self.admin.at(server), self.namespace)._encode_review(other.review)
+            return other.headers | checked.get(server, {})
+
+        other.admin = self.admin.with_headers(find_headers)
+        return other
+
+    async def _encode_review(self, review: dict[str, str]) -> dict[str, str]:
+        lack = f"{self.admin.servers[0]} has no reviews: it is Nacos, or an older version"
+        await self.lacking(lack).send("GET", f"{PROTECTIONS_PATH}/list")
+        if not (id := review.get("reviewId", "0")).isdecimal():
+            review = review | {"reviewId": str(await self.find_request(id))}
+        return {"nacos-review": urlencode(review)}
+
+    async def send(self, method: str, path: str, /, **fields: object) -> Any:
+        """Send a request with the fields that are not None, and return the data of the response."""
+        return await self.explain(self.admin.request(method, path, encode(**fields)))
+
+    async def get(self, path: str, type: type[Answer], /, **fields: object) -> Answer:
+        """Read an answer of this type."""
+        return decode(await self.send("GET", path, **fields), type)
+
+    async def post(self, path: str, type: type[Answer], /, **fields: object) -> Answer:
+        """Post a form, and return an answer of this type."""
+        return decode(await self.send("POST", path, **fields), type)
+
+    def pages(self, path: str, read_item: Callable[[Any], Answer], size: int, /, **fields: object) -> Items[Answer]:
+        """Iterate over a list in the pages of Nacos."""
+
+        async def read(position: str) -> Page[Answer]:
+            found = await self.send("GET", path, **fields, pageNo=position or 1, pageSize=size)
+            return to_page(found or {}, position, read_item)
+
+        return Items(read)
+
+    async def explain(self, request: Awaitable[Answer]) -> Answer:
+        """Return the result of a request. Raise ``NotSupported`` if the server lacks its route."""
+        try:
+            return await request
+        except NoSuchRoute as error:
+            raise NotSupported(self._lack or await error.explain()) from None
+
+    async def read_change(self, id: str) -> ChangeDetails:
+        """Return the change with any form of id."""
+        if not id:
+            raise NotFound("the id of the change is empty: nothing was changed, or the server has not named it")
+        return await self.get(CHANGE_PATH, ChangeDetails, id=id)
+
+    async def find_request(self, id: str) -> int:
+        """Return the number of the request of a change. Raise ``ServerRefused`` if it has none."""
+        kind, _, number = id.partition("-")
+        if kind == "request" and number.isdecimal():  # 0.2.0 has requests, but no changes
+            return int(number)
+        change = (await self.read_change(id)).change
+        if change.request_id is None:
+            raise ServerRefused(f"this change has no review and no time: its state is {change.state}")
+        return change.request_id
+
+    def name_config(self, data_id: str, group: str) -> dict[str, str]:
+        """Return the parameters that name a configuration."""
+        return {"namespaceId": self.namespace, "groupName": group, "dataId": data_id}
+
+
+def to_page(found: dict[str, Any], position: str, read_item: Callable[[Any], Answer]) -> Page[Answer]:
+    """Read a page in the form of Nacos, whose position is its number."""
+    items, number = found.get("pageItems") or [], int(position or 1)
+    has_more = items and number < int(found.get("pagesAvailable") or 0)
+    return Page([read_item(each) for each in items], str(number + 1) if has_more else None)
+
+
+def encode(**fields: object) -> dict[str, str]:
+    """Return the fields that are not None as parameters."""
+    return {name: _to_text(each) for name, each in fields.items() if each is not None}
+
+
+def _to_text(value: object) -> str:
+    match value:
+        case bool():
+            return str(value).lower()
+        case datetime():
+            return str(to_ms(value))
+        case list() | tuple() | set() | frozenset():
+            return ",".join(value)
+        case _:
+            return str(value)
+
+
+def to_ms(time: datetime) -> int:
+    """Return a time in milliseconds since 1970, and never 0, which servers take for "at once"."""
+    if not isinstance(time, datetime):
+        raise SettingsError(f"a time must be a datetime, got {time!r}")
+    return max(1, round(time.timestamp() * 1000))
+
+
+async def ask(confirm: Confirm[Answer], plan: Answer) -> bool:
+    """Return whether the program accepts a plan. Its function may wait for a person, so it runs in another thread."""
+    answer = await run_callback(confirm, plan)
+    return await answer if isinstance(answer, Awaitable) else answer
+
+
+def name_override(terms: Terms) -> Terms:
+    """Add the reason of an override to the message, for the history."""
+    message, reason = terms.get("message", ""), terms.get("override")
+    if not reason or reason in message:
+        return terms
+    note = f" (override: {reason})"
+    room_count = MESSAGE_CHARACTERS_MAX - len(note)
+    return terms | {"message": message[:room_count] + note if message and room_count > 0 else reason}
+
+
+def _read_review(terms: Terms) -> dict[str, str]:
+    at, review, override, message = (
+        terms.get("at"),
+        terms.get("review"),
+        terms.get("override"),
+        terms.get("message", ""),
+    )
+    numbers = encode(reviewAt=None if at is None else to_ms(at), reviewId=terms.get("request"))
+    is_reviewed = review not in (None, False) or "reviewId" in numbers
+    if override is not None:
+        if is_reviewed or numbers or terms.get("draft"):
+            raise SettingsError(
+                "--override changes at once: it takes neither --draft, --at nor --request, and no review"
+            )
+        return {"review": "override", "changeMessage": override}
+    if is_reviewed:
+        text = message if review is True else review or ""
+        return {"review": "draft" if terms.get("draft") else "open", "changeMessage": text, **numbers}
+    if terms.get("draft"):
+        raise SettingsError("--draft belongs to --review MESSAGE")
+    return {"review": "scheduled", "changeMessage": message or "scheduled", **numbers} if numbers else {}

@@ -1,0 +1,151 @@
+"""The arguments and the result that all changes of configurations, values and AI resources have."""
+
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from datetime import datetime
+from functools import wraps
+from typing import Any, Final, Generic, Literal, ParamSpec, TypeAlias, TypedDict, TypeVar
+
+import msgspec
+
+from nacos_core.client.errors import NoSuchRoute, NotSupported, ServerRefused
+from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
+from nacos_core.errors import InvalidParameter, SettingsError
+
+Details = TypeVar("Details", covariant=True)
+Shown = TypeVar("Shown")
+Parameters = ParamSpec("Parameters")
+
+Progress: TypeAlias = Callable[[int, int | None], object]
+"""Gets how much is done, and the total; None if that is unknown."""
+Confirm: TypeAlias = Callable[[Shown], bool | Awaitable[bool]]
+"""Gets a plan, and returns whether it is to be applied."""
+
+SUBMITTED: Final = 20202
+"""The code with which a server has stored a change for a review or a later time."""
+
+
+class Steps(msgspec.Struct, frozen=True):
+    """How a change reaches its clients in steps (rollouts.md). Invalid ones raise ``SettingsError``."""
+
+    percents: Sequence[int] | str
+    """Rising shares of the clients, as in ``[5, 25, 100]``."""
+    pause_seconds: int = PAUSE_SECONDS_DEFAULT
+    """How long each step is watched."""
+    tolerance_percent: int = TOLERANCE_PERCENT_DEFAULT
+    """The share of a step's addresses that may fail without consequence."""
+    health_path: str = ""
+    """``/PATH`` or ``:PORT/PATH``, which must stay good on the instances of a step."""
+    health_service: str = ""
+    """Only the instances of this service have the health path."""
+    prometheus_url: str = ""
+    prometheus_query: str = ""
+    """Its result must stay 1."""
+    check_url: str = ""
+    """Its status must stay 2xx."""
+
+    def __post_init__(self) -> None:
+        from nacos_core.features.rollouts import checks, plan
+
+        outside = self.health_path, self.health_service, self.prometheus_url, self.prometheus_query, self.check_url
+        try:
+            plan.parse_plan(self._to_fields().get("steps", ""), self.pause_seconds, self.tolerance_percent)
+            checks.validate(checks.Checks(*outside))
+        except InvalidParameter as error:
+            raise SettingsError(str(error)) from None
+
+    def _to_fields(self) -> dict[str, Any]:
+        fields = {
+            "steps": self.percents if isinstance(self.percents, str) else ",".join(map(str, self.percents)),
+            "pauseSeconds": self.pause_seconds,
+            "tolerancePercent": self.tolerance_percent,
+            "healthPath": self.health_path,
+            "healthService": self.health_service,
+            "prometheusUrl": self.prometheus_url,
+            "prometheusQuery": self.prometheus_query,
+            "checkUrl": self.check_url,
+        }
+        return {name: each for name, each in fields.items() if each != ""}
+
+
+class Terms(TypedDict, total=False):
+    """The named arguments of each method that returns a ``Change``. Without any, the change is made at once."""
+
+    message: str
+    """The reason, for the history and for reviewers."""
+    review: bool | str | None
+    """Change nothing yet, but ask a second person. A text is the message of the request."""
+    draft: bool
+    """Save the request without asking for its review."""
+    request: str | None
+    """Put the change into this pending change of yours."""
+    override: str | None
+    """Change a protected namespace without a review, for this reason."""
+    at: datetime | None
+    """Make the change at this time, after its review if it has one. Without a zone, the time is local."""
+    steps: Steps | Sequence[int] | None
+    """Give it to the clients in steps, and take it back if they fail."""
+    force: bool
+    """Go on although a value does not fit its place in a template, or a content in steps does not parse."""
+
+
+class Scope(TypedDict, total=False):
+    """The named arguments of ``config.plan`` and ``config.apply`` (git.md)."""
+
+    namespace: str | None
+    """Only this namespace of the folder. The default is all, whatever the namespace of the client."""
+    group: str
+    """Only this group."""
+    prune: bool
+    """Remove what the folder lacks, within its namespaces."""
+    reveal: bool
+    """Show secrets in the differences. The audit log records this."""
+    check: bool
+    """False skips the checks of types and schemas. The server may still make them."""
+    line_ends: str
+    """``auto`` or ``exact``."""
+    stop_on_drift: bool
+    """It is an error to undo a change that was made on the server since the last apply."""
+    accept_drift: str
+    """Undo the changes with this ``drift.code`` of a plan."""
+    progress: Progress | None
+    """Counts the namespaces that were compared."""
+
+
+class ScopeAndTerms(Scope, Terms):
+    """The named arguments of ``config.apply``."""
+
+
+class Change(msgspec.Struct, Generic[Details], frozen=True):
+    """The result of a write."""
+
+    id: str
+    """For the methods of ``client.changes``. Empty if nothing has changed, or if the server does not name it."""
+    state: Literal["done", "unchanged", "checked", "draft", "open", "scheduled", "running"]
+    """``checked``: a dry run has passed. ``changes.wait`` follows the last four."""
+    details: Details | None = None
+    """What the method has done; None while the change waits or takes its steps."""
+    request_id: int | None = None
+    """The number of its request, if it waits for a review or a time."""
+    note: str = ""
+    """What the server says about that request."""
+
+
+def submittable(
+    write: Callable[Parameters, Coroutine[Any, Any, Change[Details]]],
+) -> Callable[Parameters, Coroutine[Any, Any, Change[Details]]]:
+    """Let a write return a waiting change. The server reports that as an error, for the sake of old clients."""
+
+    @wraps(write)
+    async def call(*arguments: Parameters.args, **named: Parameters.kwargs) -> Change[Details]:
+        try:
+            return await write(*arguments, **named)
+        except NoSuchRoute as error:
+            raise NotSupported(await error.explain()) from None
+        except ServerRefused as error:
+            if error.code != SUBMITTED or not isinstance(error.data, dict):
+                raise
+            number = error.data["id"]
+            id = error.data.get("changeId") or f"request-{number}"
+            return Change(id, error.data["state"], request_id=number, note=str(error))
+
+    return call

@@ -1,0 +1,50 @@
+"""Turns the errors of a command into a message and an exit code."""
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from nacos_core.client.errors import AccessDenied, NotSupported, ServerRefused, Unreachable
+from nacos_core.common.names import namespace_of
+from nacos_core.errors import CoreMissing, NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
+from nacos_core.tools.shared.credentials import ADMIN_VARIABLE
+from nacos_core.tools.shared.exit_codes import DONE, INTERRUPTED, REFUSED, UNKNOWN, UNREACHABLE, USAGE, Finished
+from nacos_core.tools.shared.printer import Printer
+
+
+def run_reporting_errors(
+    out: Printer, work: Callable[[], int | None], options: Mapping[str, Any], *, is_endless: bool = False
+) -> int:
+    """Run a command, and return its exit code. Its options may explain why a server has refused a name."""
+    try:
+        with out.noting_warnings():
+            return work() or DONE
+    except Finished as finished:
+        return finished.code
+    except KeyboardInterrupt:
+        return DONE if is_endless else INTERRUPTED
+    except (BrokenPipeError, CoreMissing):
+        raise  # ``cli`` handles these, also while it imports a command
+    except SettingsError as error:
+        out.note(*str(error).split("\n  "))  # our own list of mistakes, unlike the texts of servers
+        return USAGE
+    except UnicodeEncodeError:  # Python passes invalid UTF-8 as surrogates (PEP 383)
+        out.note("an argument is not UTF-8")
+        return USAGE
+    except (NacosCoreError, OSError) as error:
+        out.note(_explain(error, options if out.command.startswith(("config", "rollout", "namespace")) else {}))
+        return (
+            UNREACHABLE if isinstance(error, Unreachable) else UNKNOWN if isinstance(error, OutcomeUnknown) else REFUSED
+        )
+
+
+def _explain(error: Exception, options: Mapping[str, Any]) -> str:
+    from nacos_core.features.config.rules import check_key
+
+    if isinstance(error, AccessDenied) and error.is_anonymous:
+        return f"{error} (the server needs a login: give --username, or set {ADMIN_VARIABLE})"
+    if isinstance(error, ServerRefused) and not isinstance(error, AccessDenied | NotSupported):
+        try:
+            check_key(namespace_of(options.get("namespace")), options.get("group") or "", options.get("data_id") or "")
+        except ParameterRefused as refusal:
+            return f"{str(error).rstrip('.')}: {refusal.detail}" if refusal.detail else str(error)
+    return str(error)
