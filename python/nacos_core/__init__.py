@@ -13,8 +13,8 @@ Clients, also for Nacos itself:
 
 Servers; ``python -m nacos_core`` runs one as a process:
     testing         module with servers for tests
-    open_node       run a node inside a trio program; provides a Node
-    open_cluster    run several nodes; provides an EmbeddedCluster
+    open_node       run a node inside any program; provides a Node or a BlockingNode
+    open_cluster    run several nodes; provides an EmbeddedCluster or a BlockingCluster
     Settings        all options of a node
 
 Errors; NacosCoreError is the base class of all:
@@ -91,7 +91,8 @@ if TYPE_CHECKING:
         StartError,
     )
     from nacos_core.node import Node, open_node
-    from nacos_core.node.embedded_cluster import EmbeddedCluster, open_cluster
+    from nacos_core.node.embedded_cluster import EmbeddedCluster
+    from nacos_core.node.opening import BlockingCluster, BlockingNode, open_cluster
     from nacos_core.settings import Settings
 
 __version__: str = "0.5.0"
@@ -100,6 +101,8 @@ __all__ = [
     "AccessDenied",
     "AlreadyExists",
     "BlockingClient",
+    "BlockingCluster",
+    "BlockingNode",
     "CasMismatch",
     "Change",
     "ChangeFailed",
@@ -148,7 +151,7 @@ _MODULES: Final = {
     **dict.fromkeys(("BlockingClient", "connect"), "client.blocking"),
     **dict.fromkeys(("Client", "Config", "open_client", "HeldLock", "LiveSettings"), "client"),
     **dict.fromkeys(("InvalidSettings", "LockLost", "LockTimeout"), "client.errors"),
-    **dict.fromkeys(("EmbeddedCluster", "open_cluster"), "node.embedded_cluster"),
+    **dict.fromkeys(("BlockingCluster", "BlockingNode", "EmbeddedCluster", "open_cluster"), "node.opening"),
     **dict.fromkeys(("Instance", "Service"), "features.naming.model"),
     **dict.fromkeys(("Node", "open_node"), "node"),
     **dict.fromkeys(
@@ -192,5 +195,6 @@ def _has_core() -> bool:
 if not TYPE_CHECKING:  # a type checker that sees ``__getattr__`` accepts every misspelled name
     __getattr__ = _load
     if not _has_core():  # ``import *`` and ``help`` load all listed names
-        _NEEDING_CORE = ("EmbeddedCluster", "Node", "Settings", "open_cluster", "open_node", "testing")
-        __all__ = [name for name in __all__ if name not in _NEEDING_CORE]
+        __all__ = [
+            name for name in __all__ if not (_MODULES.get(name) or name).startswith(("node", "settings", "testing"))
+        ]

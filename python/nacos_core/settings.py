@@ -3,14 +3,14 @@
 import logging
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from datetime import timedelta
 from pathlib import Path
 from typing import Any, Final
 
 from nacos_core import limits, options
 from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT, THREADS_COUNT_MAX
-from nacos_core.common.suggestions import most_similar
+from nacos_core.common.suggestions import guess_of, most_similar
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
 from nacos_core.options import LOG_FORMATS as LOG_FORMATS
@@ -20,7 +20,7 @@ from nacos_core.options import Auth as Auth
 from nacos_core.options import Group, Strictness, address, number, one_of, parse_path, parse_switch
 from nacos_core.options import Option as Option
 from nacos_core.system.platforms import PLATFORM
-from nacos_core.system.secret import load_secret
+from nacos_core.system.secret import load_secret, parse_secret
 
 THREADS_COUNT_DEFAULT_MAX: Final = 8
 
@@ -503,6 +503,28 @@ def load(flags: Mapping[str, object], environment: Mapping[str, str]) -> Setting
     chosen |= {name.lower(): environment.get(ENVIRONMENT_PREFIX + name) or None for name in SECRETS}
     secret = load_secret(chosen.get("cluster_secret_file"), environment, _logger.warning)
     return Settings(**chosen, cluster_secret=secret)
+
+
+def from_arguments(plain: Settings, given: Mapping[str, object]) -> Settings:
+    """Return settings with the named arguments of a program, which are checked like the values of the TOML file."""
+    parsers, known = {each.name: each.parse for each in OPTIONS}, Settings.__dataclass_fields__
+    chosen: dict[str, Any] = {}
+    for name, value in given.items():
+        if name not in known:
+            raise SettingsError(f"unknown setting {name}{guess_of(name, known)}")
+        if name not in parsers or isinstance(value, timedelta | Strictness) or (value is None and name == "data"):
+            chosen[name] = value
+        elif value is not None:
+            written = str(value) if isinstance(value, Path) else list(value) if isinstance(value, tuple) else value
+            try:
+                chosen[name] = parsers[name](written)
+            except ValueError as error:
+                raise SettingsError(f"{name} = {value!r}: {error}") from None
+    if (secret := chosen.get("cluster_secret")) is None:
+        secret = load_secret(chosen.get("cluster_secret_file"), {}, _logger.warning)
+    else:
+        secret = parse_secret(secret.encode() if isinstance(secret, str) else secret, "cluster_secret", _logger.warning)
+    return replace(plain, **chosen | {"cluster_secret": secret})
 
 
 def _command_defaults() -> dict[str, Any]:

@@ -22,8 +22,9 @@ LAYERS = (
     "consensus",
     "server",
     "features",
-    "node seeds",
+    "seeds",
     "client",
+    "node",
     "migration simulation integrations",
     "testing",
     "tools",
@@ -234,4 +235,4 @@ def test_running_node_has_no_module_left_to_import() -> None:
     paths = {".".join(parts_of(path)): path for path in SOURCE.rglob("*.py")}
     present = {path for name, path in paths.items() if f"nacos_core.{name}" in loaded}
     late = {".".join(parts_of(each)) for path in present for each in modules_of(path) - present if each.exists()}
-    assert {name for name in late if not name.startswith(IMPORTED_AT_THE_START)} == set()
+    assert {name for name in late if not name.startswith(IMPORTED_AT_THE_START)} == {"client.own"}, "for node.client()"

@@ -15,9 +15,9 @@ import msgspec
 
 from nacos_core import settings
 from nacos_core.node import run_node
+from nacos_core.node.background import Background
 from nacos_core.node.runtime import Runtime
 from nacos_core.system.logs import OneLine
-from nacos_core.testing.background import Background
 from nacos_core.testing.clock import MovableClock, pause, wait_until_idle
 from support.command_lines import parse_flags
 from support.ports import free_ports

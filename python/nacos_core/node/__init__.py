@@ -2,6 +2,7 @@
 
 from nacos_core import _core  # noqa: F401 - first, so that its absence is reported before a missing library
 from nacos_core.node.node import Node
-from nacos_core.node.running import open_node, run_node
+from nacos_core.node.opening import open_node
+from nacos_core.node.running import run_node
 
 __all__ = ["Node", "open_node", "run_node"]

@@ -25,6 +25,7 @@ from nacos_core.features.naming.model import (
     read_service,
     write_instances,
 )
+from nacos_core.node.visits import Visited, awaited, called, watched
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView
@@ -35,10 +36,11 @@ _EMBEDDED: Final = "(embedded)"
 """Owner of the locks that the program of a node acquires. No user has this name."""
 
 
-class Naming:
+class Naming(Visited):
     """Service registration and discovery. Ephemeral instances registered here exist as long as the node."""
 
     def __init__(self, host: "Host") -> None:
+        super().__init__()
         self._hub = host.hub
         self._proposer = host.context.writes.proposer("embedded")
         self._pushes = host.context.pushes
@@ -47,6 +49,7 @@ class Naming:
         self._publisher = host.hub.naming.open_publisher()
         self._local = LocalPublications()
 
+    @awaited
     async def register(
         self,
         service: str,
@@ -97,6 +100,7 @@ class Naming:
                 raise InvalidParameter(str(error)) from None
             await self._proposer.apply(RegisterPersistent(*key, write_instances(instance)))
 
+    @awaited
     async def deregister(
         self,
         service: str,
@@ -124,6 +128,7 @@ class Naming:
             instance = Instance(ip=ip, port=port, cluster=cluster, ephemeral=False)
             await self._proposer.apply(DeregisterPersistent(*key, write_instances(instance)))
 
+    @called
     def list(
         self,
         service: str,
@@ -144,12 +149,14 @@ class Naming:
         except ValueError as error:
             raise InvalidParameter(str(error)) from None
 
+    @called
     def services(
         self, *, namespace: str = DEFAULT_NAMESPACE, group: str = DEFAULT_GROUP, page: int = 1, page_size: int = 1000
     ) -> ServicePage:
         """Return a page of the service names in a group."""
         return ServicePage(*self._hub.naming.list_services(namespace_of(namespace), group, page, page_size))
 
+    @watched
     @asynccontextmanager
     async def subscribe(
         self, service: str, *, namespace: str = DEFAULT_NAMESPACE, group: str = DEFAULT_GROUP
@@ -184,16 +191,18 @@ class Naming:
         self._process_events()
 
 
-class ConfigService:
+class ConfigService(Visited):
     """Publishes, reads and watches configurations."""
 
     def __init__(self, host: "Host") -> None:
+        super().__init__()
         self._hub = host.hub
         self._proposer = host.context.writes.proposer("embedded")
         self._pushes = host.context.pushes
         self._forcing_proposer = host.context.writes.proposer("embedded", is_forced=True)
         self._commands = host.context.own(ConfigCommands)
 
+    @awaited
     async def publish(
         self,
         data_id: str,
@@ -245,6 +254,7 @@ class ConfigService:
         assert isinstance(md5, str), "the result of a publication is its md5"
         return md5
 
+    @awaited
     async def remove(self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE) -> bool:
         """Remove a configuration and its gray releases durably. Return False if it did not exist.
 
@@ -255,6 +265,7 @@ class ConfigService:
         """
         return bool(await self._proposer.apply(self._commands.build_remove(namespace, group, data_id)))
 
+    @called
     def get(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
     ) -> "ConfigView | None":
@@ -264,6 +275,7 @@ class ConfigService:
         """
         return self._hub.configs.served(namespace_of(namespace), group, data_id)
 
+    @awaited
     async def get_linearizable(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
     ) -> "ConfigView | None":
@@ -275,6 +287,7 @@ class ConfigService:
         await self._proposer.confirm()
         return self.get(data_id, group=group, namespace=namespace)
 
+    @watched
     @asynccontextmanager
     async def listen(
         self, data_id: str, *, group: str = DEFAULT_GROUP, namespace: str = DEFAULT_NAMESPACE
@@ -292,14 +305,16 @@ class ConfigService:
             self._pushes.unwatch("config", key, value)
 
 
-class LockService:
+class LockService(Visited):
     """Cluster-wide locks. They are not re-entrant. Only the fencing token identifies who acquired a lock."""
 
     def __init__(self, host: "Host") -> None:
+        super().__init__()
         self._locks = host.state[Locks]
         self._proposer = host.context.writes.proposer("embedded")
         self._wall_clock = host.context.log_clock
 
+    @awaited
     async def acquire(self, key: str, *, expires_after_ms: int | None = None) -> int | None:
         """Acquire a lock without waiting. Return its fencing token, or None if the lock is held.
 
@@ -317,6 +332,7 @@ class LockService:
         assert isinstance(token, int), "the result of an acquisition is its token"
         return token or None
 
+    @awaited
     async def release(self, key: str, *, token: int | None = None) -> bool:
         """Release a lock. Return False if it was free, or if it has another token.
 
@@ -332,6 +348,7 @@ class LockService:
             raise InvalidParameter(f"token must be the result of `acquire`, got {token!r}")
         return bool(await self._proposer.apply(rules.release(key, rules.MUTEX, token or 0)))
 
+    @called
     def holder(self, key: str) -> "Lock | None":
         """Return the current lock as this node knows it, or None if it is free or has expired."""
         return self._locks.holder(key, self._wall_clock())

@@ -4,17 +4,19 @@ import random
 import socket
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
-from dataclasses import replace
 from itertools import islice
-from pathlib import Path
 from typing import Final
 
 import trio
 
 from nacos_core import limits
+from nacos_core.common.own_servers import OwnServers
 from nacos_core.errors import StartError
-from nacos_core.node import Node, run_node
-from nacos_core.node.runtime import Runtime, check_runs_on_trio
+from nacos_core.node.clients import WithClient, describe_own
+from nacos_core.node.node import Node
+from nacos_core.node.running import run_node
+from nacos_core.node.runtime import Runtime
+from nacos_core.node.visits import Visited, awaited
 from nacos_core.settings import Settings
 from nacos_core.system.listeners import open_listener
 from nacos_core.system.supervision import only_error
@@ -24,7 +26,7 @@ RESERVATION_OFFSET: Final = 3
 _PORT_OFFSETS: Final = (0, limits.GRPC_PORT_OFFSET, limits.PEER_PORT_OFFSET, RESERVATION_OFFSET)
 
 
-class EmbeddedCluster:
+class EmbeddedCluster(Visited, WithClient):
     """Running nodes, numbered from 0. Create it with ``open_cluster``."""
 
     def __init__(
@@ -33,6 +35,7 @@ class EmbeddedCluster:
         nursery: trio.Nursery,
         runtime_of: Callable[[int], Runtime] = lambda number: Runtime(),
     ) -> None:
+        super().__init__()
         self._settings = settings
         self._nursery = nursery
         self._runtime_of = runtime_of
@@ -40,6 +43,10 @@ class EmbeddedCluster:
 
     def __repr__(self) -> str:
         return f"<nacos_core.EmbeddedCluster running={[node.address for node in self.nodes]}>"
+
+    def _describe(self) -> OwnServers:
+        generated = next(filter(None, (node.generated_password for node in self.nodes)), None)
+        return describe_own(self._settings[0], (each.port for each in self._settings), generated)
 
     def __getitem__(self, number: int) -> Node:
         """Return a running node. Raise KeyError if it is not running."""
@@ -60,6 +67,7 @@ class EmbeddedCluster:
         """Return the address of each node as ``host:port``, whether it is running or not."""
         return [f"{settings.host}:{settings.port}" for settings in self._settings]
 
+    @awaited
     async def leader(self, timeout_seconds: float = 10) -> Node:
         """Wait for a leader that a majority follows, and return it.
 
@@ -86,6 +94,7 @@ class EmbeddedCluster:
         """Return the number of a running node."""
         return next(number for number, (running, _, _) in self._running.items() if running is node)
 
+    @awaited
     async def kill(self, number: int) -> None:
         """Stop a node as if its process had been killed: it hands nothing over and notifies no other node."""
         node, scope, ended = self._running.pop(number)
@@ -93,12 +102,14 @@ class EmbeddedCluster:
         scope.cancel()
         await ended.wait()
 
+    @awaited
     async def restart(self, number: int) -> Node:
         """Restart a node with its data. If it is running, kill it first."""
         if number in self._running:
             await self.kill(number)
         return await self.start(number)
 
+    @awaited
     async def start_all(self) -> None:
         """Start all nodes, then wait until there is a leader and every node serves clients.
 
@@ -112,6 +123,7 @@ class EmbeddedCluster:
             while not all(node.is_serving for node in self.nodes):  # noqa: ASYNC110 - nodes have no common event
                 await trio.sleep(0.01)
 
+    @awaited
     async def start(self, number: int) -> Node:
         """Start a node and return it when its ports are bound.
 
@@ -147,45 +159,6 @@ class EmbeddedCluster:
             raise failures[0]
         self._running[number] = (started[0], scope, ended)
         return started[0]
-
-
-@asynccontextmanager
-async def open_cluster(
-    count: int = 3,
-    *,
-    election_timeout_ms: int = 500,
-    heartbeat_ms: int = 50,
-    auth: bool = False,
-    admin_password: str | None = None,
-    data_key_file: str | Path | None = None,
-) -> AsyncIterator[EmbeddedCluster]:
-    """Run a cluster inside the block. At its end all nodes are stopped and their data is removed.
-
-    The block starts when there is a leader and every node serves clients.
-
-    Raises:
-        StartError: a node cannot start.
-        trio.TooSlowError: no leader was elected in time.
-    """
-    import tempfile
-
-    check_runs_on_trio("open_cluster")
-    with tempfile.TemporaryDirectory(prefix="nacos-core-cluster-") as folder:
-        settings = cluster_settings(
-            count,
-            election_timeout_ms=election_timeout_ms,
-            heartbeat_ms=heartbeat_ms,
-            auth=auth,
-            admin_password=admin_password,
-        )
-        key_file = None if data_key_file is None else Path(data_key_file)
-        settings = [
-            replace(each, data=Path(folder) / str(number), data_key_file=key_file)
-            for number, each in enumerate(settings)
-        ]
-        async with run_cluster(settings) as cluster:
-            await cluster.start_all()
-            yield cluster
 
 
 def cluster_settings(

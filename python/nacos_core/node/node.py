@@ -15,6 +15,7 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core._core import LogFull
+from nacos_core.common.own_servers import OwnServers
 from nacos_core.consensus.distro.driver import DistroDriver, make_driver, make_lone_driver
 from nacos_core.consensus.membership.settings import (
     check_single_node_log,
@@ -28,6 +29,7 @@ from nacos_core.consensus.sites.placement import Placement
 from nacos_core.consensus.troubles import describe_replacement
 from nacos_core.errors import StartError, StoreDamaged
 from nacos_core.node import healing, operations
+from nacos_core.node.clients import WithClient, describe_own
 from nacos_core.node.data_counts import summarize_data
 from nacos_core.node.declarations import Hooks, create_one, open_features
 from nacos_core.node.embedded import ConfigService, LockService, Naming
@@ -36,6 +38,7 @@ from nacos_core.node.founding import check_incarnation, check_member_id, check_s
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.scrubbing import Scrubber
 from nacos_core.node.stopping import drain, hand_over_leadership
+from nacos_core.node.visits import Visited, awaited
 from nacos_core.replication.fatal_entries import load_fatal_entries
 from nacos_core.replication.log_time import LogClock, LogTime
 from nacos_core.replication.state_machine import StateMachine
@@ -85,10 +88,11 @@ CLOSE_SECONDS: Final = 0.8
 _logger = logging.getLogger("nacos_core")
 
 
-class Node:
+class Node(Visited, WithClient):
     """A running node. Create it with ``open_node``."""
 
     def __init__(self, settings: Settings, resources: ExitStack, nursery: trio.Nursery, runtime: Runtime) -> None:
+        super().__init__()
         self.settings = settings
         self._nursery = nursery
         self._process_id = os.getpid()
@@ -311,10 +315,12 @@ class Node:
         """Return `is_serving`, under its name up to version 0.3. The readiness probe has further conditions."""
         return self.is_serving
 
+    @awaited
     async def encryption_status(self) -> "EncryptionStatus":
         """Return the keys of this node, and whether plain text or an old key is left in its files."""
         return await operations.find_encryption_status(self._context)
 
+    @awaited
     async def finish_upgrade(self) -> None:
         """Allow the changes that need this version in a folder of an older one. This ends the way back.
 
@@ -323,6 +329,7 @@ class Node:
         """
         await operations.finish_upgrade(self._context)
 
+    @awaited
     async def drain(self) -> None:
         """Prepare the stop: pass the leadership and all clients to other members, if there are any, within 10 s."""
         await drain(self._host, self._reactor, self._listeners)
@@ -332,6 +339,9 @@ class Node:
     ) -> None:
         """Serve one client over any stream until either side closes it."""
         await self._streams.serve(stream, grpc=grpc, remote_ip=remote_ip, remote_port=remote_port)
+
+    def _describe(self) -> OwnServers:
+        return describe_own(self.settings, [self.http_port], self.generated_password)
 
     async def _start(self, announce: Callable[["Node"], None]) -> None:
         announce(self)

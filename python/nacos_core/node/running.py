@@ -2,7 +2,6 @@
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
-from pathlib import Path
 
 import trio
 
@@ -20,48 +19,11 @@ from nacos_core.system.supervision import only_error
 
 
 @asynccontextmanager
-async def open_node(
-    *,
-    port: int | None = 0,
-    host: str = "127.0.0.1",
-    data: str | Path | None = None,
-    auth: bool = False,
-    insecure: bool = False,
-    push_merge_ms: int = 100,
-    admin_password: str | None = None,
-    data_key_file: str | Path | None = None,
-) -> AsyncIterator["Node"]:
-    """Run a node inside the block. At its end the node is stopped and all resources are released.
-
-    Args:
-        port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
-        data: data folder. None creates a temporary one, which is removed at the end.
-        data_key_file: encrypts the stored data (docs/reference/encryption.md).
-
-    Raises:
-        SettingsError, StartError, LogError: the node cannot start.
-        LogError: the log failed while the node was running. The block is cancelled.
-    """
-    settings = Settings(
-        host=host,
-        port=port,
-        data=None if data is None else Path(data),
-        auth=auth,
-        insecure=insecure,
-        push_merge_ms=push_merge_ms,
-        admin_password=admin_password,
-        data_key_file=None if data_key_file is None else Path(data_key_file),
-    )
-    async with run_node(settings) as node:
-        yield node
-
-
-@asynccontextmanager
 async def run_node(
     settings: Settings, *, announce: Callable[["Node"], None] = lambda node: None, runtime: Runtime | None = None
 ) -> AsyncIterator["Node"]:
     """Run a node like ``open_node``. Call ``announce`` when the ports are bound, before the node is ready."""
-    check_runs_on_trio("open_node")
+    check_runs_on_trio("run_node")
     raise_descriptor_limit(PLATFORM.open_files_count_min)
     runtime = runtime or Runtime()
     damage: LogCorrupt | FolderDamaged | None = None

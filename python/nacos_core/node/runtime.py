@@ -86,6 +86,5 @@ def check_runs_on_trio(name: str) -> None:
     """Raise RuntimeError with a remedy if the caller's event loop is not trio's."""
     if not trio.lowlevel.in_trio_run():
         raise RuntimeError(
-            f"{name} runs on trio, and the caller does not: start the program with trio.run(...), or open the node in "
-            'another thread with anyio.from_thread.start_blocking_portal("trio")'
+            f"{name} runs on trio, and the caller does not: call open_node in the event loop that uses the node"
         )

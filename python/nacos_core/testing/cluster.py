@@ -18,12 +18,13 @@ from nacos_core.consensus.peers.tcp_stream import TcpStream
 from nacos_core.consensus.raft.configuration import Configuration, Member
 from nacos_core.errors import StartError
 from nacos_core.features.accounts.state import Accounts
+from nacos_core.node.background import Background
+from nacos_core.node.clients import WithBlockingClient
 from nacos_core.node.embedded_cluster import EmbeddedCluster, cluster_settings, run_cluster
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication.versions import VERSION
 from nacos_core.settings import Settings
 from nacos_core.system.identity import NODE_ID_BYTES
-from nacos_core.testing.background import Background
 from nacos_core.testing.clock import MovableClock
 from nacos_core.testing.memory import MemoryStorage
 from nacos_core.testing.server import PASSWORD, ServerNode
@@ -194,13 +195,14 @@ class RunningCluster:
         return self.clock.drive(Runtime(storage=self._storages[number], network=network, traffic=self.traffic[number]))
 
 
-class Cluster:
+class Cluster(WithBlockingClient):
     """A running cluster for tests, with members numbered from 0. Create it with ``nacos_core.testing.cluster``.
 
     ``cluster[0]`` is the first member, with the same attributes as a ``Server``.
     """
 
     def __init__(self, background: Background[RunningCluster]) -> None:
+        super().__init__(background.resource.nodes)
         self._background = background
         self._running = background.resource
 

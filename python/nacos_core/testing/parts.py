@@ -6,8 +6,8 @@ from inspect import signature
 from typing import Any, TypeVar
 
 from nacos_core.common.blocking_methods import Part, blocking, blocking_iterator, calling
+from nacos_core.node.background import Background
 from nacos_core.node.embedded import ConfigService, LockService, Naming
-from nacos_core.testing.background import Background
 
 Target = TypeVar("Target")
 

@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.node import Node, run_node
+from nacos_core.node.background import Background
+from nacos_core.node.clients import WithBlockingClient
 from nacos_core.node.runtime import Runtime
 from nacos_core.seeds.reading import Seeds, Source
 from nacos_core.settings import Settings
-from nacos_core.testing.background import Background
 from nacos_core.testing.clock import MovableClock, wait_until_idle
 from nacos_core.testing.memory import MemoryStorage
 from nacos_core.testing.parts import ServerConfig, ServerLocks, ServerNaming
@@ -98,12 +99,13 @@ async def open_running_node(
         yield running
 
 
-class ServerNode:
+class ServerNode(WithBlockingClient):
     """A running node for tests, which may be the only one. All threads may use it."""
 
     def __init__(
         self, background: Background[Any], node: Node, traffic: Traffic, namespace_id: str = DEFAULT_NAMESPACE
     ) -> None:
+        super().__init__(node, namespace_id)
         self.namespace_id = namespace_id
         """Default namespace of ``config`` and ``naming``."""
         self.config = ServerConfig(background, node.config, namespace_id)

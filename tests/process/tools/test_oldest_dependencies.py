@@ -31,6 +31,7 @@ TESTS = {
     "pydantic-settings": "test_live_settings.py test_settings_limits.py",
     "pymysql": "test_health_mysql.py",
     "pytest": "test_testing_pytest.py",
+    "click": "test_command_help.py",
     "pyyaml": "test_settings_files.py",
     "requests": "test_service_calls.py",
     "trio": "test_descriptors.py",

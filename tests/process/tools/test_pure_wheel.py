@@ -105,7 +105,7 @@ def test_wheel_needs_no_package_of_nodes(wheel: Path) -> None:
     with zipfile.ZipFile(wheel) as archive:
         described = email.message_from_bytes(archive.read(f"nacos_core-{nacos_core.__version__}.dist-info/METADATA"))
     needed = {each.partition(">")[0] for each in described.get_all("Requires-Dist", []) if "extra" not in each}
-    assert needed == {"anyio", "h2", "httpx", "msgspec", "pyyaml"}
+    assert needed == {"anyio", "click", "h2", "httpx", "msgspec", "pyyaml"}
 
 
 @pytest.mark.thorough
@@ -152,12 +152,12 @@ for folder in ("client", "integrations", "migration", "seeds", "tools"):
 @pytest.mark.thorough
 def test_only_known_modules_need_the_core(pure: Pure) -> None:
     """This includes the imports in their functions. The help and the manual list the commands behind these modules."""
-    of_nodes = {"cli", "dev.command", "dev.options", "dev.server", "cluster.recover"}
+    of_nodes = {"cli", "dev.command", "program", "dev.server", "cluster.recover", "simulate"}
     of_nodes |= {"backup.in_place", "backup.restore", "backup.restore_work"}
-    of_templates = {"value.command", "value.extract", "value.places"}
+    of_templates = {f"client.administration.{name}" for name in ("values", "extraction.extract", "extraction.places")}
     code, out, err = pure.python("-c", LOAD_ALL)
     assert (code, err) == (0, "")
-    assert set(out.split()) == {"seeds.reading", *(f"tools.{name}" for name in of_nodes | of_templates)}
+    assert set(out.split()) == {"seeds.reading", *(f"tools.{name}" for name in of_nodes), *of_templates}
 
 
 APPLICATION = """
@@ -271,7 +271,7 @@ def test_skill_is_published(pure: Pure) -> None:
     [
         ("--version", nacos_core.__version__),
         ("--help", "This installation has no Rust core"),
-        ("completion bash", "config plan"),
+        ("completion bash", "_nacos_core_completion"),
         ("doctor", "gRPC"),
         ("cluster list", "127.0.0.1"),
         ("key status", "127.0.0.1"),
@@ -289,9 +289,9 @@ def test_command_works(pure: Pure, words: str, printed: str) -> None:
         ("serve --port 0 --auth on", "nacos-core: a node"),
         ("dev --port 0", "nacos-core: a node"),
         ("simulate", "nacos-core: a node"),
-        ("restore a.backup --inspect", "nacos-core: reading a backup"),
-        ("cluster recover data --inspect", "nacos-core: the data folder of a node"),
-        ("cluster set-aside data", "nacos-core: the data folder of a node"),
+        ("restore a.backup --inspect", "nacos-core restore: reading a backup"),
+        ("cluster recover data --inspect", "nacos-core cluster recover: the data folder of a node"),
+        ("cluster set-aside data", "nacos-core cluster set-aside: the data folder of a node"),
         ("key new a.key", "nacos-core key new: a key file"),
         ("value extract", "nacos-core value extract: building templates"),
     ],

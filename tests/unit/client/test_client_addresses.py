@@ -21,9 +21,9 @@ from nacos_core.client import servers
 from nacos_core.client.servers import parse_servers
 from nacos_core.errors import SettingsError
 from nacos_core.node import run_node
+from nacos_core.node.background import Background
 from nacos_core.settings import Settings
 from nacos_core.system.authorities import trusting
-from nacos_core.testing.background import Background
 from nacos_core.testing.clock import MovableClock
 from support import stopped
 from support.patience import PATIENCE_S

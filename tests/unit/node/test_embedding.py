@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import pydoc
 from math import inf, nan
@@ -63,20 +62,6 @@ async def test_node_is_ready_in_the_block_and_removed_after_it() -> None:
         assert not folder.exists()
         with pytest.raises(OSError, match=r".*"):
             await trio.open_tcp_stream("127.0.0.1", node.http_port)
-
-
-def test_open_node_outside_trio_says_what_to_do() -> None:
-    async def open_node() -> None:
-        async with nacos_core.open_node(port=None):
-            pass
-
-    async def open_cluster() -> None:
-        async with nacos_core.open_cluster(3):
-            pass
-
-    for opening, name in ((open_node, "open_node"), (open_cluster, "open_cluster")):
-        with pytest.raises(RuntimeError, match=rf"{name} runs on trio.*trio\.run"):
-            asyncio.run(opening())
 
 
 @pytest.mark.thorough

@@ -154,7 +154,7 @@ class Command(_Program):
         if len(found) == 1:
             return found[0]
         if self.has_secrets and not name.startswith("--"):
-            context.fail("an argument begins with -: put -- before it")
+            context.fail("too many arguments: put -- before one that begins with -")
         context.fail(
             f"{name} could be {' or '.join(found)}" if found else f"unknown option {name}{guess_of(name, known)}"
         )

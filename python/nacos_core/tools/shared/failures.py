@@ -5,7 +5,7 @@ from typing import Any
 
 from nacos_core.client.errors import AccessDenied, NotSupported, ServerRefused, Unreachable
 from nacos_core.common.names import namespace_of
-from nacos_core.errors import CoreMissing, NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
+from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.tools.shared.credentials import ADMIN_VARIABLE
 from nacos_core.tools.shared.exit_codes import DONE, INTERRUPTED, REFUSED, UNKNOWN, UNREACHABLE, USAGE, Finished
 from nacos_core.tools.shared.printer import Printer
@@ -22,8 +22,8 @@ def run_reporting_errors(
         return finished.code
     except KeyboardInterrupt:
         return DONE if is_endless else INTERRUPTED
-    except (BrokenPipeError, CoreMissing):
-        raise  # ``cli`` handles these, also while it imports a command
+    except BrokenPipeError:
+        raise  # the reader of the pipe has closed it: ``cli`` handles this
     except SettingsError as error:
         out.note(*str(error).split("\n  "))  # our own list of mistakes, unlike the texts of servers
         return USAGE

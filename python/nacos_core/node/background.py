@@ -4,9 +4,9 @@ import atexit
 import logging
 import os
 import threading
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import CancelledError, Future
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from typing import Any, Final, Generic, TypeVar
 
 import trio
@@ -29,6 +29,7 @@ class Background(Generic[Resource]):
     Args:
         open: opens the resource. The context manager notes its ports in the list that it gets, so that forked processes
             can release them.
+        waits: False if the caller will await ``opened`` instead.
 
     Raises:
         Exception: the resource could not be opened.
@@ -39,18 +40,38 @@ class Background(Generic[Resource]):
     """Always false: a test that waits for a change of a stopped server gets an error."""
 
     def __init__(
-        self, open: Callable[[list[int]], AbstractAsyncContextManager[Resource]], *, clock: trio.abc.Clock
+        self,
+        open: Callable[[list[int]], AbstractAsyncContextManager[Resource]],
+        *,
+        clock: trio.abc.Clock | None = None,
+        waits: bool = True,
     ) -> None:
         self._open = open
         self._clock = clock
         self._ports: list[int] = []
         self._process_id = os.getpid()
-        self._failure: BaseException | None = None
-        started: Future[Resource] = Future()
-        self._thread = threading.Thread(target=self._run, args=(started,), name="nacos-core server", daemon=True)
+        self.failure: BaseException | None = None
+        self._started: Future[Resource] = Future()
+        self._token: trio.lowlevel.TrioToken | None = None
+        self._has_loop = threading.Event()
+        self._thread = threading.Thread(target=self._run, name="nacos-core server", daemon=True)
         self._thread.start()
-        self.resource = _result(started)
         _running.add(self)
+        try:
+            if waits:
+                _result(self._started)
+        except BaseException:  # such as Ctrl-C while a member waits for the others
+            self.stop()
+            raise
+
+    @property
+    def resource(self) -> Resource:
+        """The open resource."""
+        return _result(self._started)
+
+    async def opened(self) -> Resource:
+        """Wait under asyncio until the resource is open."""
+        return await _await(self._started)
 
     def wait_for(self, work: Coroutine[Any, Any, Result]) -> Result:
         """Run a coroutine in the event loop. An exception in this thread, as by Ctrl-C, cancels it.
@@ -58,6 +79,16 @@ class Background(Generic[Resource]):
         Raises:
             RuntimeError: the event loop has stopped, or this is a fork of its process.
         """
+        with self._submit(work) as future:
+            return _result(future)
+
+    async def run(self, work: Coroutine[Any, Any, Result]) -> Result:
+        """Do the same from a task of asyncio."""
+        with self._submit(work) as future:
+            return await _await(future)
+
+    @contextmanager
+    def _submit(self, work: Coroutine[Any, Any, Result]) -> Iterator[Future[Result]]:
         future: Future[Result] = Future()
         scope = trio.CancelScope()
 
@@ -84,7 +115,7 @@ class Background(Generic[Resource]):
             work.close()
             raise
         try:
-            return _result(future)
+            yield future
         except CancelledError:
             raise self._stopped() from None
         finally:
@@ -95,8 +126,10 @@ class Background(Generic[Resource]):
         """Close the resource and wait for the end of the thread. The second call has no effect."""
         _running.discard(self)
         if os.getpid() == self._process_id:
+            self._has_loop.wait()
             with suppress(trio.RunFinishedError):
-                self._token.run_sync_soon(self._stop.set)
+                if self._token is not None:
+                    self._token.run_sync_soon(lambda: self._stop.set() if self._started.done() else self._life.cancel())
             self._thread.join(timeout_seconds)
 
     def release_after_fork(self) -> None:
@@ -115,34 +148,58 @@ class Background(Generic[Resource]):
                 f"this server runs in process {self._process_id}, and this is a fork of it: use its address"
             )
         try:
+            assert self._token, "the resource is open"
             self._token.run_sync_soon(function)
         except trio.RunFinishedError:
             raise self._stopped() from None
 
     def _stopped(self) -> RuntimeError:
         self._thread.join(_EXIT_SECONDS)  # it may not have recorded its error yet
-        if self._failure is None:
+        if self.failure is None:
             return RuntimeError("this server has stopped")
-        error = RuntimeError(f"this server has stopped after an error: {self._failure}")
-        error.__cause__ = self._failure
+        error = RuntimeError(f"this server has stopped after an error: {self.failure}")
+        error.__cause__ = self.failure
         return error
 
-    def _run(self, started: Future[Resource]) -> None:
+    def _run(self) -> None:
+        _own.background = self
         try:
-            trio.run(self._serve, started, clock=self._clock)
+            trio.run(self._serve, clock=self._clock)
         except BaseException as error:
-            if not started.done():
-                started.set_exception(error)
+            if not self._started.done():
+                self._started.set_exception(error)
                 return
-            self._failure = error
-            _logger.exception("a server for tests has stopped after an error")
+            self.failure = error
+            _logger.exception("the server in this process has stopped after an error")
+        finally:
+            self._has_loop.set()
 
-    async def _serve(self, started: Future[Resource]) -> None:
-        self._token, self._stop = trio.lowlevel.current_trio_token(), trio.Event()
-        async with self._open(self._ports) as resource, trio.open_nursery() as self._calls:
-            started.set_result(resource)
-            await self._stop.wait()
-            self._calls.cancel_scope.cancel()
+    async def _serve(self) -> None:
+        self._token, self._stop, self._life = trio.lowlevel.current_trio_token(), trio.Event(), trio.CancelScope()
+        self._has_loop.set()
+        with self._life:
+            async with self._open(self._ports) as resource, trio.open_nursery() as self._calls:
+                self._started.set_result(resource)
+                await self._stop.wait()
+                self._calls.cancel_scope.cancel()
+
+
+def find_background() -> Background[Any] | None:
+    """Return the loop whose thread this is."""
+    return getattr(_own, "background", None)
+
+
+async def _await(future: Future[Result]) -> Result:
+    import asyncio
+
+    def wake(_: object) -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(done.set)
+
+    loop, done = asyncio.get_running_loop(), asyncio.Event()
+    future.add_done_callback(wake)
+    await done.wait()
+    return _result(future)
 
 
 def _result(future: Future[Result]) -> Result:
@@ -153,6 +210,7 @@ def _result(future: Future[Result]) -> Result:
         raise error.with_traceback(None) from None
 
 
+_own: Final = threading.local()
 _running: Final[set[Background[Any]]] = set()
 
 

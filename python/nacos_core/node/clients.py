@@ -1,0 +1,49 @@
+"""``client()`` of embedded nodes and clusters, and of servers for tests. Only that call imports the client."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable
+from contextlib import AbstractAsyncContextManager
+from typing import TYPE_CHECKING, Final, Unpack
+
+from nacos_core.common.own_servers import ClientOptions, OwnServers
+from nacos_core.settings import Settings
+
+if TYPE_CHECKING:
+    import nacos_core
+
+_LOOPBACK: Final = {"0.0.0.0": "127.0.0.1", "::": "::1"}
+
+
+def describe_own(settings: Settings, ports: Iterable[int | None], generated_password: str | None) -> OwnServers:
+    """Return how a client reaches the nodes with these ports."""
+    host = _LOOPBACK.get(settings.hosts[0], settings.hosts[0])
+    origin = f"{'https' if settings.tls_cert else 'http'}://{f'[{host}]' if ':' in host else host}"
+    password = (settings.admin_password or generated_password) if settings.auth else None
+    return OwnServers([f"{origin}:{port}" for port in ports if port], settings.tls_cert, password)
+
+
+class WithClient(ABC):
+    """Nodes in a program on trio or asyncio."""
+
+    @abstractmethod
+    def _describe(self) -> OwnServers:
+        """Return how a client reaches them."""
+
+    def client(self, **options: Unpack[ClientOptions]) -> AbstractAsyncContextManager["nacos_core.Client"]:
+        """Open the same client as ``open_client`` does, by default as the administrator."""
+        from nacos_core.client.own import open_own
+
+        return open_own(self._describe(), options)
+
+
+class WithBlockingClient:
+    """Nodes in a program without an event loop."""
+
+    def __init__(self, nodes: WithClient, namespace: str = "") -> None:
+        self._own, self._namespace = nodes._describe(), namespace
+
+    def client(self, **options: Unpack[ClientOptions]) -> "nacos_core.BlockingClient":
+        """Open the same client as ``connect`` does, by default as the administrator."""
+        from nacos_core.client.own import connect_own
+
+        return connect_own(self._own, {"namespace": self._namespace, **options})

@@ -1,0 +1,193 @@
+"""``open_node`` and ``open_cluster``, for programs on trio, on asyncio, and without an event loop."""
+
+import logging
+from collections.abc import AsyncIterator, Callable
+from contextlib import AbstractAsyncContextManager, AsyncContextDecorator, asynccontextmanager
+from pathlib import Path
+from typing import Any, Final, Generic, TypeVar
+
+import trio
+
+from nacos_core import limits
+from nacos_core.errors import SettingsError
+from nacos_core.node.background import Background
+from nacos_core.node.clients import WithBlockingClient
+from nacos_core.node.embedded_cluster import EmbeddedCluster, cluster_settings, run_cluster
+from nacos_core.node.node import Node
+from nacos_core.node.running import run_node
+from nacos_core.options import Auth
+from nacos_core.settings import Settings, from_arguments
+from nacos_core.system.logs import log_to_stderr
+
+Opened = TypeVar("Opened")
+Blocking = TypeVar("Blocking")
+
+_OF_ONE_MEMBER: Final = frozenset({"host", "port", "peer_port", "data", "cluster", "join", "advertise"})
+
+
+class Opening(AsyncContextDecorator, Generic[Opened, Blocking]):
+    """A block with nodes, for ``async with`` and for ``with``. Outside of trio they run in a thread of their own."""
+
+    def __init__(
+        self,
+        open: Callable[[list[int]], AbstractAsyncContextManager[Opened]],
+        wrap: Callable[[Background[Opened]], Blocking],
+    ) -> None:
+        self._open, self._wrap = open, wrap
+
+    async def __aenter__(self) -> Opened:
+        self._block = self._open([]) if trio.lowlevel.in_trio_task() else self._beside_asyncio()
+        return await self._block.__aenter__()
+
+    async def __aexit__(self, *error: Any) -> None:
+        await self._block.__aexit__(*error)
+
+    def __enter__(self) -> Blocking:
+        self._background = Background(self._open)
+        return self._wrap(self._background)
+
+    def __exit__(self, *error: object) -> None:
+        self._background.stop()
+        if self._background.failure:
+            raise self._background.failure
+
+    @asynccontextmanager
+    async def _beside_asyncio(self) -> AsyncIterator[Opened]:
+        import anyio
+
+        self._background = Background(self._open, waits=False)
+        try:
+            yield await self._background.opened()
+        finally:
+            with anyio.CancelScope(shield=True):
+                await anyio.to_thread.run_sync(self.__exit__)
+
+
+class BlockingNode(WithBlockingClient):
+    """A running node, for any thread. Create it with ``with open_node()``."""
+
+    def __init__(self, node: Node) -> None:
+        super().__init__(node)
+        self.address: str = node.address
+        """``host:port``, for clients."""
+        self.generated_password: str | None = node.generated_password
+        """That of the administrator, after a first start with authentication and without ``admin_password``."""
+
+
+class BlockingCluster(WithBlockingClient):
+    """A running cluster, for any thread. Create it with ``with open_cluster()``. ``cluster[0]`` is its first node."""
+
+    def __init__(self, background: Background[EmbeddedCluster]) -> None:
+        self._background, self._cluster = background, background.resource
+        super().__init__(self._cluster)
+        self.addresses: list[str] = self._cluster.addresses
+        """``host:port`` of each node, also of a killed one."""
+
+    def __getitem__(self, number: int) -> BlockingNode:
+        return BlockingNode(self._cluster[number])
+
+    def leader(self, timeout_seconds: float = 10) -> int:
+        """Wait for a leader, and return its number."""
+        return self._cluster.number_of(self._background.wait_for(self._cluster.leader(timeout_seconds)))
+
+    def kill(self, number: int) -> None:
+        """Stop a node as a crash does."""
+        self._background.wait_for(self._cluster.kill(number))
+
+    def restart(self, number: int) -> None:
+        """Start a node again with its data."""
+        self._background.wait_for(self._cluster.restart(number))
+
+
+def open_node(
+    *,
+    port: int | None = 0,
+    host: str = "127.0.0.1",
+    data: str | Path | None = None,
+    auth: Auth = False,
+    insecure: bool = False,
+    push_merge_ms: int = 100,
+    admin_password: str | None = None,
+    data_key_file: str | Path | None = None,
+    **settings: object,
+) -> Opening[Node, BlockingNode]:
+    """Run a node inside a block. At its end the node is stopped and all resources are released.
+
+    ``async with`` gives a ``Node``, under trio and asyncio. ``with`` gives a ``BlockingNode``.
+
+    Args:
+        port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
+        data: data folder. None creates a temporary one, which is removed at the end.
+        data_key_file: encrypts the stored data (docs/reference/encryption.md).
+        settings: any other setting, with its name and value in the TOML file, and ``cluster_secret``.
+
+    Raises:
+        SettingsError, StartError, LogError: the node cannot start.
+        LogError: the log failed while the node was running. Only under trio does that cancel the block.
+    """
+
+    def open(ports: list[int]) -> AbstractAsyncContextManager[Node]:
+        plain = Settings(host=host, port=port, push_merge_ms=push_merge_ms, admin_password=admin_password)
+        chosen = _choose(plain, data=data, auth=auth, insecure=insecure, data_key_file=data_key_file, **settings)
+        return run_node(chosen, announce=lambda node: ports.extend(_list_ports(chosen, node.http_port)))
+
+    return Opening(open, lambda background: BlockingNode(background.resource))
+
+
+def open_cluster(
+    count: int = 3,
+    *,
+    election_timeout_ms: int = 500,
+    heartbeat_ms: int = 50,
+    auth: Auth = False,
+    admin_password: str | None = None,
+    data_key_file: str | Path | None = None,
+    **settings: object,
+) -> Opening[EmbeddedCluster, BlockingCluster]:
+    """Run a cluster inside a block, as ``open_node`` runs a node. At its end the data of all nodes is removed.
+
+    The block starts when there is a leader and every node serves clients.
+
+    Args:
+        settings: for all nodes. The cluster chooses their addresses and folders.
+
+    Raises:
+        SettingsError, StartError: a node cannot start.
+        trio.TooSlowError: no leader was elected in time.
+    """
+
+    @asynccontextmanager
+    async def open(ports: list[int]) -> AsyncIterator[EmbeddedCluster]:
+        import tempfile
+
+        if own := settings.keys() & _OF_ONE_MEMBER:
+            raise SettingsError(f"open_cluster chooses {min(own)} for each node: to set it, open each with open_node")
+        members = cluster_settings(count, election_timeout_ms=election_timeout_ms, heartbeat_ms=heartbeat_ms)
+        shared = {"auth": auth, "admin_password": admin_password, "data_key_file": data_key_file, **settings}
+        ports += (port for each in members for port in _list_ports(each, each.port))
+        with tempfile.TemporaryDirectory(prefix="nacos-core-cluster-") as folder:
+            members = [_choose(each, data=Path(folder, str(number)), **shared) for number, each in enumerate(members)]
+            async with run_cluster(members) as cluster:
+                await cluster.start_all()
+                yield cluster
+
+    return Opening(open, BlockingCluster)
+
+
+def _choose(plain: Settings, **given: object) -> Settings:
+    """Return the settings. The program has its own logging, unless it names a level or a format."""
+    chosen = from_arguments(plain, given)
+    if "log_format" in given:
+        log_to_stderr(chosen.log_level, chosen.log_format)
+    elif "log_level" in given:
+        logging.getLogger("nacos_core").setLevel(chosen.log_level.upper())
+    return chosen
+
+
+def _list_ports(settings: Settings, port: int | None) -> list[int]:
+    """Return the ports that a forked process must release."""
+    if port is None:
+        return []
+    is_member = settings.cluster or settings.join or settings.advertise
+    peer_ports = [settings.peer_port or port + limits.PEER_PORT_OFFSET] if is_member else []
+    return [port, port + limits.GRPC_PORT_OFFSET, *peer_ports]

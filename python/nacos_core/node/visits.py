@@ -1,0 +1,100 @@
+"""Lets a program on asyncio call the methods of a node, which runs on trio in another thread."""
+
+from collections.abc import AsyncIterator, Callable, Coroutine
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from functools import wraps
+from typing import Any, Concatenate, ParamSpec, TypeVar
+
+from nacos_core.common.latest_value import LatestValue
+from nacos_core.node.background import Background, find_background
+from nacos_core.node.runtime import check_runs_on_trio
+
+Parameters = ParamSpec("Parameters")
+Result = TypeVar("Result")
+Owner = TypeVar("Owner", bound="Visited")
+
+
+class Visited:
+    """An object that belongs to the event loop in which it was created."""
+
+    def __init__(self) -> None:
+        self._home = find_background()
+
+    def _find_other_loop(self) -> Background[Any] | None:
+        return None if self._home is find_background() else self._home
+
+
+def awaited(
+    method: Callable[Concatenate[Owner, Parameters], Coroutine[Any, Any, Result]],
+) -> Callable[Concatenate[Owner, Parameters], Coroutine[Any, Any, Result]]:
+    """Run an asynchronous method in the loop of its object."""
+
+    @wraps(method)
+    async def call(owner: Owner, /, *arguments: Parameters.args, **named: Parameters.kwargs) -> Result:
+        if home := owner._find_other_loop():
+            return await home.run(method(owner, *arguments, **named))
+        check_runs_on_trio("this node")  # otherwise a write would fail only after it was proposed
+        return await method(owner, *arguments, **named)
+
+    return call
+
+
+def called(
+    method: Callable[Concatenate[Owner, Parameters], Result],
+) -> Callable[Concatenate[Owner, Parameters], Result]:
+    """Do the same for a method that reads the memory of the node."""
+
+    async def in_loop(owner: Owner, /, *arguments: Parameters.args, **named: Parameters.kwargs) -> Result:
+        return method(owner, *arguments, **named)
+
+    @wraps(method)
+    def call(owner: Owner, /, *arguments: Parameters.args, **named: Parameters.kwargs) -> Result:
+        home = owner._find_other_loop()
+        return home.wait_for(in_loop(owner, *arguments, **named)) if home else method(owner, *arguments, **named)
+
+    return call
+
+
+def watched(
+    method: Callable[Concatenate[Owner, Parameters], AbstractAsyncContextManager[LatestValue[Result]]],
+) -> Callable[Concatenate[Owner, Parameters], AbstractAsyncContextManager[LatestValue[Result]]]:
+    """Do the same for a method whose block has an iterator."""
+
+    @wraps(method)
+    def call(
+        owner: Owner, /, *arguments: Parameters.args, **named: Parameters.kwargs
+    ) -> AbstractAsyncContextManager[LatestValue[Result]]:
+        home, block = owner._find_other_loop(), method(owner, *arguments, **named)
+        return _visit(home, block) if home else block
+
+    return call
+
+
+@asynccontextmanager
+async def _visit(
+    home: Background[Any], block: AbstractAsyncContextManager[LatestValue[Result]]
+) -> AsyncIterator[LatestValue[Result]]:
+    values = home.wait_for(block.__aenter__())  # neither end waits, and a cancellation must skip neither
+    try:
+        yield _FarValue(home, values)
+    finally:
+        home.wait_for(block.__aexit__(None, None, None))
+
+
+class _FarValue(LatestValue[Result]):
+    """The values of another loop. A cancelled wait must lose none, so the next one begins with the latest."""
+
+    def __init__(self, home: Background[Any], values: LatestValue[Result]) -> None:
+        super().__init__(values._new_event, values._read)
+        self._home, self._values = home, values
+        self._is_taken = False
+
+    async def __anext__(self) -> Result:
+        value = await self._home.run(self._take())
+        self._is_taken = False
+        return value
+
+    async def _take(self) -> Result:
+        value = self._read() if self._is_taken else await anext(self._values)
+        self._is_taken = True
+        return value
