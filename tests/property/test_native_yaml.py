@@ -5,7 +5,7 @@ import random
 import pytest
 import yaml
 
-from nacos_core.features.config import yaml_native, yaml_syntax
+from nacos_core.features.config.validation import yaml_native, yaml_syntax
 from support.ordinary_site import make_yaml
 
 PIECES = [*"ab1 \n:-,[]{}?#&*!|>'\"\\/%@`\t\r.+~=é😀\x85\x7f", "\r\n", "\n  ", ": ", "- ", "---", "...", "<<", "\\x41"]

@@ -67,7 +67,7 @@ def is_pure(path: Path) -> bool:
         case ("features", "backup", *_):
             return False  # it is about files
         case ("features", _, name, *_):
-            return name not in IMPURE_IN_FEATURES
+            return IMPURE_IN_FEATURES.isdisjoint((name, *below))
         case ("consensus", "peers", name):
             return name in ("addresses", "declarations", "envelopes", "frames", "handshake", "protocol")
         case ("consensus", *_, name) | ("server", "push" | "standing", name) | ("replication", name):

@@ -12,7 +12,7 @@ from nacos_core.client.administration.notes import describe_state, format_time, 
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config.references import find_reference
+from nacos_core.features.config.templates.references import find_reference
 from nacos_core.results.changes import ChangePage
 from nacos_core.results.config import GrayRelease
 from nacos_core.results.values import ValueUser

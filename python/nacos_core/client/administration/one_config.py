@@ -17,7 +17,7 @@ from nacos_core.common.content_types import DEFAULT_TYPE, format_of, type_of_nam
 from nacos_core.common.items import Page
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
-from nacos_core.features.config.references import find_reference, list_references
+from nacos_core.features.config.templates.references import find_reference, list_references
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.results.config import AttachedSchema, Delivery, ListedEvent, StoredConfig
 
@@ -166,7 +166,7 @@ class OneConfig:
     async def _warn_of_syntax(self, wanted: Publication, type: str | None) -> None:
         """Warn if a published content does not parse. A template is known only when it is filled in."""
         from nacos_core.client.administration.folders.validation import find_invalid  # it takes long to import
-        from nacos_core.features.config.schema import TYPES, Subject, ValidationResult
+        from nacos_core.features.config.validation.schema import TYPES, Subject, ValidationResult
 
         with suppress(NacosCoreError):  # the user may only write
             if not type and (stored := await self.read_stored()):

@@ -26,7 +26,7 @@ from nacos_core.common.content_types import DEFAULT_TYPE, type_of_name
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.features.config import archive, metadata_yaml
 from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name, by_field
-from nacos_core.features.config.references import find_reference
+from nacos_core.features.config.templates.references import find_reference
 
 _CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}
 _HISTORY: Final = {3: "/nacos/v3/admin/cs/history", 1: "/nacos/v1/cs/history"}

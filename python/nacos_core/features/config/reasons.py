@@ -10,8 +10,8 @@ from collections.abc import Iterable, Iterator
 from itertools import chain, repeat, takewhile
 from typing import Final
 
-from nacos_core.features.config.hiding import MASK
-from nacos_core.features.config.known_texts import WORD_CHARACTERS_MIN, Span, read_all
+from nacos_core.features.config.masking.hiding import MASK
+from nacos_core.features.config.masking.known_texts import WORD_CHARACTERS_MIN, Span, read_all
 from nacos_core.features.values.state import Value
 
 _HEAD_CHARACTERS: Final = 4

@@ -9,8 +9,8 @@ import msgspec
 
 from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import rules
-from nacos_core.features.config import hiding
 from nacos_core.features.config.difference import unified
+from nacos_core.features.config.masking import hiding
 from nacos_core.features.review.edits import DATA_KEY, Edit, Version
 from nacos_core.features.review.resources import read_files
 from nacos_core.results.reviews import ChangedField, ReviewedChange

@@ -12,7 +12,7 @@ from nacos_core.features.config import commands as config
 from nacos_core.features.config.attributes import ATTRIBUTES, Omitted, by_api_name
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.releases import find_release, find_unchanged
-from nacos_core.features.config.value_uses import list_new_references
+from nacos_core.features.config.templates.value_uses import list_new_references
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Value, Values
 from nacos_core.replication.commands import Command, walk

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.config.hiding import Finder, hidden_difference
+from nacos_core.features.config.masking.hiding import Finder, hidden_difference
 from nacos_core.features.config.releases import STEP
 from nacos_core.features.webhooks.events import Event
 

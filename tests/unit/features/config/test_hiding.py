@@ -9,8 +9,8 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nacos_core.features.config import effort, secret_patterns, secret_values
-from nacos_core.features.config.hiding import (
+from nacos_core.features.config.masking import effort, secret_patterns, secret_values
+from nacos_core.features.config.masking.hiding import (
     CHANGED_MASK,
     HIDING_CHARACTERS_MAX,
     MASK,

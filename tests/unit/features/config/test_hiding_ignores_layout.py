@@ -7,8 +7,8 @@ from random import Random
 import pytest
 import yaml
 
-from nacos_core.features.config.hiding import hide, hide_pair
-from nacos_core.features.config.secret_values import find_secrets
+from nacos_core.features.config.masking.hiding import hide, hide_pair
+from nacos_core.features.config.masking.secret_values import find_secrets
 
 DOCUMENT = {
     "db": {"password": "S3C-a", "user": "open-a", "url": "redis://open-b:S3C-b@h"},

@@ -9,8 +9,8 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nacos_core.features.config import known_texts
-from nacos_core.features.config.hiding import CHANGED_MASK, MASK, hidden_difference, hide, hide_pair, locate
+from nacos_core.features.config.masking import known_texts
+from nacos_core.features.config.masking.hiding import CHANGED_MASK, MASK, hidden_difference, hide, hide_pair, locate
 from support.sweeps import extent
 from support.work import within_steps
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from nacos_core.features.config.tasks.schema_process import _verdict
+from nacos_core.features.config.validation.tasks.schema_process import _verdict
 
 CASES = [json.loads(line) for line in Path(__file__).with_name("spring_verdicts.jsonl").read_text().splitlines()]
 

@@ -28,8 +28,8 @@ from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
 from nacos_core.errors import ConfigRefused, OutcomeUnknown, SettingsError
 from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
-from nacos_core.features.config.known_texts import find_known
-from nacos_core.features.config.secret_values import find_secrets
+from nacos_core.features.config.masking.known_texts import find_known
+from nacos_core.features.config.masking.secret_values import find_secrets
 from nacos_core.results.applies import ApplySummary
 from nacos_core.results.values import ExtractedSecret, Extraction, NamedValue, SecretPlace
 

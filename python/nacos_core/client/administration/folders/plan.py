@@ -26,11 +26,12 @@ from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE
 from nacos_core.errors import SettingsError
 from nacos_core.features.ai import index, prompts, rules
-from nacos_core.features.config import hiding, schema
 from nacos_core.features.config.attributes import ATTRIBUTES, by_field
 from nacos_core.features.config.difference import unified
-from nacos_core.features.config.references import find_reference
+from nacos_core.features.config.masking import hiding
 from nacos_core.features.config.rules import read_values
+from nacos_core.features.config.templates.references import find_reference
+from nacos_core.features.config.validation import schema
 from nacos_core.results.applies import Action
 from nacos_core.seeds.folder import SeedFolder, locate_configs
 

@@ -6,8 +6,8 @@ from io import BytesIO
 
 import anyio
 
-from nacos_core.features.config.schema import Subject, ValidationResult
-from nacos_core.features.config.tasks import schema_protocol as protocol
+from nacos_core.features.config.validation.schema import Subject, ValidationResult
+from nacos_core.features.config.validation.tasks import schema_protocol as protocol
 
 
 async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, ValidationResult, str]]:

@@ -7,7 +7,6 @@ from nacos_core import _core, limits
 from nacos_core.errors import ConfigRefused, InvalidParameter, ParameterRefused
 from nacos_core.features.config import archive, copies
 from nacos_core.features.config.api.copies import CopyTarget, NotCopied, check_target, check_write, refuse, write_copies
-from nacos_core.features.config.api.hidden import note_reveal
 from nacos_core.features.config.api.parameters import (
     NAMESPACE_INPUT,
     OPTIONAL_GROUP_INPUT,
@@ -19,10 +18,11 @@ from nacos_core.features.config.api.parameters import (
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.archive import ArchiveRefused
 from nacos_core.features.config.copies import Policy
+from nacos_core.features.config.masking.api import note_reveal
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.config.tasks.places import TextUnfit
+from nacos_core.features.config.templates.tasks.places import TextUnfit
 from nacos_core.results.config import BulkResult, Name
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check

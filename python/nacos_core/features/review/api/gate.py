@@ -20,8 +20,8 @@ from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.commands import ConfigEdit, Refill
 from nacos_core.features.config.rules import read_message
-from nacos_core.features.config.unknown_namespaces import warn_of_namespaces
-from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
+from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
+from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review.api.later_rights import find_exempt_namespaces

@@ -7,7 +7,7 @@ from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
+from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import Request, Reviews

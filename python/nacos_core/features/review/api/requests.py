@@ -11,8 +11,8 @@ from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
-from nacos_core.features.config.extractions import find_suspect
 from nacos_core.features.config.rules import read_message
+from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.features.review import differences
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces

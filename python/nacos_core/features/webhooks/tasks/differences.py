@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from nacos_core.features.config.hiding import make_finder
+from nacos_core.features.config.masking.hiding import make_finder
 from nacos_core.features.webhooks import changes
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Final
 import yaml
 from yaml.reader import ReaderError
 
-from nacos_core.features.config.parse_errors import TOO_DEEP, Malformed, describe_place, explain_yaml
+from nacos_core.features.config.validation.parse_errors import TOO_DEEP, Malformed, describe_place, explain_yaml
 
 TAG_PREFIX: Final = "tag:yaml.org,2002:"
 DEPTH_MAX: Final = 50

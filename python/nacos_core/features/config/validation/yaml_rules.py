@@ -12,9 +12,9 @@ from typing import Final, NamedTuple
 import yaml
 from yaml.constructor import SafeConstructor
 
-from nacos_core.features.config import yaml_native
-from nacos_core.features.config.parse_errors import Malformed, explain_repeated
-from nacos_core.features.config.yaml_syntax import TAG_PREFIX, compose
+from nacos_core.features.config.validation import yaml_native
+from nacos_core.features.config.validation.parse_errors import Malformed, explain_repeated
+from nacos_core.features.config.validation.yaml_syntax import TAG_PREFIX, compose
 
 _UNKNOWN_TAG: Final = "unknown tag; put a value that begins with ! in quotes"
 _OTHER_TYPE: Final = "the value does not fit its type; put a text in quotes"

@@ -13,9 +13,9 @@ from nacos_core.common.content_types import format_of
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import ConfigEdit, Refill, WithGray, find_config_edits
-from nacos_core.features.config.schema import TYPES, Subject, ValidationResult, build_refusal
-from nacos_core.features.config.tasks.places import asks_for_force
-from nacos_core.features.config.tasks.schemas import SchemaProcess
+from nacos_core.features.config.templates.tasks.places import asks_for_force
+from nacos_core.features.config.validation.schema import TYPES, Subject, ValidationResult, build_refusal
+from nacos_core.features.config.validation.tasks.schemas import SchemaProcess
 from nacos_core.server.background import BUSY
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.features.config.schema import Subject, ValidationResult
+from nacos_core.features.config.validation.schema import Subject, ValidationResult
 from nacos_core.system import helper_programs
 from nacos_core.system.platforms import PLATFORM
 
@@ -25,9 +25,9 @@ def build_command(memory_bytes: int = SCHEMA_MEMORY_BYTES) -> list[str]:
 def read_program() -> bytes:
     """Return the program, as it was installed at the first call."""
     return helper_programs.read_program(
-        "features/config/tasks/schema_process.py",
-        "features/config/parse_errors.py",
-        "features/config/yaml_*.py",
+        "features/config/validation/tasks/schema_process.py",
+        "features/config/validation/parse_errors.py",
+        "features/config/validation/yaml_*.py",
         "common/properties.py",
         "system/platforms/*.py",
     )

@@ -13,7 +13,7 @@ from itertools import repeat
 from typing import Final, TypeAlias
 
 from nacos_core.features.config.difference import unified
-from nacos_core.features.config.secret_values import REFERENCE, Secret, read_secrets
+from nacos_core.features.config.masking.secret_values import REFERENCE, Secret, read_secrets
 
 MASK: Final = "******"
 """Stands for a secret of any length. In the new one of two versions: the old one has the same value at this path."""

@@ -6,7 +6,7 @@ only this process. ``schemas.py`` is the node's side and starts a new process if
 
 Messages on stdin and stdout are msgpack with a length prefix of four bytes. A request has type, schema and content.
 With an empty type only the schema is checked, with an empty schema only the type. A response has a verdict
-(``features/config/schema.py``) and the reason. Reasons reach logs, so they quote nothing of the content. The process
+(``features/config/validation/schema.py``) and the reason. Reasons reach logs, so they quote nothing of the content. The process
 never loads anything from the network.
 """
 
@@ -20,7 +20,13 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 import msgspec
 
 from nacos_core.common.properties import find_malformed_escape
-from nacos_core.features.config.parse_errors import TOO_DEEP, Malformed, check_toml_keys, describe_place, explain_toml
+from nacos_core.features.config.validation.parse_errors import (
+    TOO_DEEP,
+    Malformed,
+    check_toml_keys,
+    describe_place,
+    explain_toml,
+)
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
@@ -157,7 +163,7 @@ def _check_properties(content: bytes) -> None:
 
 def _read_yaml(content: bytes) -> "list[yaml.Node]":
     """Extend the timer meanwhile: the parser is written in Python, and needs about a second for the longest YAML."""
-    from nacos_core.features.config import yaml_rules
+    from nacos_core.features.config.validation import yaml_rules
 
     with PLATFORM.extend_work_timer(len(content) / _YAML_BYTES_PER_SECOND):
         return yaml_rules.read(content.decode())

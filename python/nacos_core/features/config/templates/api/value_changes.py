@@ -4,7 +4,7 @@ import msgspec
 
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.config.hiding import MASK
+from nacos_core.features.config.masking.hiding import MASK
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 from nacos_core.features.values.state import Values, reference_of

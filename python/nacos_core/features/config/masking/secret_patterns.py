@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from nacos_core.features.config.effort import spend
-from nacos_core.features.config.known_texts import Span
-from nacos_core.features.config.secret_names import (
+from nacos_core.features.config.masking.effort import spend
+from nacos_core.features.config.masking.known_texts import Span
+from nacos_core.features.config.masking.secret_names import (
     SECRET_WORDS,
     Role,
     find_random,

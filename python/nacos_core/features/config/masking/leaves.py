@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import msgspec
 
-from nacos_core.features.config.effort import spend
-from nacos_core.features.config.known_texts import BACKSLASH_ESCAPE, read_escape
-from nacos_core.features.config.secret_names import ROOT, Path
+from nacos_core.features.config.masking.effort import spend
+from nacos_core.features.config.masking.known_texts import BACKSLASH_ESCAPE, read_escape
+from nacos_core.features.config.masking.secret_names import ROOT, Path
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -8,8 +8,8 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.features.config.effort import CACHED_COUNT, spend, spend_once
-from nacos_core.features.config.known_texts import Span
+from nacos_core.features.config.masking.effort import CACHED_COUNT, spend, spend_once
+from nacos_core.features.config.masking.known_texts import Span
 
 SECRET_WORDS: Final = (
     r"pass(?:w(?:or)?d|_?phrase|code)|pass(?!(?-i:[a-z]|(?<=S)[A-Z]))(?<!bypass)(?<!proxy_pass)|pwd|pswd?|secret(?!ar)"

@@ -7,11 +7,11 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.features.config.effort import TooMuchWork, limited, spend
-from nacos_core.features.config.known_texts import Reading, Span, find_known, read_all
-from nacos_core.features.config.leaves import Leaf, read_leaves
-from nacos_core.features.config.secret_names import ROOT, Path, Role, is_secret, is_secret_name
-from nacos_core.features.config.secret_patterns import has_hint, scan_text
+from nacos_core.features.config.masking.effort import TooMuchWork, limited, spend
+from nacos_core.features.config.masking.known_texts import Reading, Span, find_known, read_all
+from nacos_core.features.config.masking.leaves import Leaf, read_leaves
+from nacos_core.features.config.masking.secret_names import ROOT, Path, Role, is_secret, is_secret_name
+from nacos_core.features.config.masking.secret_patterns import has_hint, scan_text
 
 REFERENCE: Final = re.compile(
     r"\$\{\{(?: *+'\$\{\{' *+\}\})?[ \t]*+[\w.:/-]++[ \t]*+(?:\| *+[a-z]++ *+)?\}\}|\$\{\{ *+'\$\{\{' *+\}\}"

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import yaml
 
-from nacos_core.features.config.yaml_syntax import DEPTH_MAX, resolve_tag
+from nacos_core.features.config.validation.yaml_syntax import DEPTH_MAX, resolve_tag
 
 _DISPUTED: Final = re.compile(
     r"""[\t\x85\u2028\u2029\ufeff] | \r(?!\n)

@@ -2,7 +2,7 @@
 
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.parameters import OneConfig
-from nacos_core.features.config.schema import explain_unenforced
+from nacos_core.features.config.validation.schema import explain_unenforced
 from nacos_core.results.config import AttachedSchema
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, endpoint

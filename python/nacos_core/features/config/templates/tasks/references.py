@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from nacos_core.errors import Denied
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.config.value_uses import explain_forbidden, find_forbidden
+from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.values.state import Values
 from nacos_core.server.authorization import ANY, REFUSED, check, may
 

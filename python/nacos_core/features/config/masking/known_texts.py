@@ -9,7 +9,7 @@ from functools import cached_property
 from typing import Final, TypeAlias
 from urllib.parse import unquote
 
-from nacos_core.features.config.effort import spend
+from nacos_core.features.config.masking.effort import spend
 
 Span: TypeAlias = tuple[int, int]
 """Start and end of a part of a text."""

@@ -19,8 +19,14 @@ from nacos_core.errors import DECODING_ERRORS, ConfigRefused, NacosCoreError, No
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import ConfigEdit, Refill, find_config_edits
 from nacos_core.features.config.protections import check_protections
-from nacos_core.features.config.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal, plan_check
-from nacos_core.features.config.tasks import schema_protocol as protocol
+from nacos_core.features.config.validation.schema import (
+    DOCUMENT_TYPES,
+    Subject,
+    ValidationResult,
+    build_refusal,
+    plan_check,
+)
+from nacos_core.features.config.validation.tasks import schema_protocol as protocol
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.options import Strictness

@@ -1,0 +1,1 @@
+"""Finds the secrets in contents, and hides them from people (docs/reference/masking.md)."""

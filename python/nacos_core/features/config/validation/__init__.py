@@ -1,0 +1,1 @@
+"""Checks contents against their types and schemas (docs/reference/schemas.md)."""
