@@ -86,7 +86,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     def released_id(self) -> str:
         """The id that 0.3.0 would give it."""
         for prefix in ("rollout", "request", "bulk", "apply", "instance"):
-            if number := self.find_number(prefix):
+            if number := self._find_number(prefix):
                 return f"{prefix}-{number}"
         return f"event-{self.ranges[0][0]}"
 
@@ -98,7 +98,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     @property
     def order(self) -> tuple[int, int]:
         """Its place among the changes by their effect, whatever the clocks have done."""
-        return self.last_id if self.number else 0, self.find_number("apply")
+        return self.last_id if self.number else 0, self.apply_number
 
     @property
     def bytes_count(self) -> int:
@@ -107,6 +107,45 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
         other_bytes = len(self.message) + len(self.reason) + (len(self.instances.edits) if self.instances else 0)
         return _RECORD_BYTES + items_bytes + _RANGE_BYTES * len(self.ranges) + other_bytes
 
-    def find_number(self, prefix: str) -> int:
-        """Return the number of its request, rollout or apply, for example; 0 if it has none."""
+    @property
+    def key(self) -> str:
+        """The id of its first part, which never changes."""
+        return self.names[0]
+
+    @property
+    def first_kind(self) -> str:
+        """The kind of that part, such as ``request``."""
+        return self.key.partition("-")[0]
+
+    @property
+    def first_number(self) -> int:
+        """The number of that part."""
+        return self._find_number(self.first_kind)
+
+    @property
+    def request_number(self) -> int:
+        """The number of its request; 0 if it has none."""
+        return self._find_number("request")
+
+    @property
+    def rollout_number(self) -> int:
+        """The number of its rollout; 0 if it has none."""
+        return self._find_number("rollout")
+
+    @property
+    def apply_number(self) -> int:
+        """The number of its apply; 0 if it has none."""
+        return self._find_number("apply")
+
+    @property
+    def bulk_number(self) -> int:
+        """The number of its import, clone or removal of many; 0 if it has none."""
+        return self._find_number("bulk")
+
+    @property
+    def instance_number(self) -> int:
+        """The number of its change of instances; 0 if it has none."""
+        return self._find_number("instance")
+
+    def _find_number(self, prefix: str) -> int:
         return next((int(each.partition("-")[2]) for each in self.names if each.startswith(f"{prefix}-")), 0)

@@ -62,18 +62,18 @@ class ReleasedRecords(msgspec.Struct):
         """Add as much of a record as this form holds."""
         time_ms, user, message = record.time_ms, record.user, record.message
         undone_prefix, _, undone_number = record.undoes.partition("-")
-        if id := record.find_number("apply"):
+        if id := record.apply_number:
             undoes = int(undone_number) if undone_prefix == "apply" else 0
             self.applies.append(_Apply(id, time_ms, user, message, record.configs, undoes))
             if record.values:
                 self.applied_values[id] = record.values
             if record.undoes and not undoes:
                 self.undone_changes[id] = record.undoes
-        elif id := record.find_number("bulk"):
+        elif id := record.bulk_number:
             kind = cast("BulkKind", record.kind)
             self.bulk_writes.append(_BulkWrite(id, time_ms, kind, user, message, record.ranges[::-1]))
         elif (items := record.instances) is not None:
-            head = record.find_number("instance"), time_ms, items.service, user, message, msgspec.Raw(items.edits)
+            head = record.instance_number, time_ms, items.service, user, message, msgspec.Raw(items.edits)
             self.instance_records.append(
                 _Instances(*head, items.is_complete, int(undone_number or 0), _measure(record))
             )
@@ -121,7 +121,7 @@ def reduce(record: Record) -> Record | None:
 
 def find_surplus(records: Iterable[Record], prefix: str) -> list[Record]:
     """Return the records of one kind that are beyond its limits. The newest always stays."""
-    own = [each for each in records if each.names[0].startswith(prefix)]
+    own = [each for each in records if each.key.startswith(prefix)]
     count_max, room = LIMITS[prefix]
     for count, each in enumerate(reversed(own)):
         room -= _measure(each)

@@ -216,7 +216,7 @@ class ChangeLog:
             record = replace(Record(tuple(draft.names), kind, now_ms, user, message), **draft.fields)
             if (reduced := released.reduce(record)) is not None:
                 self._add(reduced)
-                self._remove(released.find_surplus(self, reduced.names[0].partition("-")[0]))
+                self._remove(released.find_surplus(self, reduced.first_kind))
 
     def _record(self, draft: _Draft, ids_count: int, now_ms: int) -> None:
         events_count = ids_count - bool(draft.number)  # ``identify`` is called after the last event
@@ -234,7 +234,7 @@ class ChangeLog:
         self._add(replace(record, number=number, last_id=self._configs.last_event_id))
         is_over = len(self._records) > RECORDS_COUNT_MAX or self._bytes_count > RECORDS_BYTES_MAX
         if is_over and self._versions.used < LASTING_VERSION:
-            self._trim(record.names[0])
+            self._trim(record.key)
 
     def _find_earlier(self, draft: _Draft) -> Record | None:
         return next(filter(None, map(self.find, draft.names)), None)
@@ -257,7 +257,7 @@ class ChangeLog:
         return record if continued is None else replace(record, number=first.id, ranges=((first.id, first.id),))
 
     def _add(self, record: Record) -> None:
-        key = record.names[0]
+        key = record.key
         old = self._records.get(key)
         self._records[key] = record
         self._bytes_count += record.bytes_count - (old.bytes_count if old else 0)
@@ -271,7 +271,7 @@ class ChangeLog:
 
     def _remove(self, records: list[Record]) -> None:
         for each in records:
-            del self._records[each.names[0]]
+            del self._records[each.key]
             self._bytes_count -= each.bytes_count
             for name in (each.id, *each.names):
                 self._keys.pop(name, None)
@@ -305,8 +305,7 @@ class ChangeLog:
         self._remove(list(self))
         self._counters = dict(saved.change_counters)
         for each in saved.read():
-            prefix = each.names[0].partition("-")[0]
-            self._counters[prefix] = each.find_number(prefix)
+            self._counters[each.first_kind] = each.first_number
             self._add(each)
         for each in saved.change_records:
             self._add(each)

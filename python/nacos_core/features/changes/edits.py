@@ -61,7 +61,7 @@ def _read_value(state: "StateMachine", change: Change, item: Item) -> Edit | Non
     base = next((each.base for each in change.record.values if (each.namespace, each.name) == name), 0)
     tried = change.rollout.tried_values if change.rollout else ()
     wanted = next((each for each in tried if (each.namespace, each.name) == name), None)
-    if value is not None and (made := value.find_version(change.record.find_number("apply"))):
+    if value is not None and (made := value.find_version(change.record.apply_number)):
         wanted = ValueChange(*name, made.text, value.is_secret, made.shared_with, base)
     before = read_value(value, base)
     if wanted is None or (base and before is None) or (value and value.is_secret and not wanted.is_secret):

@@ -64,8 +64,8 @@ class Index:
         stored = list(self._log)
         yield from self._released.build()
         guessed = self._released.records
-        for record in (*stored, *(each for name, each in guessed.items() if name == each.names[0])):
-            if guessed.get(record.names[0], record) is record:
+        for record in (*stored, *(each for name, each in guessed.items() if name == each.key)):
+            if guessed.get(record.key, record) is record:
                 self._ranked.append((rank_of(record), record))
             yield
         self._ranked.sort(key=lambda each: each[0])
@@ -130,14 +130,14 @@ class Index:
     def _scan_config(self, key: Key, rank: tuple[int, ...], since_ms: int) -> Iterator[tuple[Change, Cursor]]:
         events = self._configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
         records = [self._find_owner(each) or _record_event(each) for each in events]
-        records += [it for _, it in self._ranked if it.values or it.find_number("request") or it.is_open]
+        records += [it for _, it in self._ranked if it.values or it.request_number or it.is_open]
         for own_rank, record in sorted({rank_of(each): each for each in records}.items(), reverse=True):
             if own_rank < rank and (record.is_open or record.time_ms >= since_ms):
                 yield self._read(record), Cursor(0, own_rank)
 
     def _find_record(self, id: str) -> Record | None:
         if (record := self._released.records.get(id) or self._log.find(id)) is not None:
-            return self._released.records.get(record.names[0], record)
+            return self._released.records.get(record.key, record)
         event = self._configs.history_event(read_event_id(id))
         return None if event is None else self._find_owner(event) or _record_event(event)
 
@@ -150,8 +150,8 @@ class Index:
         return self._find_record(f"event-{older.id}") if older and is_promotion(older, event) else None
 
     def _read(self, record: Record) -> Change:
-        request = self._state[Reviews].get(record.find_number("request"))
-        rollout = self._rollouts.get(record.find_number("rollout"))
+        request = self._state[Reviews].get(record.request_number)
+        rollout = self._rollouts.get(record.rollout_number)
 
         def find_events() -> "Iterator[HistoryEvent]":
             if not record.number:

@@ -26,13 +26,13 @@ def find_items(record: Record, request: Request | None, events: "Iterable[Histor
             yield Item("instance", instances.service, "U")
         for each in edits:
             yield Item("instance", instances.service, operation_of(each.before, each.after), instance=each)
-    elif record.find_number("apply"):
+    elif record.apply_number:
         yield from _read_set(record, "")
-    elif record.find_number("rollout"):
+    elif record.rollout_number:
         yield from [_read_event(each) for each in events if each.gray is None] or _read_set(record, RELEASE)
     elif request is not None:
         yield from _read_request(request, events)
-    elif record.find_number("bulk"):  # they can be too many for a list
+    elif record.bulk_number:  # they can be too many for a list
         yield from (_read_event(each) for each in events if each.gray is None)
     else:
         items = [_read_event(each) for each in events][::-1]

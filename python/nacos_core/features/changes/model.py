@@ -54,9 +54,7 @@ class Change(msgspec.Struct, eq=False):
     def kind(self) -> Kind:
         """The kind. One that was rolled out or reviewed is named after that."""
         record = self.record
-        return (
-            "rollout" if record.find_number("rollout") else "request" if record.find_number("request") else record.kind
-        )
+        return "rollout" if record.rollout_number else "request" if record.request_number else record.kind
 
 
 def rank_of(record: Record) -> tuple[int, ...]:

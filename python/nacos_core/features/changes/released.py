@@ -86,7 +86,7 @@ class ReleasedChanges:
         )
         for each in self._requests.get(rollout.key, ()):
             is_start = (each.changed_ms, each.author, len(each.edits)) == (rollout.started_ms, by.source_user, 1)
-            if is_start and not self.records[each.name].find_number("apply"):
+            if is_start and not self.records[each.name].apply_number:
                 names = rollout.name, each.name
                 record = replace(record, names=names, reviewer=each.reviewer, message=by.message or each.message)
         self._add(record)
@@ -110,7 +110,7 @@ class ReleasedChanges:
     def find_filled(self, record: Record) -> Iterator[Key]:
         """Yield the templates of those values of an apply that have not changed since."""
         values = (self._state[Values].get(reference_of(each.namespace, each.name)) for each in record.values)
-        references = {it.reference for it in values if it and it.current.revision == record.find_number("apply")}
+        references = {it.reference for it in values if it and it.current.revision == record.apply_number}
         own = {each.key for each in record.configs}
         if references:
             yield from (it[:3] for it in self._configs.find_users(references) if not it[3] and it[:3] not in own)

@@ -85,7 +85,7 @@ class Undo:
             raise Obstacle("too-large", change, why)
         if change.kind != "rollout" and any(each.release for each in self._items):
             return self._restore_release()
-        command = self._undo_apply() if record.find_number("apply") else self._undo_events()
+        command = self._undo_apply() if record.apply_number else self._undo_events()
         try:
             command.check_limits()
         except ConfigRefused:
@@ -102,7 +102,7 @@ class Undo:
 
     def _undo_apply(self) -> ApplyChanges:
         state, record = self._state, self._change.record
-        number = record.find_number("apply")
+        number = record.apply_number
         try:
             values = [build_reversal(state[Values], state[ChangeLog], each, number) for each in record.values]
             changes = change_sets.build_reversals(state.hub, record.configs, self._user, self._ip)
@@ -171,7 +171,7 @@ class Undo:
             raise Obstacle("unsupported", change, "set the minimum again with `nacos-core naming nearest`")
         if edits[0].after is None and edits[0].registration is None:
             raise Obstacle("unsupported", change, "only its application can register an ephemeral instance again")
-        number = change.record.find_number("instance")
+        number = change.record.instance_number
         command = RestoreInstances(self._user, self._message, number, items.service, edits)
         self.check_outdated(list(command.find_outdated(naming)))
         return command

@@ -15,7 +15,7 @@ def describe_apply(
     created, changed, removed = (sum(each.operation == letter for each in changes) for letter in "IUD")
     undone_prefix, _, undone_number = record.undoes.partition("-")
     summary = ApplySummary(
-        record.find_number("apply"),
+        record.apply_number,
         time=record.time_ms,
         user=record.user,
         message=record.message,

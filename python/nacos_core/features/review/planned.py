@@ -124,7 +124,7 @@ def _concerns_users(edit: Edit) -> bool:
 def find_revision(log: ChangeLog, stored: int) -> int:
     """Return the revision of a value that an edit has stored. It stays negative while its change is not applied."""
     record = log.find(f"change-{-stored}") if stored < 0 else None
-    return (record.find_number("apply") if record else 0) or stored
+    return (record.apply_number if record else 0) or stored
 
 
 def settle(log: ChangeLog, edit: Edit) -> Edit:

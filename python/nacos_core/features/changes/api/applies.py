@@ -103,12 +103,12 @@ async def list_applies(call: Call, asked: FindApplies) -> list[ApplySummary]:
 
 def _list_applies(call: Call) -> list[Record]:
     """Return the records of applies, the oldest first."""
-    numbered = {each.find_number("apply"): each for each in call.context.state[ChangeLog]}
+    numbered = {each.apply_number: each for each in call.context.state[ChangeLog]}
     return [numbered[each] for each in sorted(numbered) if each]
 
 
 def _find_undos(call: Call) -> dict[str, int]:
-    return {each.undoes: each.find_number("apply") for each in _list_applies(call)}
+    return {each.undoes: each.apply_number for each in _list_applies(call)}
 
 
 async def _describe(call: Call, record: Record, undos: dict[str, int]) -> ApplyDetails:
@@ -120,7 +120,7 @@ async def _describe(call: Call, record: Record, undos: dict[str, int]) -> ApplyD
 
     await call.context.background.for_each(record.configs, add)
     values = (it for it in record.values if rights.may_view(Item("value", (it.namespace, "", it.name), it.operation)))
-    return describe_apply(record, configs, values, undos.get(f"apply-{record.find_number('apply')}"))
+    return describe_apply(record, configs, values, undos.get(f"apply-{record.apply_number}"))
 
 
 def _absent(id: int) -> RequestError:
