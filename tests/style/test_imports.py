@@ -66,7 +66,7 @@ def is_pure(path: Path) -> bool:
     match parts_of(path):
         case ("features", "backup", *_):
             return False  # it is about files
-        case ("features", _, name, *_):
+        case ("features", _, name, *below):
             return IMPURE_IN_FEATURES.isdisjoint((name, *below))
         case ("consensus", "peers", name):
             return name in ("addresses", "declarations", "envelopes", "frames", "handshake", "protocol")

@@ -154,7 +154,7 @@ class FoundDrift(msgspec.Struct, rename="camel"):
     """For ``accept_drift``; None if the plan undoes nothing."""
 
 
-class AffectedChange(ChangeRow):
+class AffectedChange(ChangeRow, kw_only=True):
     """A pending request or an active rollout, and what an apply does with it."""
 
     effect: Effect

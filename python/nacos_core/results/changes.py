@@ -5,6 +5,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from nacos_core.results.reviews import ReviewedChange
+from nacos_core.results.rollouts import ReasonPart
 
 BulkKind: TypeAlias = Literal["import", "clone", "removal"]
 
@@ -116,6 +117,7 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     filled_count: int
     clients: ChangeClients | None
     """Null if it is the current version of no configuration that the user may read."""
+    reason_parts: list[ReasonPart] = []
 
 
 class ChangePage(msgspec.Struct, rename="camel"):

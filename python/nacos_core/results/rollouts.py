@@ -29,6 +29,14 @@ Kind: TypeAlias = Literal["health", "prometheus", "url"]
 State: TypeAlias = Literal["good", "bad", "unknown"]
 
 
+class ReasonPart(msgspec.Struct):
+    """A phrase of the reason of a rollout, such as ``gone`` with ``count`` and ``total``."""
+
+    code: str
+    """``text`` stands for words without a code, which are its argument."""
+    arguments: dict[str, str]
+
+
 class CheckStatus(msgspec.Struct, rename="camel"):
     """An outside check, and its latest result."""
 
@@ -38,6 +46,7 @@ class CheckStatus(msgspec.Struct, rename="camel"):
     state: State
     """``bad``: it has turned bad since the change. ``unknown`` is no pass."""
     reason: str
+    reason_parts: list[ReasonPart] = []
 
 
 class RolloutEvidence(msgspec.Struct, rename="camel"):
@@ -96,6 +105,7 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     configs_count: int
     """Configurations that it changes. `dataId` is the first."""
     values_count: int
+    reason_parts: list[ReasonPart] = []
 
 
 class StartedChange(msgspec.Struct, rename="camel"):

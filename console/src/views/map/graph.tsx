@@ -14,7 +14,7 @@ export type Neighbour = Data<"/nacos/v3/console/ns/callers">["callers"][number];
 
 interface GraphProps {
   centre: ServiceKey;
-  state: Neighbour["state"];
+  state: Neighbour["state"] | undefined;
   callers: readonly Neighbour[];
   callees: readonly Neighbour[];
   sizes: Sizes;
@@ -41,7 +41,7 @@ export function ServiceGraph({ centre, state, callers, callees, sizes }: GraphPr
       </svg>
       <div class="box centre" data-state={state} style={inPixels(places.centre)} title={centre.serviceName}>
         <b>
-          {centre.serviceName} <ConditionTag state={state} />
+          {centre.serviceName} {state && <ConditionTag state={state} />}
         </b>
       </div>
       {sides.map((side) => (

@@ -125,7 +125,7 @@ export function RolloutLine({ change }: { change: Change }) {
       link={hrefOf(change)}
       tag={<State change={change} />}
       namespaces={change.namespaces}
-      facts={[change.user, translateReason(change.reason) || change.message]}
+      facts={[change.user, translateReason(change) || change.message]}
       timeMs={change.time}
     />
   );

@@ -17,7 +17,7 @@ const TONES = { "running": "", "finished": "good", "paused": "warn", "waiting": 
 
 export function Card({ rollout, name, reload }: { rollout: Rollout; name: string; reload: () => void }) {
   const { state, step, evidence, namespaceId, configsCount, valuesCount } = rollout;
-  const reason = translateReason(rollout.reason);
+  const reason = translateReason(rollout);
   const tone = state === "finished" && evidence.allowedCount ? "warn" : TONES[state];
   const isActive = !rollout.endTime;
   const seconds = Math.ceil((rollout.dueTime - Date.now()) / 1000);

@@ -30,13 +30,13 @@ export function Evidence({ rollout: { selected, others, evidence } }: { rollout:
     [t("watched"), selected.count ? watched.filter(Boolean).join(" · ") : warning(t("noClient"))],
     [t("reports"), appliedCount || rejectedCount ? t("reported", { appliedCount, rejectedCount }) : t("none")],
     [t("rejection"), evidence.rejection],
-    ...checks.map(({ kind, target, state, reason }): Row => [
+    ...checks.map(({ kind, target, state, ...why }): Row => [
       t(LABELS[kind]),
       <>
         <code>{target}</code>
         <span class={`tag ${TONES[state]}`}>{t(state)}</span>
         <span class="muted">
-          <WithCode text={translateReason(reason)} />
+          <WithCode text={translateReason(why)} />
         </span>
       </>,
     ]),

@@ -19,6 +19,7 @@ from nacos_core.features.rollouts.commands import (
     StartRollout,
 )
 from nacos_core.features.rollouts.evidence import Evidence
+from nacos_core.features.rollouts.phrases import split_reason
 from nacos_core.features.rollouts.state import Rollout, Rollouts, Tally
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.rollouts.tasks.starting import read_plan
@@ -128,6 +129,9 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
         status.reason = hide_names(status.reason)
         for each in status.evidence.checks:
             each.reason = hide_names(each.reason)
+    status.reason_parts = split_reason(status.reason)
+    for each in status.evidence.checks:
+        each.reason_parts = split_reason(each.reason)
     return status
 
 

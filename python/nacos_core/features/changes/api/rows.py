@@ -9,6 +9,7 @@ from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.review.visibility import Viewer
 from nacos_core.features.rollouts.cohorts import hide_names
+from nacos_core.features.rollouts.phrases import split_reason
 from nacos_core.results.changes import ChangedInstance, ChangedItem, ChangeRow
 from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
 from nacos_core.server.call import Call
@@ -106,6 +107,7 @@ class RowBuilder:
             message=record.message,
             reviewer=record.reviewer,
             reason=reason if sees_request or change.kind == "rollout" else "",
+            reason_parts=split_reason(reason) if change.kind == "rollout" else [],
             percent=(0, *rollout.steps)[rollout.step] if rollout and is_active else None,
             due_time=pending.at_ms or None if pending else None,
             is_stale=pending is not None and self._rights.reviews.is_stale(pending),

@@ -6,7 +6,7 @@ only this process. ``schemas.py`` is the node's side and starts a new process if
 
 Messages on stdin and stdout are msgpack with a length prefix of four bytes. A request has type, schema and content.
 With an empty type only the schema is checked, with an empty schema only the type. A response has a verdict
-(``features/config/validation/schema.py``) and the reason. Reasons reach logs, so they quote nothing of the content. The process
+(``validation/schema.py``) and the reason. Reasons reach logs, so they quote nothing of the content. The process
 never loads anything from the network.
 """
 
