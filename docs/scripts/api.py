@@ -8,13 +8,24 @@ import re
 import textwrap
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from importlib import import_module
 from itertools import pairwise
 from pathlib import Path
-from typing import Any, NamedTuple, get_args, get_origin
+from pkgutil import iter_modules
+from typing import Any, Literal, NamedTuple, get_args, get_origin
 
 import nacos_core
-from nacos_core import _core, testing
+from nacos_core import _core, results, testing
 from nacos_core.client import ClientError, ServiceName, blocking
+from nacos_core.client.administration import terms
+from nacos_core.client.administration.backups import Backup
+from nacos_core.client.administration.config import Configurations
+from nacos_core.client.administration.naming import Services, StoredInstance
+from nacos_core.client.administration.webhooks import WebhookSettings
+from nacos_core.client.diagnosis import Finding
+from nacos_core.client.parts import LazyPart
+from nacos_core.common.own_servers import ClientOptions
+from nacos_core.features.backup.file_format import Description
 from nacos_core.features.locks.state import Lock
 from nacos_core.features.naming.model import ServicePage
 from nacos_core.integrations import asgi, gunicorn, httpx, requests
@@ -56,6 +67,29 @@ class Entry(NamedTuple):
     """Users call the class themselves."""
 
 
+def list_parts() -> Iterator[Entry]:
+    """Yield the parts of the client for administration."""
+    for name, part in vars(nacos_core.Client).items():
+        if isinstance(part, LazyPart):
+            yield Entry(f"client.{name}", getattr(import_module(part._module), part._name), f"client.{name}")
+
+
+def list_results() -> Iterator[Entry]:
+    """Yield the types that those parts return, with the types of their fields."""
+    modules = [import_module(f"{results.__name__}.{each.name}") for each in iter_modules(results.__path__)]
+    known = {name: each for module in modules for name, each in vars(module).items() if inspect.isclass(each)}
+    known |= {each.__name__: each for each in (Backup, Description, Finding, StoredInstance)}
+    parts = [Configurations, Services, *(each.value for each in list_parts())]
+    texts = [
+        str(method.__annotations__["return"]) for part in parts for name, method in vars(part).items() if name[0] != "_"
+    ]
+    for text in texts:
+        for name in re.findall(r"\w+", text):
+            if found := known.pop(name, None):
+                yield Entry(name, found)
+                texts.extend(str(vars(base).get("__annotations__")) for base in found.__mro__)
+
+
 CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
     "Clients": (
         "`connect` is for all programs. `open_client` does the same under trio and asyncio: its client has the same "
@@ -73,6 +107,19 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
             Entry("open_client", nacos_core.open_client),
             Entry("Client", nacos_core.Client, "client"),
         ),
+    ),
+    "Administration": (
+        "[administration.md](administration.md) has the rules and the errors that these methods share. Those for "
+        "configurations and services are [above](#clientconfig). `Items` is an iterator.",
+        (
+            *list_parts(),
+            *(Entry(each.__name__, each) for each in (terms.Change, terms.Terms, terms.Steps, terms.Scope)),
+            Entry("WebhookSettings", WebhookSettings),
+        ),
+    ),
+    "Results of administration": (
+        "Most of these types are in the modules of `nacos_core.results`. Times are in milliseconds since 1970.",
+        tuple(list_results()),
     ),
     "Integrations": (
         "These names are in the modules of `nacos_core.integrations`. [python.md](python.md) has examples.",
@@ -96,7 +143,7 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
         ),
     ),
     "Nodes": (
-        "Nodes run on trio. [embedding.md](embedding.md) has examples, [settings.md](settings.md) lists the settings.",
+        "[embedding.md](embedding.md) has examples, [settings.md](settings.md) lists the settings.",
         (
             Entry("open_node", nacos_core.open_node),
             Entry("Node", nacos_core.Node, "node", hidden=INTERNAL),
@@ -105,6 +152,9 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
             Entry("node.locks", embedded.LockService, "node.locks"),
             Entry("open_cluster", nacos_core.open_cluster),
             Entry("EmbeddedCluster", nacos_core.EmbeddedCluster, "cluster", hidden=("start_all",)),
+            Entry("BlockingNode", nacos_core.BlockingNode, "node"),
+            Entry("BlockingCluster", nacos_core.BlockingCluster, "cluster"),
+            Entry("ClientOptions", ClientOptions),
         ),
     ),
     "Servers for tests": (
@@ -183,11 +233,18 @@ def attributes(value: type) -> dict[str, str]:
             case _:
                 continue
         if not name.startswith("_"):
-            type_name = short(ast.unparse(type)).replace(" | ", " or ")
+            type_name = short(re.sub(r"^LazyPart\[(.*)]", r"\1", spell_out(type, value))).replace(" | ", " or ")
             rows[name] = (
                 f"| `{name}` | {type_name and f'`{type_name}`'} | {inline(text)[:1].upper()}{inline(text)[1:]} |"
             )
     return rows
+
+
+def spell_out(annotation: ast.expr, owner: type) -> str:
+    """Return an annotation, with its texts in the place of a name for them."""
+    text = ast.unparse(annotation)
+    alias = getattr(inspect.getmodule(owner), text, None)
+    return str(alias) if get_origin(alias) is Literal else text
 
 
 def class_body(value: type) -> list[ast.stmt]:
@@ -211,7 +268,7 @@ def signature(function: Callable[..., Any], call: str) -> list[str]:
     """Return a code block with the call of a function, its parameters, and the type of its result."""
     found = inspect.signature(function)
     result = function if inspect.isclass(function) else found.return_annotation
-    statement = "await " if inspect.iscoroutinefunction(function) else ""
+    statement = "await " if inspect.iscoroutinefunction(function) and not call.startswith("client.") else ""
     if block := BLOCKS.get(get_origin(result)):
         statement, (result, *_) = f"{block} ", get_args(result)
     parameters = [
@@ -276,6 +333,7 @@ def inline(text: str) -> str:
 
 def short(annotation: str) -> str:
     """Remove the modules from the names of types."""
+    annotation = re.sub(r"ForwardRef\((.*?)\)", r"\1", annotation)
     return re.sub(r"\b(?:\w+\.)+(?=\w)", "", annotation).translate({ord("'"): None, ord('"'): None})
 
 

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
     from nacos_core.client.admin import Admin
     from nacos_core.client.any_server.server import Server
+    from nacos_core.migration.follow import Event
     from nacos_core.migration.report import Report
     from nacos_core.migration.source import Source
     from nacos_core.migration.state import State
@@ -200,7 +201,7 @@ async def _prepare_templates(args: _Options, source: Source, target: Server) -> 
 async def _follow(
     out: Printer, args: _Options, source: Server, target: Server, state: State, skipped: set[tuple[str, str, str]]
 ) -> None:
-    from nacos_core.migration.follow import Event, Follower, to_builtins
+    from nacos_core.migration.follow import Follower, to_builtins
 
     def notify(event: Event) -> None:
         place = f" on {event.target}" if event.target else ""

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 import click
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.common.names import namespace_of
 from nacos_core.tools.shared.commands import Group, argument, combine, flag, option
 from nacos_core.tools.shared.remote import NAMESPACES, connected
@@ -16,6 +15,7 @@ from nacos_core.tools.shared.remote import NAMESPACES, connected
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from nacos_core import BlockingClient
     from nacos_core.results.namespaces import ProtectedNamespace
     from nacos_core.tools.shared.printer import Printer
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from nacos_core import cli
+from nacos_core import cli, testing
 from nacos_core.tools.shared.printer import Printer
 
 
@@ -98,3 +98,32 @@ def test_control_characters_are_escaped_in_output(capsys: pytest.CaptureFixture[
     written = capsys.readouterr().out
     assert not set("\x1b\x9b\u202e") & set(written)
     assert json.loads(written) == {"a": forged}
+
+
+@pytest.mark.thorough
+def test_bash_completes_the_names_on_the_server(capsys: pytest.CaptureFixture[str], monkeypatch) -> None:
+    def offer(line: str) -> list[str]:
+        monkeypatch.setenv("COMP_WORDS", f"nacos-core {line}")
+        monkeypatch.setenv("COMP_CWORD", str(line.count(" ") + 1))
+        assert cli.main([]) == 0
+        return capsys.readouterr().out.replace("plain,", "").split()
+
+    monkeypatch.setenv("_NACOS_CORE_COMPLETE", "bash_complete")
+    monkeypatch.setattr("nacos_core.tools.shared.remote._COMPLETION_SECONDS", 60)
+    with testing.server() as server:
+        monkeypatch.setenv("NACOS_CORE_SERVER", server.url)
+        server.config.publish("orders.yaml", "1", namespace="dev")
+        for name in ("orders", "o$(reboot)"):
+            server.naming.register(name, "10.0.0.1", 80, group="shop")
+        assert (offer("config get o"), offer("config get --namespace dev o")) == ([], ["orders.yaml"])
+        assert offer("naming callers --group shop o") == ["orders"]
+        assert offer("changes undo ch") == ["change-1"]
+        assert offer("config get a --namespace p") == ["public"]
+    assert offer("changes undo ch") == []
+    assert offer("config gray start a --perc") == ["--percent"]
+    assert offer("migrate http://a --dry") == ["--dry-run"]
+
+
+def test_columns_count_the_width_of_chinese(capsys: pytest.CaptureFixture[str]) -> None:
+    Printer("").table(("NAME", "ID"), [("\u5f00\u53d1\u533a", 1)])
+    assert capsys.readouterr().out == "NAME    ID\n\u5f00\u53d1\u533a  1\n"

@@ -46,8 +46,9 @@ async def track(remote: Remote, filters: dict[str, str]) -> Callable[[], Awaitab
 
 async def warn_of_outdated(remote: Remote, filters: dict[str, str]) -> None:
     """Name the scheduled changes that a direct write has outdated."""
-    page = await _list_changes(remote, **filters, open=True)
-    for each in page.changes if page else ():
+    if (page := await _list_changes(remote, **filters, open=True)) is None:
+        return
+    for each in page.changes:
         if each.due_time and each.is_stale:
             remedy = "it will not be applied unless you renew it, or schedule it again"
             warn(f"{each.change_id} is {describe_state(each)}: {remedy}")

@@ -23,7 +23,7 @@ _VERSIONS: Final = "/nacos/v3/console/cs/config/gray/versions"
 
 
 class GrayReleases:
-    """The contents that only some clients of a configuration get (gray.md)."""
+    """The contents that only some clients of a configuration get (reference/gray.md)."""
 
     def __init__(self, remote: Remote) -> None:
         self._remote = remote.lacking("this server cannot manage gray releases: it is Nacos, or an older version")

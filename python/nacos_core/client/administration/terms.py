@@ -89,7 +89,7 @@ class Terms(TypedDict, total=False):
 
 
 class Scope(TypedDict, total=False):
-    """The named arguments of ``config.plan`` and ``config.apply`` (git.md)."""
+    """The named arguments of ``config.plan`` and ``config.apply`` (reference/git.md)."""
 
     namespace: str | None
     """Only this namespace of the folder. The default is all, whatever the namespace of the client."""

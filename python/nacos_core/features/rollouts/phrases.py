@@ -109,8 +109,10 @@ _ARGUMENTS: Final = {
 
 def split_reason(reason: str) -> list[ReasonPart]:
     """Return the phrases of a reason. What lies between them, such as the text of a refusal, has the code ``text``."""
+    if not reason:
+        return []
     parts, end = [], 0
-    for found in _compile_all().finditer(reason) if reason else ():
+    for found in _compile_all().finditer(reason):
         code = list(PHRASES)[int((found.lastgroup or "").removeprefix("_"))]
         arguments = {name.partition("_")[0]: text for name, text in found.groupdict().items() if text}
         if between := reason[end : found.start()]:

@@ -10,10 +10,9 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.common.printable import to_lines
 from nacos_core.common.text_files import from_system
-from nacos_core.results.ai import MAIN_FILES, AiSummary, AiVersion, Kind
+from nacos_core.results.ai import MAIN_FILES
 from nacos_core.tools.changes.following import settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
@@ -23,8 +22,10 @@ from nacos_core.tools.shared.writing import reviewed
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from nacos_core import BlockingClient
     from nacos_core.client.administration.ai import Grant
     from nacos_core.client.administration.terms import Terms
+    from nacos_core.results.ai import AiSummary, AiVersion, Kind
     from nacos_core.tools.shared.printer import Printer
 
 _SKIPPED_LINES_COUNT_MAX: Final = 20

@@ -16,13 +16,14 @@ from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.features.backup.kinds import KINDS
 from nacos_core.features.backup.restoration import check_folder, restore
 from nacos_core.node.backup_content import BackupContent
-from nacos_core.system.data_keys import Keyring, open_keyring
+from nacos_core.system.data_keys import open_keyring
 from nacos_core.tools.backup.in_place import describe_old, write_folder
 from nacos_core.tools.shared import streams
 
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from nacos_core.system.data_keys import Keyring
     from nacos_core.tools.shared.printer import Printer
 
 
@@ -71,9 +72,10 @@ def inspect(out: Printer, content: BackupContent, only: str | None, pattern: str
         out.result({"backup": description, "counts": counts}, *(f"{name}: {description[name]}" for name in names))
         out.table(("KIND", "COUNT"), counts.items())
         return
+    kinds = [only] if only else KINDS
     found = [
         {"kind": kind, "name": name}
-        for kind in ([only] if only else KINDS)
+        for kind in kinds
         for name in content.names(kind)
         if pattern is None or fnmatchcase(name, pattern)
     ]

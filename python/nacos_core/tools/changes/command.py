@@ -8,7 +8,6 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.client.administration.notes import PENDING, describe_state, format_time
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.tools.changes import review
@@ -20,6 +19,7 @@ from nacos_core.tools.shared.remote import connected, live_names, namespace_opti
 from nacos_core.tools.shared.writing import WAITING_EPILOG, force_option, in_steps, wait_option
 
 if TYPE_CHECKING:
+    from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Terms
     from nacos_core.results.changes import ChangeClients, ChangedItem, ChangeRow
     from nacos_core.tools.shared.printer import Printer

@@ -6,13 +6,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, TypeVar, cast
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.client.administration.notes import PENDING, describe_state, format_time
 from nacos_core.tools.shared.exit_codes import DONE, NEEDS_PERSON, NOT_AS_PLANNED, Finished
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from nacos_core import BlockingClient
     from nacos_core.client.administration.rollouts import Status
     from nacos_core.client.administration.terms import Change
     from nacos_core.results.reviews import ReviewRequest

@@ -8,19 +8,20 @@ from typing import TYPE_CHECKING, Final
 import click
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.tools.changes.following import and_more, describe_request
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
-from nacos_core.tools.shared.remote import Handler, connected, namespace_option
+from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.writing import TIME_HELP, force_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from datetime import datetime
 
+    from nacos_core import BlockingClient
     from nacos_core.results.reviews import ReviewedChange, ReviewRequest, ShownRequest
     from nacos_core.tools.shared.printer import Printer
+    from nacos_core.tools.shared.remote import Handler
 
 _STATES: Final = ("pending", "all", "draft", "open", "scheduled", "applied", "rejected", "withdrawn")
 _REVISION_HELP: Final = "the revision that `changes show` printed; without it, a terminal shows the difference and asks"

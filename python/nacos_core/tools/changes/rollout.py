@@ -6,22 +6,23 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.client.administration.notes import format_time
 from nacos_core.common.rollout_defaults import STEPS_DEFAULT
 from nacos_core.tools.changes.following import Reporter, code_of, describe_step, describe_submitted
 from nacos_core.tools.config.content import content_options, data_id_argument, take_content
 from nacos_core.tools.shared.commands import Group, combine
 from nacos_core.tools.shared.exit_codes import DONE, NEEDS_PERSON
-from nacos_core.tools.shared.remote import Handler, in_group
+from nacos_core.tools.shared.remote import in_group
 from nacos_core.tools.shared.writing import force_option, in_steps, wait_option
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Terms
     from nacos_core.results.rollouts import RolloutStatus
     from nacos_core.tools.shared.printer import Printer
+    from nacos_core.tools.shared.remote import Handler
 
 main: Final = Group("rollout", "Older names: use `nacos-core config set --steps`, and then `nacos-core changes`.")
 

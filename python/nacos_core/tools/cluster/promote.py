@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.system.clock import timestamp
 from nacos_core.tools.shared.commands import argument, command, flag
 from nacos_core.tools.shared.remote import connected
 
 if TYPE_CHECKING:
+    from nacos_core import BlockingClient
     from nacos_core.results.cluster import Promotion
     from nacos_core.tools.shared.printer import Printer
 

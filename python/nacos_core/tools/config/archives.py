@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 import click
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.errors import SettingsError
 from nacos_core.tools.changes.following import settle
 from nacos_core.tools.shared import kinds
@@ -20,6 +19,7 @@ from nacos_core.tools.shared.writing import force_option, reviewed
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from nacos_core import BlockingClient
     from nacos_core.client.administration.config import Policy
     from nacos_core.client.administration.terms import Terms
     from nacos_core.tools.shared.printer import Printer

@@ -8,7 +8,6 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.client.administration.notes import format_time
 from nacos_core.tools.changes.following import settle
 from nacos_core.tools.config import applies, archives, delivery, folders, gray
@@ -21,6 +20,7 @@ from nacos_core.tools.shared.writing import force_option, in_steps
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Change, Terms
     from nacos_core.results.config import ListedEvent
     from nacos_core.tools.shared.printer import Printer

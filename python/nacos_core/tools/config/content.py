@@ -14,13 +14,14 @@ from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, combine, option
-from nacos_core.tools.shared.remote import Handler, live_names
+from nacos_core.tools.shared.remote import live_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from nacos_core.tools.shared.printer import Printer
+    from nacos_core.tools.shared.remote import Handler
 
 _DATA_IDS: Final = live_names(lambda client, typed: (each.data_id for each in client.config.list(f"{typed}*")))
 

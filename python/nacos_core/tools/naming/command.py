@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 import nacos_core
-from nacos_core import BlockingClient, Instance, Service
 from nacos_core.client.errors import ClientError
 from nacos_core.errors import SettingsError
 from nacos_core.tools.naming import past
@@ -22,6 +21,7 @@ from nacos_core.tools.shared.remote import explain_missing_namespace, in_group, 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from nacos_core import BlockingClient, Instance, Service
     from nacos_core.client import ServiceName
     from nacos_core.tools.shared.printer import Printer
 

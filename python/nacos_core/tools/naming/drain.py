@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.features.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
 from nacos_core.tools.naming.addresses import format_address, parse_address, service_argument
@@ -15,6 +14,7 @@ from nacos_core.tools.shared.exit_codes import DONE, UNKNOWN
 from nacos_core.tools.shared.remote import connected, namespace_option, unused_cache_option
 
 if TYPE_CHECKING:
+    from nacos_core import BlockingClient
     from nacos_core.results.naming import WaitingSubscriber
     from nacos_core.tools.shared.printer import Printer
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial, wraps
 from itertools import islice
@@ -20,6 +20,8 @@ from nacos_core.tools.shared.commands import combine, flag, option
 from nacos_core.tools.shared.own_node import find_own_node
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from nacos_core import BlockingClient
     from nacos_core.client.login import Login
     from nacos_core.client.servers import ServerAddress

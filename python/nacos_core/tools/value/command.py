@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.errors import SettingsError
 from nacos_core.tools.changes.following import describe_applied, settle
@@ -18,6 +17,7 @@ from nacos_core.tools.value.input import read_name, read_text
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Change, Terms
     from nacos_core.results.values import ChangedValue, NamedValue, ValueUser, ValueVersion
     from nacos_core.tools.shared.printer import Printer

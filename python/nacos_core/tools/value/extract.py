@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 import nacos_core
-from nacos_core import BlockingClient
 from nacos_core.client.administration.notes import count_of
 from nacos_core.tools.changes.following import describe_applied, describe_submitted
 from nacos_core.tools.shared.commands import argument, command, flag, option
@@ -19,6 +18,7 @@ from nacos_core.tools.value.input import read_name
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Terms
     from nacos_core.results.values import Extraction, SecretPlace
     from nacos_core.tools.shared.printer import Printer

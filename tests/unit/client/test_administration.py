@@ -1,0 +1,197 @@
+"""The methods for operators. The tests of the commands cover what each of them does."""
+
+import inspect
+import io
+import subprocess
+import sys
+from datetime import UTC, datetime, timedelta
+from importlib import import_module
+
+import anyio
+import httpx
+import pytest
+
+import nacos_core
+from nacos_core.client import admin, blocking
+from nacos_core.client.administration.config import Configurations
+from nacos_core.client.administration.naming import Services
+from nacos_core.client.parts import LazyPart
+from support.commands import hide_values, record_urls
+from support.patience import PATIENCE_S
+from support.ports import closed_address
+
+
+@pytest.fixture
+def server():
+    with nacos_core.testing.server() as running:
+        yield running
+
+
+@pytest.fixture
+def client(server):
+    with server.client(request_timeout_seconds=PATIENCE_S) as opened:
+        yield opened
+
+
+@pytest.mark.parametrize("backend", ["trio", "asyncio"])
+def test_administration_needs_only_the_http_port(server, backend, caplog):
+    offset = int(closed_address().rpartition(":")[2]) - server.port
+
+    async def work():
+        async with nacos_core.open_client(
+            server.url, grpc_port_offset=offset, request_timeout_seconds=PATIENCE_S
+        ) as client:
+            await client.values.set("size", "10")
+            await client.config.set("a", "${{ size }}", values=True)
+            change = await client.values.set("size", "20", message="more load")
+            assert (await client.changes.get(change.id)).change.message == "more load"
+            await client.changes.undo(change.id)
+            await client.changes.undo((await client.config.unset("a")).id)
+            return [each.data_id async for each in client.config.list()], [it async for it in client.naming.names()]
+
+    server.naming.register("orders", "10.0.0.1", 80)
+    assert anyio.run(work, backend=backend) == (["a"], ["orders"])
+    assert (server.config.get("a").text, caplog.messages) == ("10", [])
+
+
+def test_lists_read_a_page_when_they_need_it(client, monkeypatch):
+    for number in range(5):
+        client.config.publish(f"c{number}", "1")
+        client.config.publish("c0", f"v{number}")
+    monkeypatch.setattr(admin, "CLIENT_PAGE_COUNT", 2)
+    urls, progress = record_urls(monkeypatch), []
+    configs = client.config.list(progress=lambda *counts: progress.append(counts))
+    first = next(configs)
+    assert len(urls) == 1
+    assert sorted(each.data_id for each in (first, *configs)) == [f"c{number}" for number in range(5)]
+    assert progress == [(2, 5), (4, 5), (5, 5)]
+    assert len({each.id for each in client.config.history("c0", page_size=2)}) == 6
+    assert len({each.id for each in client.changes.list(page_size=3)}) == 10
+
+
+def test_every_write_takes_a_time_and_refuses_a_misspelled_term(client, tmp_path):
+    (tmp_path / "configs").mkdir()
+    (tmp_path / "configs/new").write_text("1")
+    made = [client.config.set(name, "1") for name in "abcd"]
+    client.values.set("old", "1")
+    writes = [
+        lambda **terms: client.config.set("a", "2", **terms),
+        lambda **terms: client.config.unset("b", **terms),
+        lambda **terms: client.gray.start("c", "2", percent=5, **terms),
+        lambda **terms: client.changes.undo(made[3].id, **terms),
+        lambda **terms: client.config.apply(tmp_path, **terms),
+        lambda **terms: client.values.set("new", "1", **terms),
+        lambda **terms: client.values.remove("old", **terms),
+    ]
+    for write in writes:
+        with pytest.raises(TypeError, match="did you mean review"):
+            write(reveiw=True)
+        change = write(at=datetime.now(UTC) + timedelta(days=1))
+        assert (change.state, client.changes.status(change.id).state) == ("scheduled", "scheduled")
+    assert [each.state for each in client.changes.list()] == ["scheduled"] * len(writes) + ["done"] * 5
+
+    with pytest.raises(TimeoutError):
+        client.changes.wait(change, timeout_seconds=0.01)
+    client.changes.withdraw(change.id)
+    with pytest.raises(nacos_core.ChangeFailed, match="withdrawn"):
+        client.changes.wait(change)
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda client: client.values.set("v", None),
+        lambda client: client.values.set("v", "2", steps=[]),
+        lambda client: client.values.set("v", "2", at="tomorrow"),
+        lambda client: client.values.set("v", "2", steps=[50], dry_run=True),
+        lambda client: client.gray.start("a", "2", percent=5, steps=[50]),
+        lambda client: client.roles.revoke("r", ""),
+    ],
+)
+def test_doubtful_argument_changes_nothing(client, call):
+    client.values.set("v", "1")
+    with pytest.raises(nacos_core.SettingsError):
+        call(client)
+    assert len(list(client.changes.list())) == 1
+
+
+def test_plan_with_errors_or_without_consent_is_not_applied(client, tmp_path):
+    (tmp_path / "configs").mkdir()
+    (tmp_path / "configs/a.json").write_text("{")
+    with pytest.raises(nacos_core.PlanRefused, match=r"a\.json") as refused:
+        client.config.apply(tmp_path, confirm=lambda plan: True)
+    assert refused.value.plan.errors == client.config.plan(tmp_path).errors
+
+    (tmp_path / "configs/a.json").write_text("{}")
+    with pytest.raises(nacos_core.PlanRefused):
+        client.config.apply(tmp_path, confirm=lambda plan: bool(list(client.config.list())))
+    assert [client.config.apply(tmp_path).state for _ in range(2)] == ["done", "unchanged"]
+
+
+def test_missing_function_is_no_missing_object(client, monkeypatch):
+    with pytest.raises(nacos_core.NotFound):
+        client.values.get("a")
+    hide_values(monkeypatch)
+    with pytest.raises(nacos_core.NotSupported, match="no named values"):
+        client.values.get("a")
+
+
+def test_callback_that_calls_the_client_fails_instead_of_hanging(client):
+    with pytest.raises(RuntimeError, match="cannot call the client"):
+        client.backups.save(io.BytesIO(), progress=lambda *_: client.cluster.status())
+
+
+def test_client_logs_in_again_when_its_token_is_refused():
+    with nacos_core.testing.server(auth=True) as server, server.client(request_timeout_seconds=PATIENCE_S) as client:
+        client.namespaces.create("one")
+        tokens = client._background.client._session._login._tokens
+        tokens.update(dict.fromkeys(tokens, ("a.b.c", float("-inf"), float("inf"))))
+        assert client.namespaces.get("one").config_count == 0
+
+
+@pytest.mark.parametrize("is_pipe", [False, True])
+def test_download_that_changes_its_member_begins_anew(server, monkeypatch, is_pipe):
+    read, broken = httpx.Response.aiter_bytes, []
+
+    async def break_off():
+        yield b"stale"
+        raise httpx.ReadError("reset")
+
+    def break_first(response, *size):
+        if "export" not in response.url.path or broken:
+            return read(response, *size)
+        broken.append(response)
+        return break_off()
+
+    monkeypatch.setattr(httpx.Response, "aiter_bytes", break_first)
+    server.config.publish("a", "1")
+    file = io.BytesIO()
+    file.write(b"own")
+    file.seekable = lambda: not is_pipe
+    with nacos_core.connect([server.url, server.url], request_timeout_seconds=PATIENCE_S) as client:
+        if is_pipe:
+            with pytest.raises(nacos_core.Unreachable, match="cannot begin anew"):
+                client.config.export_archive(file)
+        else:
+            assert client.config.export_archive(file) == len(file.getvalue()) - 3
+            assert file.getvalue().startswith(b"ownPK")
+
+
+def test_each_method_has_a_blocking_form():
+    pairs = [(Configurations, blocking.BlockingConfigClient), (Services, blocking.BlockingNamingClient)]
+    for name, part in inspect.getmembers(nacos_core.Client, lambda each: isinstance(each, LazyPart)):
+        assert vars(getattr(nacos_core.BlockingClient, name)) == vars(part)
+        module = import_module(part._module)
+        pairs.append((getattr(module, part._name), getattr(module, f"Blocking{part._name}")))
+    assert len(pairs) > 10
+    for awaited, blocked in pairs:
+        for name in (each for each in vars(awaited) if not each.startswith("_")):
+            assert getattr(blocked, name).__wrapped__ is getattr(awaited, name)
+
+
+@pytest.mark.thorough
+def test_application_imports_no_administration(server):
+    program = f"import sys, nacos_core; nacos_core.connect({server.url!r}, request_timeout_seconds=60).config.get('a')"
+    loaded = subprocess.check_output([sys.executable, "-c", f"{program}; print(*sys.modules)"], text=True).split()
+    assert {"httpx", "click", "nacos_core.results"}.isdisjoint(loaded)
+    assert {each.rpartition(".")[2] for each in loaded if ".administration." in each} == {"config", "naming", "terms"}
