@@ -12,7 +12,8 @@ import time
 from typing import Any, Self
 from urllib.parse import urlencode
 
-from nacos_core.client.grpc_engine import GrpcEngine, Message
+from nacos_core.client.grpc_engine import GrpcEngine
+from nacos_core.client.grpc_messages import Message
 
 HEARTBEAT_INTERVAL_SECONDS = 0.001
 GRPC_SILENCE_SECONDS = 10.0

@@ -12,7 +12,7 @@ from importlib import import_module
 from itertools import pairwise
 from pathlib import Path
 from pkgutil import iter_modules
-from typing import Any, Literal, NamedTuple, get_args, get_origin
+from typing import Any, Literal, NamedTuple, Unpack, get_args, get_origin
 
 import nacos_core
 from nacos_core import _core, results, testing
@@ -258,6 +258,8 @@ class Short:
     """An annotation without the names of modules."""
 
     def __init__(self, annotation: object) -> None:
+        if get_origin(annotation) is Unpack:  # each version of Python spells it differently
+            annotation = f"Unpack[{get_args(annotation)[0].__name__}]"
         self._text = short(inspect.formatannotation(annotation))
 
     def __repr__(self) -> str:

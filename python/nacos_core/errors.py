@@ -1,12 +1,6 @@
 """Errors, grouped by how the caller can react."""
 
 from enum import Enum
-from typing import Final
-
-import msgspec
-
-DECODING_ERRORS: Final = (msgspec.MsgspecError, ValueError, OverflowError, RecursionError)
-"""Errors of msgspec decoders: its own ones, invalid UTF-8, numbers that are too large, and values nested too deeply."""
 
 
 class NacosCoreError(Exception):

@@ -5,6 +5,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
 from datetime import timedelta
+from os import PathLike, fspath
 from pathlib import Path
 from typing import Any, Final
 
@@ -515,9 +516,9 @@ def from_arguments(plain: Settings, given: Mapping[str, object]) -> Settings:
         if name not in parsers or isinstance(value, timedelta | Strictness) or (value is None and name == "data"):
             chosen[name] = value
         elif value is not None:
-            written = str(value) if isinstance(value, Path) else list(value) if isinstance(value, tuple) else value
+            written = fspath(value) if isinstance(value, PathLike) else value
             try:
-                chosen[name] = parsers[name](written)
+                chosen[name] = parsers[name](list(value) if isinstance(value, tuple) else written)
             except ValueError as error:
                 raise SettingsError(f"{name} = {value!r}: {error}") from None
     if (secret := chosen.get("cluster_secret")) is None:

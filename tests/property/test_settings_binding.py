@@ -9,7 +9,7 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
-from nacos_core.client.building import Refusal
+from nacos_core.client.model import Refusal
 from support.settings import LIBRARIES, build, declare
 
 KINDS = st.recursive(

@@ -9,7 +9,8 @@ from types import SimpleNamespace
 import trio
 
 from nacos_core import _core
-from nacos_core.client.grpc_engine import GrpcEngine, Message
+from nacos_core.client.grpc_engine import GrpcEngine
+from nacos_core.client.grpc_messages import Message
 from nacos_core.features.naming.switches import Switches
 from nacos_core.server.push.driver import Pushes
 from wire import phrases

@@ -15,7 +15,8 @@ from urllib.parse import urlencode
 import trio
 import trio.testing
 
-from nacos_core.client.grpc_engine import GrpcEngine, Message
+from nacos_core.client.grpc_engine import GrpcEngine
+from nacos_core.client.grpc_messages import Message
 from support.distro_nodes import NAMES, Nodes, play
 from support.rollout_reasons import check_translated
 

@@ -6,8 +6,8 @@ from typing import Any
 import msgspec
 import pydantic
 
-from nacos_core.client.building import Builder, Refusal
-from nacos_core.client.model import Config
+from nacos_core.client.building import Builder
+from nacos_core.client.model import Config, Refusal
 
 LIBRARIES = ("dataclass", "msgspec", "pydantic")
 

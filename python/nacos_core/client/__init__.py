@@ -8,6 +8,7 @@ client. Both also administer a server, as in ``client.values`` and ``client.chan
 """
 
 from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -97,9 +98,11 @@ def __dir__() -> list[str]:
 
 def _load(name: str) -> object:
     """Import the client on first use. The help of a command needs only its errors."""
-    if name not in _MODULES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"nacos_core.{_MODULES[name]}"), name)
+    if name in _MODULES:
+        return getattr(import_module(f"nacos_core.{_MODULES[name]}"), name)
+    if name.isidentifier() and not name.startswith("__") and find_spec(f"{__name__}.{name}"):
+        return import_module(f"{__name__}.{name}")
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 if not TYPE_CHECKING:  # a type checker that sees ``__getattr__`` accepts every misspelled name

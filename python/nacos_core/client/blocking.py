@@ -24,7 +24,7 @@ from nacos_core.client.administration.naming import Services
 from nacos_core.client.errors import ClientClosed
 from nacos_core.client.live import LiveSettings
 from nacos_core.client.locks import LockClient
-from nacos_core.client.opening import Client, open_client
+from nacos_core.client.opening import Client, import_all, open_client
 from nacos_core.client.parts import LazyPart
 from nacos_core.client.threads import Outcome
 from nacos_core.common.blocking_methods import Changes as Changes
@@ -452,6 +452,7 @@ def connect(
     Raises:
         SettingsError: an argument is invalid.
     """
+    import_all()  # in this thread, which may be the one of gevent
     open = partial(
         open_client,
         servers if servers is None or isinstance(servers, str) else list(servers),

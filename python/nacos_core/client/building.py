@@ -15,11 +15,10 @@ from nacos_core.client.binding.profiles import Profiles, has_import, is_directiv
 from nacos_core.client.binding.shapes import Record, Shapes
 from nacos_core.client.binding.validation import make_validator, remove_options
 from nacos_core.client.errors import InvalidSettings
-from nacos_core.client.model import Config
+from nacos_core.client.model import Config, Layers, Refusal
 from nacos_core.errors import SettingsError
 
 Value = TypeVar("Value")
-Layers = tuple[Config | None, ...]
 
 _NAMED_COUNT_MAX: Final = 100
 """Names in one warning."""
@@ -32,17 +31,6 @@ _HINTS: Final = {
 """Likely causes of a refusal."""
 
 _logger = logging.getLogger("nacos_core.client.live")  # applications know that name
-
-
-class Refusal(NamedTuple):
-    """Why versions are not valid."""
-
-    error: InvalidSettings
-    """For the program and its log."""
-    reason: str
-    """For the server."""
-    layer: int | None = None
-    """The configuration that is invalid by itself."""
 
 
 class _Source(NamedTuple):

@@ -12,12 +12,11 @@ import msgspec
 from anyio.abc import TaskGroup
 
 from nacos_core import limits
-from nacos_core.client.building import Builder, Layers
 from nacos_core.client.cache import Cache
-from nacos_core.client.documents import Format
 from nacos_core.client.errors import ClientError, InvalidSettings, ServerRefused, Unreachable
 from nacos_core.client.live import LiveSettings
 from nacos_core.client.model import Config as Config
+from nacos_core.client.model import Format, Layers
 from nacos_core.client.outages import Outages, lengthen_pause
 from nacos_core.client.own_writes import OwnWrites
 from nacos_core.client.reasons import explain_failure
@@ -300,6 +299,8 @@ class ConfigClient:
             Unreachable, ServerRefused: as ``get``.
             SettingsError: an argument is invalid.
         """
+        from nacos_core.client.building import Builder  # see ``opening.import_all``
+
         builder = Builder(
             data_ids, schema, optional=optional, section=section, format=format, spring=spring, profiles=profiles
         )

@@ -13,8 +13,7 @@ from anyio.abc import ByteStream, SocketAttribute
 from anyio.streams.tls import TLSStream
 
 from nacos_core.client.errors import ClientError, ServerRefused
-from nacos_core.client.grpc_engine import Closed, Ended, Event, GoingAway, GrpcEngine, Message
-from nacos_core.client.grpc_messages import Status
+from nacos_core.client.grpc_messages import Closed, Ended, Event, GoingAway, Message, Status
 from nacos_core.client.remedies import explain_greeting
 
 _logger = logging.getLogger(__name__)
@@ -70,6 +69,8 @@ class Connection:
 
     def __init__(self, stream: ByteStream, authority: str, on_push: PushHandler) -> None:
         self._stream = stream
+        from nacos_core.client.grpc_engine import GrpcEngine  # see ``opening.import_all``
+
         self._engine = GrpcEngine(authority, is_encrypted=isinstance(stream, TLSStream))
         self._on_push = on_push
         self._calls: dict[int, _PendingCall] = {}

@@ -7,15 +7,15 @@ import json
 import re
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
-from typing import Final, Literal, TypeAlias, get_args
+from typing import Final, TypeAlias, get_args
 
 from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, split_name
 from nacos_core.client.errors import InvalidSettings
+from nacos_core.client.model import Format
 from nacos_core.common.properties import Entry, read_entries
 from nacos_core.features.config.validation.parse_errors import Malformed, check_toml_keys, explain_toml
 
-Format: TypeAlias = Literal["yaml", "json", "toml", "properties"]
 Document: TypeAlias = list[Property]
 
 FORMATS: Final[tuple[str, ...]] = get_args(Format)

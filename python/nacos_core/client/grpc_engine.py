@@ -21,7 +21,12 @@ from h2.stream import StreamClosedBy
 
 import nacos_core
 from nacos_core.client.grpc_messages import (
+    Closed,
+    Ended,
+    Event,
+    GoingAway,
     InvalidPayload,
+    Message,
     MessageReader,
     Status,
     UnreadableMessage,
@@ -45,43 +50,6 @@ _FRAME_HEAD_BYTES: Final = 9
 _SETTINGS_FRAME, _GOAWAY_FRAME = 4, 7
 _GOAWAY_NUMBERS: Final = struct.Struct(">II")
 """The last accepted call, and an error code."""
-
-
-@dataclass(frozen=True, slots=True)
-class Message:
-    """A message from the server: the response to a call, or a push on the stream."""
-
-    call: int
-    type: str
-    body: bytes
-    """JSON."""
-
-
-@dataclass(frozen=True, slots=True)
-class Ended:
-    """The end of a call, after its last message. Cancelled calls have none."""
-
-    call: int
-    status: int
-    message: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class GoingAway:
-    """The server accepts no new calls on this connection. Accepted calls continue."""
-
-    reason: str
-
-
-@dataclass(frozen=True, slots=True)
-class Closed:
-    """The end of the connection and of all its calls. This is the last event."""
-
-    reason: str | None
-    """The error; None after a normal end."""
-
-
-Event = Message | Ended | GoingAway | Closed
 
 
 @dataclass(slots=True)

@@ -10,6 +10,7 @@
 import struct
 import zlib
 from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from enum import IntEnum
 from typing import Final
 
@@ -155,3 +156,40 @@ def _read_varint(message: memoryview, position: int) -> tuple[int, int]:
         if byte < 0x80:
             return value, position + index + 1
     raise InvalidPayload("the payload is truncated")
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    """A message from the server: the response to a call, or a push on the stream."""
+
+    call: int
+    type: str
+    body: bytes
+    """JSON."""
+
+
+@dataclass(frozen=True, slots=True)
+class Ended:
+    """The end of a call, after its last message. Cancelled calls have none."""
+
+    call: int
+    status: int
+    message: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class GoingAway:
+    """The server accepts no new calls on this connection. Accepted calls continue."""
+
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class Closed:
+    """The end of the connection and of all its calls. This is the last event."""
+
+    reason: str | None
+    """The error; None after a normal end."""
+
+
+Event = Message | Ended | GoingAway | Closed

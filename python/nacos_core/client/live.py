@@ -7,20 +7,22 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from functools import partial
 from inspect import isawaitable
-from typing import Final, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, Generic, Protocol, TypeVar
 
 import anyio
 from anyio.abc import TaskGroup
 
 from nacos_core.client import reasons, threads
-from nacos_core.client.building import Builder, Layers, Refusal
 from nacos_core.client.cache import Cache
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
-from nacos_core.client.model import Config
+from nacos_core.client.model import Config, Layers, Refusal
 from nacos_core.client.outages import Outages
 from nacos_core.client.reports import Reporter, Verdict
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import Key
+
+if TYPE_CHECKING:
+    from nacos_core.client.building import Builder
 
 Value = TypeVar("Value")
 
@@ -58,7 +60,7 @@ class LiveSettings(Generic[Value]):
 
     def __init__(
         self,
-        builder: Builder[Value],
+        builder: "Builder[Value]",
         *,
         group: str,
         on_change: Callable[[Value], object] | None,

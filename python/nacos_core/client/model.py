@@ -1,7 +1,10 @@
-"""A configuration as the client returns it."""
+"""A configuration as the client returns it, and the types that typed settings share with the rest of the client."""
+
+from typing import Literal, NamedTuple, TypeAlias
 
 import msgspec
 
+from nacos_core.client.errors import InvalidSettings
 from nacos_core.features.naming.model import short_repr
 
 
@@ -32,3 +35,20 @@ class Config(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 
     def __repr__(self) -> str:
         return short_repr(self, "data_id", "group", "namespace", "type", "md5", "is_stale")
+
+
+Layers = tuple[Config | None, ...]
+
+
+class Refusal(NamedTuple):
+    """Why versions are not valid."""
+
+    error: InvalidSettings
+    """For the program and its log."""
+    reason: str
+    """For the server."""
+    layer: int | None = None
+    """The configuration that is invalid by itself."""
+
+
+Format: TypeAlias = Literal["yaml", "json", "toml", "properties"]

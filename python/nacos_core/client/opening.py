@@ -4,6 +4,7 @@ import os
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
+from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -120,6 +121,7 @@ async def open_client(
     Raises:
         SettingsError: an argument is invalid.
     """
+    import_all()
     username, password = environment.complete_login(username, password)
     if (username is None) != (password is None):
         raise SettingsError("user name and password must be given together")
@@ -203,6 +205,12 @@ async def run_client(
                 await naming._deregister_all()
             finally:
                 connected.cancel()
+
+
+def import_all() -> None:
+    """Import the parts that most commands do without, so that no call of an application waits for them."""
+    for name in ("building", "grpc_engine"):
+        import_module(f"nacos_core.client.{name}")
 
 
 async def _run_within(scope: anyio.CancelScope, run: Callable[[], Awaitable[None]]) -> None:

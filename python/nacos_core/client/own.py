@@ -7,7 +7,7 @@ from nacos_core import limits
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.client.labels import connection_labels
 from nacos_core.client.login import Login
-from nacos_core.client.opening import Client, run_client
+from nacos_core.client.opening import Client, import_all, run_client
 from nacos_core.client.servers import parse_servers
 from nacos_core.client.session import Session
 from nacos_core.client.tls import tls_for
@@ -22,6 +22,7 @@ def open_own(own: OwnServers, options: ClientOptions) -> AbstractAsyncContextMan
         raise TypeError(f"unknown argument {min(unknown)}")
     if not own.urls:
         raise SettingsError("a node with port=None has no client: give it a port, or 0 for a free one")
+    import_all()
     servers, ca_file = parse_servers(own.urls), options.get("ca_file")
     files = ca_file or own.certificate, options.get("cert_file"), options.get("key_file")
     tls = tls_for(servers, *files, option_names=("ca_file", "cert_file"), is_pinned=ca_file is None)

@@ -19,9 +19,10 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.raft.configuration import Configuration, RemoveMember
 from nacos_core.container.members import is_standby
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
+from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.system.authorities import trusting
 from nacos_core.system.identity import IDENTITY_FILE, Identity
 from nacos_core.tools.backup.in_place import describe_old, write_folder

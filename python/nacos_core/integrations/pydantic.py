@@ -12,9 +12,9 @@ from pydantic_settings import BaseSettings, PydanticBaseSettingsSource
 
 from nacos_core.client.binding.validation import explain_pydantic
 from nacos_core.client.blocking import BlockingClient
-from nacos_core.client.documents import Format
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.live import LiveSettings
+from nacos_core.client.model import Format
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.errors import SettingsError
 

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from typing import IO, Final
 
 from nacos_core._core import ConfigSearch, ConfigView, DataKeys, Hub
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
 from nacos_core.consensus.raft import snapshots
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.state import Resources

@@ -7,10 +7,11 @@ from pathlib import Path
 import msgspec
 
 from nacos_core._core import Hub, Log, LogCorrupt, LogError, LogLocked
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.snapshots import Snapshot
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError, StartError
+from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.log_time import LogTime
 from nacos_core.system.data_keys import Keyring, check_keys

@@ -17,7 +17,8 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS, ApplyFailed, CommandRefused
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import ApplyFailed, CommandRefused
 
 RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
 """The first release of each version. Add a release if it has a new command, or applies an old one differently."""

@@ -4,7 +4,8 @@ import logging
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.errors import DECODING_ERRORS, Denied
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import Denied
 from nacos_core.server.authorization import check_administrator, explain_no_login
 from nacos_core.server.call import INTERNAL_ERROR
 from nacos_core.server.context import Context

@@ -18,7 +18,8 @@ import msgspec
 import trio
 
 from nacos_core._core import GrpcRequest, HttpRequest, Publications
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import NacosCoreError
 from nacos_core.replication.commands import Command, Outcome, encode
 from nacos_core.replication.proposals import Complete, Consensus, Proposer, Result
 from nacos_core.replication.versions import unwrap_entry

@@ -8,7 +8,7 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.system.data_keys import make_durable
 from nacos_core.system.identity import IDENTITY_FILE
 from nacos_core.system.storage import LOCK_FILE, LOG_FOLDER, RESERVE_NEEDED_BYTES, Storage

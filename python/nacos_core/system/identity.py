@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS, FolderDamaged, StartError
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import FolderDamaged, StartError
 
 if TYPE_CHECKING:
     from nacos_core.system.storage import Storage

@@ -15,7 +15,8 @@ import msgspec
 import trio
 
 from nacos_core import _core
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import NacosCoreError
 from nacos_core.server.responses import JSON
 from nacos_core.server.writes import Step
 from nacos_core.settings import is_loopback

@@ -11,7 +11,8 @@ import msgspec
 import trio
 
 from nacos_core import _core, limits
-from nacos_core.errors import DECODING_ERRORS, NotReady
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import NotReady
 from nacos_core.features.accounts.commands import SetAdministrator
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.node.features import ROUTES

@@ -11,8 +11,8 @@ from h2.events import DataReceived, RequestReceived, StreamEnded
 from hpack import Encoder
 from hyperframe import frame as frames
 
-from nacos_core.client.grpc_engine import Closed, Ended, Event, GoingAway, GrpcEngine, Message
-from nacos_core.client.grpc_messages import MESSAGE_BYTES_MAX, encode_message
+from nacos_core.client.grpc_engine import GrpcEngine
+from nacos_core.client.grpc_messages import MESSAGE_BYTES_MAX, Closed, Ended, Event, GoingAway, Message, encode_message
 from support.hub_clients import World
 
 GRPC = [(":status", "200"), ("content-type", "application/grpc")]

@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from nacos_core import _core
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.replication import chunked_msgpack
 from nacos_core.replication.stream import PIECE_BYTES, Stream
 

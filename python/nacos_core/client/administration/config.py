@@ -110,9 +110,10 @@ class Configurations(ConfigClient):
         values: bool | None = None,
         **terms: Unpack[Terms],
     ) -> Change[str]:
-        """Publish as an operator: with terms, an id and warnings, which take further requests. The details are the MD5.
+        """Publish as an operator: with terms, an id and warnings. The details are the MD5.
 
-        The other arguments are those of ``publish``.
+        The other arguments are those of ``publish``. This is much slower, because the warnings take further requests
+        and a process that checks the syntax. For many configurations, use ``apply``.
         """
         from nacos_core.client.administration.one_config import Publication
         from nacos_core.features.config.rules import known_type

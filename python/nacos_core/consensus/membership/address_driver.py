@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.peers.declarations import Notice
-from nacos_core.errors import DECODING_ERRORS
 
 if TYPE_CHECKING:
     from collections.abc import Callable

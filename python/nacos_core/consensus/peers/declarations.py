@@ -9,7 +9,8 @@ from typing import Any, Generic, TypeVar, get_args
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS, CallRefused
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import CallRefused
 
 _Answer = TypeVar("_Answer")
 

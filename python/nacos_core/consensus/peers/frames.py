@@ -9,7 +9,8 @@ from typing import Any, Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS, FrameError
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import FrameError
 
 PEER_FRAME_BYTES_MAX: Final = 32 * 1024 * 1024
 """Longest frame that is sent to or accepted from an authenticated peer."""

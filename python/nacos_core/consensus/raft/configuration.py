@@ -12,8 +12,8 @@ from typing import Final, Literal, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.raft.eras import Takeover
-from nacos_core.errors import DECODING_ERRORS
 
 CONFIGURATION_BYTE: Final = 0xC1
 """First byte of a configuration entry. msgpack never uses this byte, so no command begins with it."""

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING, Final, Protocol
 import msgspec
 
 from nacos_core._core import LogError
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.raft.configuration import Configuration
 from nacos_core.consensus.raft.effects import SendSnapshot
 from nacos_core.consensus.raft.messages import InstallSnapshot
 from nacos_core.consensus.raft.sessions import Outcome
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.replication import chunked_msgpack
 from nacos_core.replication.stream import Sliceable, Stream
 

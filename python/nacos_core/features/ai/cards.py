@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.ai import a2a
 from nacos_core.features.ai.kind import Content, Kind
 from nacos_core.features.ai.rules import Reason, Refused

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 
 PROTOCOL_VERSION: Final = "2025-06-18"
 """Version that this client requests. Servers may answer with an older one. All versions list tools in the same way."""

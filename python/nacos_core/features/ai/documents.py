@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.ai.index import VERSIONS_GROUP, versions_data_id
 from nacos_core.features.ai.rules import (
     RESOURCES_GROUP,

@@ -8,9 +8,9 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.optional_core import find_size_error
 from nacos_core.common.text_files import NotText, decode
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import archives
 from nacos_core.features.ai.kind import Content, Kind
 from nacos_core.features.ai.rules import Reason, Refused

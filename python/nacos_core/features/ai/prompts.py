@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.kind import Actor, Content, Kind
 from nacos_core.features.ai.rules import Reason, Refused

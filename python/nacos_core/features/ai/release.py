@@ -4,7 +4,7 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.ai import server_json
 from nacos_core.features.ai.documents import (
     ENDPOINT,

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.ai import launchers
 from nacos_core.features.ai.documents import to_json
 from nacos_core.features.ai.rules import Reason, Refused, spell_version

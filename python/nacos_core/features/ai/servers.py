@@ -16,8 +16,8 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core import limits
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import documents, lifecycle, rules, server_json, view
 from nacos_core.features.ai.addresses import Addresses, Other
 from nacos_core.features.ai.commands import ChangeResource

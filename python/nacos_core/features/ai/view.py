@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai import server_json
 from nacos_core.features.ai.documents import (
     RESOURCES,

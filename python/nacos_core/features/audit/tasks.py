@@ -15,8 +15,8 @@ import msgspec
 import trio
 
 from nacos_core import limits
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.printable import escape_json
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery, time_of
 from nacos_core.features.audit.thinning import AuditReach, thin
 from nacos_core.replication.retention import find_start

@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 
 from nacos_core._core import Past
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.audit.entries import AuditEntry
 from nacos_core.replication.retention import WARNING_PERCENT, OldRecord, Tiers
 

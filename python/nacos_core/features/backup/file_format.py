@@ -18,7 +18,8 @@ from typing import IO, TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import NacosCoreError
 from nacos_core.replication.stream import Stream
 
 if TYPE_CHECKING:

@@ -13,9 +13,10 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core._core import LogError
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
 from nacos_core.consensus.raft.eras import Divergence
-from nacos_core.errors import DECODING_ERRORS, CommandRefused
+from nacos_core.errors import CommandRefused
 from nacos_core.features.backup.unmerged_comparison import Edit, find_earliest_date, list_grants, read_edits
 from nacos_core.features.backup.unmerged_list import (
     COMPACTED,

@@ -7,8 +7,9 @@ from typing import Final, NamedTuple
 import msgspec
 import trio
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.peers.declarations import Question
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError
+from nacos_core.errors import NacosCoreError
 from nacos_core.features.clocks import rules
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.locks.state import Locks

@@ -5,7 +5,7 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.naming import changes as n
 
 _LISTED_COUNT_MAX: Final = 20

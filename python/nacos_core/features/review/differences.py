@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.ai import rules
 from nacos_core.features.config.difference import unified
 from nacos_core.features.config.masking import hiding

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.settings import is_loopback
 
 if TYPE_CHECKING:

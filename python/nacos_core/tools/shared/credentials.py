@@ -14,9 +14,11 @@ ADMIN_VARIABLE: Final = "NACOS_CORE_ADMIN_PASSWORD"
 
 def complete(username: str | None, password: str | None, *, may_ask: bool) -> tuple[str | None, str | None, str]:
     """Return both user and password or neither, and the variable that they come from if no option asked for a login."""
+    admin_password = os.environ.get(ADMIN_VARIABLE)
+    if not (username or password or admin_password):
+        return None, None, ""
     from nacos_core.features.accounts.identity import ADMINISTRATOR
 
-    admin_password = os.environ.get(ADMIN_VARIABLE)
     if password:  # scripts and compose files leave unused variables empty
         return username or ADMINISTRATOR, password, ""
     if admin_password and (not username or username == ADMINISTRATOR):

@@ -5,7 +5,8 @@ import json
 import pytest
 import trio
 
-from nacos_core.client.grpc_engine import GrpcEngine, Message
+from nacos_core.client.grpc_engine import GrpcEngine
+from nacos_core.client.grpc_messages import Message
 from support.distro_nodes import NAMES
 from support.rollout_fleet import story
 

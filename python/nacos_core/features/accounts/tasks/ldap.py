@@ -15,7 +15,8 @@ import msgspec
 import trio
 
 from nacos_core import limits
-from nacos_core.errors import DECODING_ERRORS, SettingsError
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import SettingsError
 from nacos_core.features.accounts.attempts import CheckedPasswords
 from nacos_core.features.accounts.external import LDAP, roles_for, user_name
 from nacos_core.features.accounts.tasks.ldap_process import Answer, Question

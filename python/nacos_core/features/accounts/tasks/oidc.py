@@ -8,8 +8,9 @@ from urllib.parse import quote_plus, urlencode, urlsplit
 import msgspec
 import trio
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.text_files import NotText
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError, SettingsError
+from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.accounts.external import OIDC, roles_for, user_name
 from nacos_core.features.accounts.limits import OIDC_ERROR_CHARACTERS
 from nacos_core.settings import is_loopback

@@ -5,8 +5,8 @@ from typing import Final, TypeVar
 
 import msgspec
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import namespace_of
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.kind import Kind
 from nacos_core.features.ai.lifecycle import description_of

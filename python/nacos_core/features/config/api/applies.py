@@ -5,9 +5,10 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 import msgspec
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
-from nacos_core.errors import DECODING_ERRORS, CasMismatch, ConfigRefused, NacosCoreError
+from nacos_core.errors import CasMismatch, ConfigRefused, NacosCoreError
 from nacos_core.features.change_log.records import Record
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import rules

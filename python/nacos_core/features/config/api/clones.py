@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.config.api.copies import (
     NAMESPACE_INPUT,
     TARGET_INPUT,

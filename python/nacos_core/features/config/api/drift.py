@@ -6,8 +6,8 @@ from typing import Final
 import msgspec
 
 from nacos_core import limits
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key, namespace_of
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.config.api.parameters import AUTHOR
 from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.features.config.folders import VALUE_GROUP, ConfirmFolder, FolderMarks, Mark, records_folders

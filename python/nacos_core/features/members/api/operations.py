@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import msgspec
 
-from nacos_core.errors import DECODING_ERRORS
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Body, Input, Parameters, composed

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 
 import trio
 
-from nacos_core.errors import DECODING_ERRORS, NacosCoreError, Overloaded
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import NacosCoreError, Overloaded
 from nacos_core.features.change_log.reach import Reach
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.memory.commands import ForgetPast

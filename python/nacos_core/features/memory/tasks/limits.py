@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.peers.declarations import Notice
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.memory.rules import Room
 from nacos_core.system.memory import MIB
 

@@ -2,8 +2,8 @@
 
 import msgspec
 
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
-from nacos_core.errors import DECODING_ERRORS
 from nacos_core.features.naming.api.parameters import SERVICE, change_service, decode_json, port, service_metadata
 from nacos_core.features.naming.api.services import StoredCluster, require_service
 from nacos_core.features.naming.changes import Cluster, HealthChecker, Pairs, UpdateCluster

@@ -7,8 +7,9 @@ from typing import Any, Final, TypeAlias
 import msgspec
 
 from nacos_core import _core
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
-from nacos_core.errors import DECODING_ERRORS, CommandRefused, NacosCoreError, ParameterRefused
+from nacos_core.errors import CommandRefused, NacosCoreError, ParameterRefused
 from nacos_core.features.naming.changes import (
     MergeMetadata,
     MetadataChange,

@@ -7,8 +7,9 @@ from urllib.parse import quote
 import msgspec
 
 from nacos_core.common.content_types import format_of
+from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import namespace_of
-from nacos_core.errors import DECODING_ERRORS, CommandRefused
+from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import rules
 from nacos_core.features.config.api.applies import apply_checked, prepare_apply

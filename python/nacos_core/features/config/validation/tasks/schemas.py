@@ -15,7 +15,8 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 import trio
 
-from nacos_core.errors import DECODING_ERRORS, ConfigRefused, NacosCoreError, NotReady, Overloaded
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import ConfigEdit, Refill, find_config_edits
 from nacos_core.features.config.protections import check_protections
