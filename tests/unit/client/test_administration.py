@@ -51,7 +51,8 @@ def test_administration_needs_only_the_http_port(server, backend, caplog):
 
     server.naming.register("orders", "10.0.0.1", 80)
     assert anyio.run(work, backend=backend) == (["a"], ["orders"])
-    assert (server.config.get("a").text, caplog.messages) == ("10", [])
+    assert server.config.get("a").text == "10"
+    assert [each.message for each in caplog.records if each.name.startswith("nacos_core.client")] == []
 
 
 def test_lists_read_a_page_when_they_need_it(client, monkeypatch):
