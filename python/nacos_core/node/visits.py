@@ -61,24 +61,22 @@ def watched(
     """Do the same for a method whose block has an iterator."""
 
     @wraps(method)
-    def call(
+    @asynccontextmanager
+    async def visit(
         owner: Owner, /, *arguments: Parameters.args, **named: Parameters.kwargs
-    ) -> AbstractAsyncContextManager[LatestValue[Result]]:
-        home, block = owner._find_other_loop(), method(owner, *arguments, **named)
-        return _visit(home, block) if home else block
+    ) -> AsyncIterator[LatestValue[Result]]:
+        block = method(owner, *arguments, **named)
+        if (home := owner._find_other_loop()) is None:  # a blocking caller enters the block in the node's own loop
+            async with block as values:
+                yield values
+            return
+        values = home.wait_for(block.__aenter__())  # neither end waits, and a cancellation must skip neither
+        try:
+            yield _FarValue(home, values)
+        finally:
+            home.wait_for(block.__aexit__(None, None, None))
 
-    return call
-
-
-@asynccontextmanager
-async def _visit(
-    home: Background[Any], block: AbstractAsyncContextManager[LatestValue[Result]]
-) -> AsyncIterator[LatestValue[Result]]:
-    values = home.wait_for(block.__aenter__())  # neither end waits, and a cancellation must skip neither
-    try:
-        yield _FarValue(home, values)
-    finally:
-        home.wait_for(block.__aexit__(None, None, None))
+    return visit
 
 
 class _FarValue(LatestValue[Result]):
