@@ -22,7 +22,7 @@ _ROOT: Final = "nacos_core"
 _DRIVERS: Final = {
     **{name: f"features.{name}.tasks" for name in ("audit", "dns", "locks")},
     **{name: f"features.accounts.tasks.{name}" for name in ("hash_renewal", "ldap")},
-    **{name: f"features.config.tasks.{name}" for name in ("history", "quotas", "schemas")},
+    **{name: f"features.config.tasks.{name}" for name in ("history", "quotas")},
     **{name: f"features.naming.tasks.{name}" for name in ("health", "health_mysql", "heartbeat")},
     **{name: f"server.connections.{name}" for name in ("certificates", "detection")},
     "backups": "features.backup.tasks",
@@ -34,6 +34,7 @@ _DRIVERS: Final = {
     "loads": "features.members.tasks.loads",
     "raft": "consensus.raft.driver",
     "saved_instances": "system.journal",
+    "schemas": "features.config.validation.tasks.schemas",
     "slow_requests": "features.telemetry.tasks.slow_requests",
     "stalls": "system.stalls",
     "udp": "server.push.udp_port",
@@ -50,6 +51,11 @@ _LEVELS: Final = {
 _ALIASES: Final = {
     **{f"core-{name}": _DRIVERS[name] for name in ("raft", "distro", "cluster")},
     **{f"naming-{name}": _DRIVERS[name] for name in ("raft", "distro")},
+    **{
+        f"nacos_core.{parent}config.{name}": f"features.config.validation.{name}"  # up to 0.4.0
+        for parent in ("", "features.")
+        for name in ("schema", "tasks.schemas")
+    },
     "core": "consensus",
     "core-auth": "features.accounts",
     "config-server": "features.config",
