@@ -106,7 +106,6 @@ def test_every_write_takes_a_time_and_refuses_a_misspelled_term(client, tmp_path
         lambda client: client.values.set("v", "2", at="tomorrow"),
         lambda client: client.values.set("v", "2", steps=[50], dry_run=True),
         lambda client: client.gray.start("a", "2", percent=5, steps=[50]),
-        lambda client: client.roles.revoke("r", ""),
     ],
 )
 def test_doubtful_argument_changes_nothing(client, call):
@@ -114,6 +113,14 @@ def test_doubtful_argument_changes_nothing(client, call):
     with pytest.raises(nacos_core.SettingsError):
         call(client)
     assert len(list(client.changes.list())) == 1
+
+
+def test_empty_name_does_not_mean_all_users(client):
+    client.users.create("ann", "her password")
+    client.roles.grant("devs", "ann")
+    with pytest.raises(nacos_core.NotFound):
+        client.roles.revoke("devs", "")
+    assert [each.users for each in client.roles.list() if each.role == "devs"] == [["ann"]]
 
 
 def test_plan_with_errors_or_without_consent_is_not_applied(client, tmp_path):

@@ -17,12 +17,12 @@ import nacos_core
 from nacos_core.client import (
     CasMismatch,
     ClientClosed,
-    ConfigClient,
-    NamingClient,
     ServiceName,
     SettingsError,
     Unreachable,
 )
+from nacos_core.client.administration.config import Configurations
+from nacos_core.client.administration.naming import Services
 from nacos_core.client.blocking import BlockingConfigClient, BlockingNamingClient
 from support.node_process import log_lines
 from support.patience import PATIENCE_S
@@ -103,7 +103,7 @@ def test_services_are_subscribed_and_watched(client: nacos_core.BlockingClient) 
 
 
 @pytest.mark.parametrize(
-    ("blocking", "original"), [(BlockingConfigClient, ConfigClient), (BlockingNamingClient, NamingClient)]
+    ("blocking", "original"), [(BlockingConfigClient, Configurations), (BlockingNamingClient, Services)]
 )
 def test_methods_are_those_of_asynchronous_client(blocking: type, original: type) -> None:
     def methods(of: type) -> dict[str, Any]:

@@ -13,7 +13,6 @@ from nacos_core.client.answers import decode
 from nacos_core.client.errors import AccessDenied, NotFound
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items, one_page
-from nacos_core.errors import SettingsError
 from nacos_core.results.accounts import CreatedToken, ListedToken, Permission, Right, Role, User
 from nacos_core.system.clock import system_wall_clock
 
@@ -39,7 +38,7 @@ def _iterate(remote: Remote, kind: str, type: type[Item], **filters: str | None)
 async def _load(remote: Remote, kind: str, type: type[Item], **filters: str) -> list[Item]:
     for name, text in filters.items():
         if not text.strip():  # servers take that for "all"
-            raise SettingsError(f"the {name} is empty")
+            raise NotFound(f"there is no {name.removesuffix('name')} with an empty name")
     return [each async for each in _iterate(remote, kind, type, **filters)]
 
 
