@@ -203,3 +203,15 @@ def test_application_imports_no_administration(server):
     loaded = subprocess.check_output([sys.executable, "-c", f"{program}; print(*sys.modules)"], text=True).split()
     assert {"httpx", "click", "nacos_core.results"}.isdisjoint(loaded)
     assert {each.rpartition(".")[2] for each in loaded if ".administration." in each} == {"config", "naming", "terms"}
+
+
+def test_a_write_that_cannot_store_its_message_says_so(client, tmp_path, caplog):
+    client.config.publish("a", "1")
+    client.config.export_archive(tmp_path / "all.zip")
+    later = datetime.now(UTC) + timedelta(days=1)
+    client.config.publish("a", "2")
+    client.config.import_archive(tmp_path / "all.zip", policy="overwrite", message="kept", at=later)
+    assert "stores a message only" not in caplog.text
+
+    client.config.import_archive(tmp_path / "all.zip", policy="overwrite", message="lost")
+    assert "stores a message only" in caplog.text

@@ -115,7 +115,7 @@ class AiRegistry:
             "overwrite": overwrite,
         }
         version = await self._remote.explain(
-            self._open(kind, name, terms).add(selection.files, modes=selection.modes, **options)
+            self._open(kind, name, terms, has_message=True).add(selection.files, modes=selection.modes, **options)
         )
 
         warnings += KINDS[kind].list_warnings(selection.files)
@@ -177,8 +177,8 @@ class AiRegistry:
             raise SettingsError("--version is empty: give --all to delete all versions")
         return await self._write(self._open(kind, name, terms).request("DELETE", version=version))
 
-    def _open(self, kind: Kind, name: str, terms: Terms) -> RemoteResource:
-        return RemoteResource(self._remote.on(terms).admin, self._remote.namespace, kind, name)
+    def _open(self, kind: Kind, name: str, terms: Terms, *, has_message: bool = False) -> RemoteResource:
+        return RemoteResource(self._remote.on(terms, has_message=has_message).admin, self._remote.namespace, kind, name)
 
     @submittable
     async def _write(self, request: Awaitable[object]) -> Change[None]:

@@ -182,7 +182,7 @@ class Configurations(ConfigClient):
         """
         from nacos_core.client.administration import archives
 
-        return await archives.load(self._session.remote.on(terms), Path(file), policy, progress)
+        return await archives.load(self._session.remote.on(terms, has_message=False), Path(file), policy, progress)
 
     async def export_folder(
         self, folder: str | os.PathLike[str], *, namespace: str | None = None, prune: bool = False

@@ -7,6 +7,7 @@ from typing import Any, Final, Self, TypeVar
 from urllib.parse import urlencode
 
 from nacos_core.client.admin import Admin
+from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.terms import Confirm, Steps, Terms
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused
@@ -59,7 +60,7 @@ class Remote:
         other._lack = lack
         return other
 
-    def on(self, terms: Terms, *, has_steps: bool = False) -> Self:
+    def on(self, terms: Terms, *, has_steps: bool = False, has_message: bool = True) -> Self:
         """Return a copy for a write. Its requests fail at a server that would ignore the terms and write at once."""
         if unknown := sorted(terms.keys() - Terms.__optional_keys__):
             raise TypeError(f"unknown argument {unknown[0]}{guess_of(unknown[0], Terms.__optional_keys__)}")
@@ -67,6 +68,8 @@ class Remote:
         other.terms, other.review = terms, _read_review(terms)
         if other.review.get("review", "scheduled") != "scheduled" and self.admin.login is None:
             raise SettingsError("a review needs a server with --auth on, and a login: give --username")
+        if other.message and not has_message and other.review.get("changeMessage") != other.message:
+            warn("this kind of change stores a message only as that of a review or a time")
         if (steps := terms.get("steps")) is not None:
             if not has_steps:
                 raise SettingsError("this kind of change cannot be made in steps")
