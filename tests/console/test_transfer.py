@@ -92,3 +92,20 @@ def test_failed_count_is_not_shown_as_zero(node: NodeProcess, open_view: OpenVie
     page.get_by_label("Name", exact=True).fill("a")
     expect(page.get_by_role("alert")).to_contain_text("busy")
     expect(page.get_by_role("button", name="Export", exact=True)).to_be_disabled()
+
+
+def test_chosen_keys_are_copied(node: NodeProcess, open_view: OpenView) -> None:
+    here, there = create_namespace(node, "here"), create_namespace(node, "there")
+    publish(node, here, "a.yaml", "db:\n  host: staging\n  password: hunter1\n  pool: 5\nmax-size: 1\n")
+    publish(node, there, "a.yaml", before := "maxSize: 2\ndb:\n  host: prod # ours\n  password: hunter2\n")
+    page = open_view(f"compare?namespace={here}&with={there}")
+    page.get_by_role("link", name="a.yaml").click()
+    expect(page.get_by_label("max-size")).to_be_disabled()
+    page.get_by_role("button", name="Select the missing keys").click()
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name=f"Copy 1 key to {there}").click()
+    expect(page.get_by_role("dialog", name="Copy 1 key")).to_contain_text("pool: 5")
+    expect(page.locator("body")).not_to_contain_text("hunter")
+    page.get_by_role("button", name="Copy", exact=True).click()
+    expect(page.get_by_label("db.pool")).to_have_count(0)
+    assert published(node, there, "a.yaml")["content"] == before + "  pool: 5\n"

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 CONSOLE_SEARCHES = {("POST", f"/nacos/v3/console/cs/config/{name}") for name in ("search", "contents")}
-SEARCHES = {*CONSOLE_SEARCHES, ("POST", "/nacos/v3/admin/cs/config/list")}
+SEARCHES = {*CONSOLE_SEARCHES, ("POST", "/nacos/v3/admin/cs/config/list"), ("POST", "/nacos/v3/console/cs/config/keys")}
 """Reads that take their filters in the body, because the text to find may be a secret."""
 FOR_ALL_USERS = {
     ("GET", "/nacos/actuator/prometheus"),

@@ -17,6 +17,7 @@ import { may, readsAll, session } from "../../session";
 import { Comparison } from "../configs/comparison";
 import { findGrayReleases, GrayNotice, type GrayReleases } from "../gray/notice";
 import { PublishDialog } from "../publish/dialog";
+import { Keys } from "./keys";
 import { loadPairs, loadValuePairs, type Pair, type State } from "./pairs";
 import { t } from "./texts";
 import "./compare.css";
@@ -115,7 +116,8 @@ function Pairs({ here, there }: Sides) {
           </Empty>
         }
       />
-      {opened && (opened.values ? <ValueDialog here={here} there={there} pair={opened} /> : <PairDialog here={here} there={there} pair={opened} />)}
+      {opened?.values && <ValueDialog here={here} there={there} pair={opened} />}
+      {opened && !opened.values && <PairDialog key={opened.there} here={here} there={there} pair={opened} onCopied={pairs.reload} />}
     </>
   );
 }
@@ -156,7 +158,7 @@ function columnsOf(here: string, there: string): Column<Pair>[] {
   ];
 }
 
-function PairDialog({ here, there, pair }: Sides & { pair: Pair }) {
+function PairDialog({ here, there, pair, onCopied }: Sides & { pair: Pair; onCopied: () => void }) {
   const key = { groupName: pair.groupName, dataId: pair.dataId };
   const both = useData(
     (signal) =>
@@ -165,6 +167,7 @@ function PairDialog({ here, there, pair }: Sides & { pair: Pair }) {
   );
   return (
     <Dialog title={pair.dataId} isWide onClose={() => setQuery({ open: undefined })}>
+      {pair.state === "different" && <Keys of={{ source: here, target: there, ...key }} onCopied={onCopied} />}
       <Show of={both}>
         {([own, other]) => <Comparison labels={[there, here]} before={other ?? null} after={own ?? null} />}
       </Show>
@@ -252,6 +255,7 @@ function CopyBar({ here, there, selection, onEnd }: CopyProps) {
           )}
           {selected.some((pair) => pair.values) && <p class="notice">{t("valuesNotCopied")}</p>}
           <p class="muted">{t("copyText")}</p>
+          {copied.some((pair) => pair.there) && <p class="muted">{t("copiesAll")}</p>}
           {copied.some((pair) => pair.isTemplate.here) && <p class="muted">{t("templatesText", { name: there })}</p>}
           <ul class="copied">
             {copied.map((pair) => (

@@ -33,6 +33,7 @@ from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, FolderMarks
 from nacos_core.features.config.history import Retention, Setbacks
 from nacos_core.features.config.masking.tasks import MaskGuard, lacks_masks
+from nacos_core.features.config.promotion import api as promotion
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.reports import ABILITY, ClientReports
 from nacos_core.features.config.service import ConfigCommands
@@ -137,6 +138,7 @@ FEATURE: Final = Feature(
         history,
         quotas,
         schemas,
+        promotion,
         applies,
         drift,
         values,
