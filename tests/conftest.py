@@ -45,6 +45,7 @@ def _nested_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator
     """A pytest that a test starts would otherwise delete the folders of earlier runs, which can take minutes."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path_factory.getbasetemp()))
+        patch.setenv("XDG_CONFIG_HOME", str(tmp_path_factory.mktemp("settings")))  # without the developer's contexts
         yield
 
 

@@ -30,7 +30,17 @@ _SINGLE_QUOTES: Final = r"write a path with backslashes in single quotes, as in 
 _logger = logging.getLogger(__name__)
 
 ENVIRONMENT_PREFIX: Final = "NACOS_CORE_"
-_FOR_COMMANDS: Final = ("CACHE", "CA_FILE", "CERT_FILE", "KEY_FILE", "NAMESPACE", "PASSWORD", "SERVER", "USERNAME")
+_FOR_COMMANDS: Final = (
+    "CACHE",
+    "CA_FILE",
+    "CERT_FILE",
+    "CONTEXT",
+    "KEY_FILE",
+    "NAMESPACE",
+    "PASSWORD",
+    "SERVER",
+    "USERNAME",
+)
 """Environment variables of clients, and of the commands that connect to a server."""
 SECRETS: Final = ("ADMIN_PASSWORD", "OIDC_CLIENT_SECRET", "LDAP_PASSWORD")
 """Environment variables with settings that cannot be given otherwise, because all users can read command lines."""

@@ -1,7 +1,4 @@
-"""The text of cli.md, from the parsers of the commands.
-
-It does not use the help of argparse, which differs with the terminal and the version of Python.
-"""
+"""The text of cli.md, from the parsers of the commands. Their help differs with the terminal."""
 
 from __future__ import annotations
 
@@ -20,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 SHARED = {
-    "Server options": "--server --json --username --password --ca-file --cert-file --key-file --timeout",
+    "Server options": "--context --server --json --username --password --ca-file --cert-file --key-file --timeout",
     "Namespace options": "--namespace --group --cache",
     "Review options": "--review --override --draft --request --at",
     "Rollout options": "--steps --pause --tolerance --health-path --health-service --prometheus --query --check-url",

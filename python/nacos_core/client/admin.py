@@ -32,7 +32,7 @@ from nacos_core.client.errors import (
     Unreachable,
 )
 from nacos_core.client.location import identify, is_before, locate
-from nacos_core.client.login import Login, explain_denial
+from nacos_core.client.login import OLD_TOKEN, Login, explain_denial
 from nacos_core.client.paging import read_pages
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
 from nacos_core.client.servers import ServerAddress
@@ -58,7 +58,6 @@ _QUERY_BYTES_MAX: Final = 4096
 """Proxies refuse long URLs."""
 _NOT_FOUND: Final = (20004, 404)
 _ACCESS_DENIED: Final = (10001, 403)
-_OLD_TOKEN: Final = ("token invalid", "token expired")
 _MISSING_EVENT: Final = ("Please check dataId", "Source must not be null")
 """How Nacos reports the event of another configuration, and an unknown event."""
 _PLAIN: Final = (b"", b"ok", b"null")
@@ -498,7 +497,7 @@ class Admin:
             return await self._try_servers(method, path, **request)
         except AccessDenied as error:  # a client may outlive its token, as after a restore of the server
             if not (
-                self.login and str(error).startswith(_OLD_TOKEN) and any(map(self.login.is_old, self._located.values()))
+                self.login and str(error).startswith(OLD_TOKEN) and any(map(self.login.is_old, self._located.values()))
             ):
                 raise
             for server in self._located.values():

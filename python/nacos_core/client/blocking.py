@@ -249,6 +249,8 @@ class BlockingConfigClient(_Part[Configurations]):
     export_archive = blocking(Configurations.export_archive)
     import_archive = blocking(Configurations.import_archive)
     export_folder = blocking(Configurations.export_folder)
+    compare = blocking_items(Configurations.compare)
+    promote = blocking(Configurations.promote)
     plan = blocking(Configurations.plan)
     apply = blocking(Configurations.apply)
 
@@ -427,6 +429,7 @@ def connect(
     chance: random.Random | None = None,
     application: str | None = None,
     labels: Mapping[str, str] | None = None,
+    context: str | bool = False,
 ) -> BlockingClient:
     """Connect to a cluster until the end of the ``with`` block, ``close()``, or the end of the program.
 
@@ -448,6 +451,8 @@ def connect(
         chance: random numbers for the choice of the first server and for ``select_one``. None: a new generator.
         application: name of this program, which the server shows in its lists of listeners and subscribers.
         labels: properties of this program, such as ``{"zone": "a"}``, by which gray releases can select it.
+        context: the name of a context of ``nacos-core login``; True: the current one. It gives what neither the other
+            arguments nor the environment give.
 
     Raises:
         SettingsError: an argument is invalid.
@@ -468,6 +473,7 @@ def connect(
         chance=chance,
         application=application,
         labels=labels,
+        context=context,
     )
     try:
         return BlockingClient(open)

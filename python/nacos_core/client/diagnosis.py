@@ -16,7 +16,7 @@ from nacos_core import limits
 from nacos_core.client.connection import Connection
 from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
 from nacos_core.client.location import locate, parse_state, request_state
-from nacos_core.client.login import Login
+from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import (
     PATH_REMEDY,
     TLS_ALERT,
@@ -95,8 +95,7 @@ async def diagnose(
     server: "ServerAddress",
     *,
     environment: Mapping[str, str],
-    credentials: tuple[str, str] | None = None,
-    is_login_optional: bool = False,
+    login: Login | None = None,
     tls: "Tls | None" = None,
     timeout_seconds: float = limits.CLIENT_CONNECT_SECONDS,
 ) -> list[Finding]:
@@ -104,8 +103,7 @@ async def diagnose(
 
     Args:
         environment: variables of this process, which may name a proxy.
-        credentials: name and password of a user.
-        is_login_optional: check the credentials only if the server has authentication on.
+        login: one that nobody has asked for is checked only if the server has authentication on.
         tls: needed for an https:// address.
     """
     findings = _check_proxy_variables(server, environment)
@@ -125,8 +123,8 @@ async def diagnose(
             findings.append(_note("upgrade", str(unfinished)))
         is_required = state.get("auth_enabled") == "true"
         token = None
-        if is_required or not is_login_optional:
-            token = await _check_login(server, tls, credentials, is_required, timeout_seconds, findings)
+        if is_required or not (login and login.origin):
+            token = await _check_login(server, login, is_required, findings)
         findings += await _describe_room(server, tls, token, timeout_seconds)
     version = "" if state is None else str(state.get("version") or "")
     if version.startswith("1.") and "startup_mode" not in (state or {}):  # which nacos-core sends, too
@@ -278,22 +276,20 @@ def _check_clock(date: str | None, sent_at: datetime, received_at: datetime) -> 
 
 
 async def _check_login(
-    server: "ServerAddress",
-    tls: "Tls | None",
-    credentials: tuple[str, str] | None,
-    is_required: bool,
-    timeout_seconds: float,
-    findings: list[Finding],
+    server: "ServerAddress", login: Login | None, is_required: bool, findings: list[Finding]
 ) -> str | None:
     """Return the token if the user can log in."""
-    if credentials is None:
+    if login is None:
         if is_required:
             text = "clients must log in: give them a user, and this command --username to check its password"
             findings.append(_note("login", text))
         return None
-    user, password = credentials
+    user = login.username
+    if isinstance(login, SavedLogin):
+        findings.append(_note("login", f"a context has no password to check: give --password for that of {user}"))
+        return await login.token(server)
     try:
-        token = await Login(user, password, tls, timeout_seconds=timeout_seconds).token(server)
+        token = (await login.fetch(server)).access_token
     except AccessDenied:
         text = f"user name or password of {user} is wrong: `nacos-core user password` sets a new password"
         findings.append(_problem("login", text))

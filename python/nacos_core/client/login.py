@@ -16,6 +16,8 @@ from nacos_core.client.tls import Tls, http_context
 if TYPE_CHECKING:
     import httpx
 
+    from nacos_core.client.contexts import Context
+
 
 CLIENT_TOKEN_LIFE: Final = 0.9
 """Fraction of its lifetime after which a token is renewed (protocol/http.md section 4)."""
@@ -23,6 +25,8 @@ CLIENT_TOKEN_FRESH_SECONDS: Final = 1.0
 """If a server refuses a token that is newer than this, the token is not the cause."""
 
 
+OLD_TOKEN: Final = ("token invalid", "token expired")
+"""How the refusal of a token begins."""
 _PATHS: Final = ("/nacos/v3/auth/user/login", "/nacos/v1/auth/users/login")
 """Nacos 2.x has only the second path."""
 _UNHANDLED_REFUSAL: Final = b'"message":"No message available"'
@@ -32,6 +36,7 @@ _UNHANDLED_REFUSAL: Final = b'"message":"No message available"'
 class _LoggedIn(msgspec.Struct, rename="camel"):
     access_token: str
     token_ttl: float
+    username: str | None = None
 
 
 class _NoLogin(Unreachable):
@@ -65,7 +70,6 @@ class Login:
         """Why a login with an ``origin`` has failed. It is not tried again."""
         self._tls = tls
         self._timeout_seconds = timeout_seconds
-        self.credentials: Final = username, password
         self._form = {"username": username, "password": password}
         self._tokens: dict[ServerAddress, tuple[str, float, float]] = {}
         """Per server: the token, the time when it was obtained, and the time to renew it."""
@@ -97,7 +101,7 @@ class Login:
             now = anyio.current_time()
             token, _, renew_at = self._tokens.get(server, ("", now, now))
             if now >= renew_at:
-                response = await self._fetch(server)
+                response = await self.fetch(server)
                 token, now = response.access_token, anyio.current_time()
                 self._tokens[server] = (token, now, now + response.token_ttl * CLIENT_TOKEN_LIFE)
         return token
@@ -111,7 +115,8 @@ class Login:
         """Delete the token after the server has refused it."""
         self._tokens.pop(server, None)
 
-    async def _fetch(self, named: ServerAddress) -> _LoggedIn:
+    async def fetch(self, named: ServerAddress) -> _LoggedIn:
+        """Log in. Raises as ``token``."""
         import httpx
 
         from nacos_core.client.location import locate
@@ -136,6 +141,23 @@ class Login:
         return _read(server, response)
 
 
+class SavedLogin(Login):
+    """The token of a context. Only a person can renew it."""
+
+    def __init__(self, context: "Context") -> None:
+        super().__init__(context.username, "")
+        self._token = context.token
+        self.remedy = f"`nacos-core login --context {context.name}` logs in again"
+
+    async def headers(self, server: ServerAddress) -> dict[str, str]:
+        """Return the token in the forms of all versions."""
+        return {"accessToken": self._token, "Authorization": f"Bearer {self._token}"}
+
+    async def token(self, server: ServerAddress) -> str:
+        """Return the token."""
+        return self._token
+
+
 def _read(server: ServerAddress, response: "httpx.Response") -> _LoggedIn:
     if response.status_code == 200:
         try:
@@ -154,5 +176,7 @@ def _read(server: ServerAddress, response: "httpx.Response") -> _LoggedIn:
 
 def explain_denial(denied: AccessDenied, login: Login | None, server: ServerAddress) -> ClientError:
     """Return the error for a request that a server has denied."""
+    if isinstance(login, SavedLogin) and any(each in str(denied) for each in (*OLD_TOKEN, "user not found")):
+        return AccessDenied(f"{denied} ({login.remedy})", denied.code)
     denied.is_anonymous = login is None
     return denied if login is None else login.failures.get(server, denied)

@@ -1,5 +1,6 @@
 """Open a client: a session with the servers, and the clients for configurations and services that use it."""
 
+import logging
 import os
 import random
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
@@ -12,13 +13,13 @@ import anyio
 from anyio.abc import TaskGroup
 
 from nacos_core import limits
-from nacos_core.client import catching_up, environment
+from nacos_core.client import catching_up, contexts, environment
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.naming import Services
 from nacos_core.client.cache import Cache
 from nacos_core.client.labels import connection_labels
 from nacos_core.client.locks import LockClient
-from nacos_core.client.login import Login
+from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.parts import LazyPart
 from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.client.session import Session
@@ -36,6 +37,8 @@ if TYPE_CHECKING:
     from nacos_core.client.administration.namespaces import Namespaces
     from nacos_core.client.administration.values import Values
     from nacos_core.client.administration.webhooks import Webhooks
+
+_logger = logging.getLogger(__name__)
 
 
 class Client:
@@ -96,6 +99,7 @@ async def open_client(
     chance: random.Random | None = None,
     application: str | None = None,
     labels: Mapping[str, str] | None = None,
+    context: str | bool = False,
 ) -> AsyncIterator[Client]:
     """Connect to a cluster while the block runs. At its end, the ephemeral instances of this client are removed.
 
@@ -117,6 +121,8 @@ async def open_client(
         chance: random numbers for the choice of the first server and for ``select_one``. None: a new generator.
         application: name of this program, which the server shows in its lists of listeners and subscribers.
         labels: properties of this program, such as ``{"zone": "a"}``, by which gray releases can select it.
+        context: the name of a context of ``nacos-core login``; True: the current one. It gives what neither the other
+            arguments nor the environment give.
 
     Raises:
         SettingsError: an argument is invalid.
@@ -127,15 +133,20 @@ async def open_client(
         raise SettingsError("user name and password must be given together")
     if request_timeout_seconds <= 0:
         raise SettingsError(f"request_timeout_seconds must be positive, got {request_timeout_seconds:g}")
-    if servers is None:
-        servers = environment.read("SERVER") or environment.DEFAULT_SERVER
+    named = (
+        environment.read("SERVER") if servers is None else servers if isinstance(servers, str) else ",".join(servers)
+    )
+    saved = _load_context(context, named)
+    servers = saved.server if named is None else named
     addresses = parse_servers(servers, grpc_port_offset)
     if any(each.is_secure for each in addresses):
-        ca_file = ca_file or environment.read("CA_FILE")
+        ca_file = ca_file or environment.read("CA_FILE") or saved.ca_file
         if cert_file is None and key_file is None:
             cert_file, key_file = environment.read("CERT_FILE"), environment.read("KEY_FILE")
+        if cert_file is None and key_file is None:
+            cert_file, key_file = saved.cert_file, saved.key_file
     tls = tls_for(addresses, ca_file, cert_file, key_file, option_names=("ca_file", "cert_file"))
-    login = None
+    login: Login | None = SavedLogin(saved) if saved.token else None
     if username is not None and password is not None:
         login = Login(
             username, password, tls, timeout_seconds=max(limits.CLIENT_CONNECT_SECONDS, request_timeout_seconds / 2)
@@ -143,7 +154,7 @@ async def open_client(
     async with run_client(
         Session,
         addresses,
-        namespace=namespace_of(environment.read("NAMESPACE") if namespace is None else namespace),
+        namespace=namespace_of((environment.read("NAMESPACE") or saved.namespace) if namespace is None else namespace),
         login=login,
         tls=tls,
         cache=environment.read("CACHE") if cache is None else cache,
@@ -183,7 +194,7 @@ async def run_client(
     )
     disk_cache = Cache(None if cache is None else Path(cache))
     naming: Services = Services(session, disk_cache, namespace, chance)
-    async with aclosing(session), _open_tasks() as tasks:
+    async with aclosing(session), open_tasks() as tasks:
         config = Configurations(session, disk_cache, namespace, tasks)
         client: Client = Client(config, naming, session, namespace)
         client.locks = LockClient(session, tasks)
@@ -207,6 +218,18 @@ async def run_client(
                 connected.cancel()
 
 
+def _load_context(wanted: str | bool, servers: str | None) -> contexts.Context:
+    """Return the context if it is for these servers, and otherwise one with the defaults."""
+    if wanted:
+        if not (name := contexts.find_chosen() if wanted is True else wanted):
+            raise SettingsError("there is no current context: run `nacos-core login` or `nacos-core context use`")
+        found = contexts.load(name)
+        if servers is None or found.owns(servers):
+            return found
+        _logger.warning("ignoring the context %s, because an argument or a variable names another server", name)
+    return contexts.Context("", environment.DEFAULT_SERVER)
+
+
 def import_all() -> None:
     """Import the parts that most commands do without, so that no call of an application waits for them."""
     for name in ("building", "grpc_engine"):
@@ -219,7 +242,7 @@ async def _run_within(scope: anyio.CancelScope, run: Callable[[], Awaitable[None
 
 
 @asynccontextmanager
-async def _open_tasks() -> AsyncIterator[TaskGroup]:
+async def open_tasks() -> AsyncIterator[TaskGroup]:
     """Run tasks until the block ends. An exception of the block, an exit and Ctrl-C leave it without a group."""
     failure: BaseException | None = None
     try:

@@ -86,7 +86,8 @@ class Presence:
             port = self.port or ports.pop()
             hosts = [host for host, at in listeners if at == port] or [host for host, _ in listeners] or ["0.0.0.0"]
             try:
-                address = (self._ip or _find_ip(hosts, self._client), port)
+                servers = [each.host for each in self._client._running().client._session.servers]
+                address = (self._ip or find_ip(hosts, servers), port)
                 if address != self._registered:
                     self._register(self._client, address)
                     if not self._ip and address[0] not in hosts:
@@ -112,7 +113,7 @@ class Presence:
     def _follow_network(self, ip: str, listeners: Sequence[Address], ended: threading.Event) -> None:
         """Choose the address again if this machine loses it."""
         while not ended.wait(RETRY_SECONDS):
-            if _is_gone(ip):
+            if is_foreign(ip):
                 self.join(listeners)
 
     def _register(self, client: BlockingClient, address: Address) -> None:
@@ -139,7 +140,7 @@ class Presence:
                 _logger.warning("cannot leave service %s now: %s", self.service, error)
 
 
-def _find_ip(hosts: Sequence[str], client: BlockingClient) -> str:
+def find_ip(hosts: Sequence[str], servers: Sequence[str]) -> str:
     """Return the address at which others reach sockets that are bound to these hosts.
 
     Raises:
@@ -149,11 +150,9 @@ def _find_ip(hosts: Sequence[str], client: BlockingClient) -> str:
     if not bound.is_unspecified and not bound.is_loopback:
         return str(bound)
     family = socket.AF_INET if bound.version == 4 else socket.AF_INET6
-    servers = [each.host.strip("[]") for each in client._running().client._session.servers]
     routes = [ip for server in servers for ip in _find_routes(server, socket.AF_UNSPEC)]
-    is_local = bool(routes) and all(map(_is_loopback, routes))
     if bound.is_loopback:
-        if not is_local:
+        if not is_local(servers):
             _logger.warning("the application listens only on %s, so other machines cannot call it", bound)
         return str(bound)
     for ip in routes:
@@ -162,9 +161,15 @@ def _find_ip(hosts: Sequence[str], client: BlockingClient) -> str:
     for ip in _find_routes(socket.gethostname(), family):
         if not _is_loopback(ip):
             return ip
-    if not is_local:
+    if not is_local(servers):
         raise SettingsError("found no address of this machine: give ip=, or set NACOS_CORE_INSTANCE_IP")
     return "127.0.0.1" if bound.version == 4 else "::1"
+
+
+def is_local(servers: Sequence[str]) -> bool:
+    """Return whether all these hosts are reached over the loopback interface."""
+    routes = [ip for server in servers for ip in _find_routes(server, socket.AF_UNSPEC)]
+    return bool(routes) and all(map(_is_loopback, routes))
 
 
 def _find_routes(host: str, family: socket.AddressFamily) -> Iterator[str]:
@@ -177,7 +182,8 @@ def _find_routes(host: str, family: socket.AddressFamily) -> Iterator[str]:
                     yield ip
 
 
-def _is_gone(ip: str) -> bool:
+def is_foreign(ip: str) -> bool:
+    """Return whether this machine is known not to have an address."""
     try:
         with socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET, socket.SOCK_DGRAM) as probe:
             probe.bind((ip, 0))

@@ -214,3 +214,31 @@ class ChangedRelease(msgspec.Struct):
     name: str
     md5: str
     is_new: bool = False
+
+
+class DeliverySummary(msgspec.Struct, rename="camel"):
+    """Number of listeners of a configuration."""
+
+    namespace_id: str
+    group_name: str
+    data_id: str
+    exists: bool
+    modify_time: int
+    """0 if the configuration does not exist."""
+    client_count: int
+    behind_count: int
+    gray_count: int = 0
+    """Number of gray releases. Their clients are not behind, although they lack the formal version."""
+    applied_count: int = 0
+    """Listeners that have reported that they use their version."""
+    rejected_count: int = 0
+    """Clients that have rejected a current version, including those that do not listen."""
+
+
+class FoundDeliveries(msgspec.Struct, rename="camel"):
+    """Configurations with listeners: first those with rejections, then those with clients that are behind."""
+
+    total_count: int
+    items: list[DeliverySummary]
+    silent_member_count: int
+    """Members that did not respond. Their clients are missing."""

@@ -170,3 +170,31 @@ class DrainReport(msgspec.Struct, rename="camel"):
     """Members that did not answer, or have an older version."""
     services: list[Key] = []
     """Namespace, group and name of the services in which the address was drained."""
+
+
+class TroubledService(msgspec.Struct, rename="camel"):
+    """A service that is down, has lost much of its capacity, or has an instance that keeps failing."""
+
+    namespace_id: str
+    group_name: str
+    service_name: str
+    state: State
+    departures_count: int
+    """Failures within an hour if it is down, otherwise within ten minutes."""
+    time: int | None
+    """Of the last departure, in ms. None: unknown."""
+    reason: str
+    healthy_count: int
+    instances_count: int
+    lost_count: int
+    """Instances that have failed and were not replaced."""
+    expected_count: int
+    """Serving instances if none had been lost."""
+
+
+class Attention(msgspec.Struct, rename="camel"):
+    """The services that need attention: the worst first, then the newest."""
+
+    services: list[TroubledService]
+    total_count: int
+    missing_members: list[str]

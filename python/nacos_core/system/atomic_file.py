@@ -35,7 +35,7 @@ def replace_atomically(path: Path, *, may_wait: bool = True) -> Iterator[IO[byte
                 file.close()
             os.unlink(temporary)
             raise
-    _sync_folder(path.parent)
+    sync_folder(path.parent)
 
 
 def retry_while_in_use(action: Callable[[], Result], may_wait: bool = True) -> Result:
@@ -56,7 +56,7 @@ def temporary_prefix(name: str) -> str:
     return f".{name}."
 
 
-def _sync_folder(folder: Path) -> None:
+def sync_folder(folder: Path) -> None:
     """Make the new name durable, if the file system and the permissions allow this."""
     try:
         PLATFORM.sync_path(folder)

@@ -17,6 +17,7 @@ from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools import COMPLETION_VARIABLE, TOOLS
 from nacos_core.tools import SUMMARIES as SUMMARIES
 from nacos_core.tools.shared.exit_codes import INTERRUPTED
+from nacos_core.tools.shared.spellings import put_command_first
 
 if TYPE_CHECKING:
     from nacos_core.node import Node
@@ -51,7 +52,7 @@ def main(arguments: list[str] | None = None, companion: Companion | None = None)
         0: success; 1: the node failed, or the core is missing; 2: invalid settings. Commands have their own exit
         codes (``tools.shared.exit_codes``).
     """
-    arguments = sys.argv[1:] if arguments is None else arguments
+    arguments = put_command_first(sys.argv[1:] if arguments is None else arguments, TOOLS)
     try:
         if arguments and arguments[0] in TOOLS:
             return _use(arguments[0], arguments[1:])

@@ -108,6 +108,7 @@ def main(out: Printer, user: str | None, namespace: Sequence[str], **options: An
     from nacos_core.tools.shared.signals import until_signalled
 
     target = remote.Server.take(options)
+    out.hint(f"target: {target.describe()}")
     args = _Options(target, *_read_login(out, user), [namespace_of(each) for each in namespace], **options)
     check_choice({"--finished": args.finished, "--templates": args.templates})
     if args.follow and (args.dry_run or not args.source.startswith(_SERVERS)):

@@ -107,7 +107,7 @@ class Program(Group):
 
 def _guess_command(word: str) -> str:
     """Return a question that suggests a similar command; an empty text if there is none."""
-    options = {"help": "--help", "version": "--version", "start": "serve", "run": "serve"}
+    options = {"version": "--version", "start": "serve", "service": "naming", "services": "naming"}
     if word in options:
         return f"; did you mean nacos-core {options[word]}?"
     below = []

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 import pty
+import re
 import subprocess
 from typing import TYPE_CHECKING
 
@@ -50,7 +51,9 @@ def test_terminals_get_sentences_and_scripts_get_values(start_thread, tmp_path: 
     tool = Tool(start_thread(), tmp_path)
     md5 = hashlib.md5(b"hello").hexdigest()
     assert tool.run_ok("config", "set", "a", "hello") == f"{md5}\n"
-    assert run_in_terminal(tool, "config", "set", "a", "hello") == f"published a of group DEFAULT_GROUP, md5 {md5}\n"
+    target, result = run_in_terminal(tool, "config", "set", "a", "hello").splitlines()
+    assert re.fullmatch(r"target: http://127.0.0.1:\d+, namespace public", target)
+    assert result == f"published a of group DEFAULT_GROUP, md5 {md5}"
     assert tool.run_ok("config", "get", "a") == "hello"
     assert run_in_terminal(tool, "config", "get", "a") == "hello\n"
     assert "type the content" in run_in_terminal(tool, "config", "set", "a", typed=b"typed\n\x04")

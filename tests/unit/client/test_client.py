@@ -406,13 +406,13 @@ def test_publish_accepts_utf8_bytes(node: NodeThread) -> None:
 
 
 def test_login_has_its_own_time_limit(monkeypatch: pytest.MonkeyPatch, client_clock, tmp_path: Path) -> None:
-    fetch = Login._fetch
+    fetch = Login.fetch
 
     async def fetch_slowly(login: Login, server: ServerAddress) -> _LoggedIn:
         client_clock.skip(limits.CLIENT_CONNECT_SECONDS + 1)
         return await fetch(login, server)
 
-    monkeypatch.setattr(Login, "_fetch", fetch_slowly)
+    monkeypatch.setattr(Login, "fetch", fetch_slowly)
     user = {"username": "nacos", "password": "a secret of tests"}
     with (
         NodeThread(tmp_path / "node", admin_password=user["password"]) as node,
@@ -440,7 +440,7 @@ async def test_token_is_renewed_before_it_expires(monkeypatch: pytest.MonkeyPatc
         return _LoggedIn(access_token=given[-1], token_ttl=100)
 
     clock_seconds = [0.0]
-    monkeypatch.setattr(Login, "_fetch", fetch)
+    monkeypatch.setattr(Login, "fetch", fetch)
     monkeypatch.setattr(anyio, "current_time", lambda: clock_seconds[0])
     login = Login("nacos", "a secret of tests")
     one, other = parse_servers("one:1,other:1")

@@ -33,7 +33,11 @@ def usage_error(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> str
             ["watch", "a"],
             "nacos-core: unknown command 'watch'; did you mean nacos-core config watch or nacos-core naming watch?",
         ),
-        (["help"], "nacos-core: unknown command 'help'; did you mean nacos-core --help?"),
+        (["services"], "nacos-core: unknown command 'services'; did you mean nacos-core naming?"),
+        (
+            ["config", "set", "a", "-namespace", "b"],
+            "nacos-core config set: unknown option -namespace; did you mean --namespace?",
+        ),
         (["version"], "nacos-core: unknown command 'version'; did you mean nacos-core --version?"),
         (["approve"], "nacos-core: unknown command 'approve'; did you mean nacos-core changes approve?"),
         (["xyzzy"], "nacos-core: unknown command 'xyzzy'"),
@@ -42,7 +46,10 @@ def usage_error(arguments: list[str], capsys: pytest.CaptureFixture[str]) -> str
             "nacos-core config get: unknown option --sever; did you mean --server?",
         ),
         (["config", "get", "a", "b"], "nacos-core config get: too many arguments: b"),
-        (["naming", "--json", "list"], "nacos-core naming: options follow the command: nacos-core naming list --json"),
+        (
+            ["naming", "--healthy", "list"],
+            "nacos-core naming: options follow the command: nacos-core naming list --healthy",
+        ),
     ],
 )
 def test_wrong_word_gets_suggestion(arguments: list[str], message: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -14,6 +14,7 @@ import anyio
 import pytest
 
 from nacos_core.client.diagnosis import Finding, diagnose
+from nacos_core.client.login import Login
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import tls_for
 from nacos_core.tools import doctor
@@ -71,10 +72,10 @@ def web_server(status: int = 200, body: object = "", **headers: str) -> Iterator
 
 
 def test_doctor_finds_no_problem_at_healthy_server(node: NodeThread) -> None:
-    found = examine(node.port, node.port + 1000, credentials=("nacos", PASSWORD))
+    found = examine(node.port, node.port + 1000, login=Login("nacos", PASSWORD))
     assert [line.split(":")[0] for line in found.splitlines()] == ["ok HTTP", "ok clock", "ok login", "ok gRPC"]
     assert "clients must log in" in examine(node.port, node.port + 1000)
-    assert "user name or password of nacos is wrong" in examine(node.port, node.port + 1000, credentials=("nacos", "x"))
+    assert "user name or password of nacos is wrong" in examine(node.port, node.port + 1000, login=Login("nacos", "x"))
 
 
 @pytest.mark.thorough

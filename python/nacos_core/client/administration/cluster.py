@@ -9,6 +9,7 @@ import anyio
 import msgspec
 
 from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.overview import collect
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotSupported
@@ -26,6 +27,7 @@ from nacos_core.results.cluster import (
     UnmergedChanges,
     Upgrade,
 )
+from nacos_core.results.overview import Overview
 
 if TYPE_CHECKING:
     from nacos_core.client.diagnosis import Finding
@@ -55,6 +57,10 @@ class Cluster:
         if any(each.extend_info.site is not msgspec.UNSET for each in status.members):
             status.sites = await self._sites.get(f"{_PATH}/sites", Sites)
         return status
+
+    async def overview(self, *, namespace: str = "") -> Overview:
+        """Return what needs attention in all namespaces, or in one, as ``nacos-core status`` does."""
+        return await collect(self._remote, namespace)
 
     async def add(self, address: str) -> None:
         """Add an empty node that waits. One that has a vote already is no error."""
@@ -140,13 +146,12 @@ class Cluster:
         """Check for each server of this client whether applications on this machine can use it, as ``doctor`` does."""
         from nacos_core.client.diagnosis import diagnose
 
-        admin, login = self._remote.admin, self._remote.admin.login
+        admin = self._remote.admin
         return {
             str(server): await diagnose(
                 server,
                 environment=os.environ,
-                credentials=login.credentials if login else None,
-                is_login_optional=bool(login and login.origin),
+                login=admin.login,
                 tls=admin.tls,
                 timeout_seconds=admin.timeout_seconds,
             )
@@ -175,6 +180,7 @@ class BlockingCluster(FoundPart[Cluster]):
     """The methods of ``Cluster`` for any thread."""
 
     status = blocking(Cluster.status)
+    overview = blocking(Cluster.overview)
     add = blocking(Cluster.add)
     remove = blocking(Cluster.remove)
     transfer = blocking(Cluster.transfer)

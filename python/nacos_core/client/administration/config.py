@@ -8,8 +8,9 @@ from typing import IO, TYPE_CHECKING, Final, Literal, TypeAlias, Unpack
 
 from nacos_core.client.administration.terms import Change, Confirm, Progress, Scope, ScopeAndTerms, Terms, submittable
 from nacos_core.client.config import ConfigClient
-from nacos_core.common.items import Items, Page
+from nacos_core.common.items import Items, Page, one_page
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.errors import CasMismatch, ConfigRefused, SettingsError
 
 if TYPE_CHECKING:
     from nacos_core.client.administration.one_config import OneConfig
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
         ListedEvent,
         StoredConfig,
     )
+    from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 
 Policy: TypeAlias = Literal["abort", "skip", "overwrite"]
 
@@ -68,7 +70,9 @@ class Configurations(ConfigClient):
 
     async def stored(self, data_id: str, *, group: str = DEFAULT_GROUP) -> "StoredConfig | None":
         """Return a configuration as it was written, with its attributes. ``get`` returns a template filled in."""
-        return await self._one(data_id, group).read_stored()
+        from nacos_core.client.administration.one_config import read_stored
+
+        return await read_stored(self._session.remote, data_id, group)
 
     async def schema(self, data_id: str, *, group: str = DEFAULT_GROUP) -> "AttachedSchema":
         """Return the JSON Schema of a configuration, and whether the server enforces it."""
@@ -85,7 +89,11 @@ class Configurations(ConfigClient):
         )
 
     async def event(self, data_id: str, event: str, *, group: str = DEFAULT_GROUP) -> "HistoryEvent":
-        """Return an event with the content before it. The event that created a configuration has its first content."""
+        """Return an event with the content before it. The event that created a configuration has its first content.
+
+        Here and in ``diff`` and ``roll_back``, the id of a change stands for its event.
+        """
+        event = await self._one(data_id, group).find_event(event)
         return await self._session.remote.admin.event(data_id, event, group=group)
 
     async def diff(self, data_id: str, old: str, new: str | None = None, *, group: str = DEFAULT_GROUP) -> str:
@@ -147,6 +155,62 @@ class Configurations(ConfigClient):
             values: False also restores a version from before values were extracted, with the passwords of its time.
         """
         return await self._one(data_id, group, terms).roll_back(event, values=values)
+
+    @one_page
+    async def compare(
+        self, data_id: str = "", *, source: str, group: str = "", progress: Progress | None = None
+    ) -> Sequence["ConfigDifference"]:
+        """Iterate over the configurations whose keys differ between a source and this namespace (promotion.md).
+
+        Args:
+            data_id, group: patterns, as for ``list``.
+            source: ``NAMESPACE`` of this cluster, ``CONTEXT:`` or ``CONTEXT:NAMESPACE``.
+        """
+        from nacos_core.client.administration.promotion import open_sides
+
+        async with open_sides(source, self._session.remote) as sides:
+            return await sides.compare(data_id, group, progress)
+
+    async def promote(
+        self,
+        data_id: str,
+        keys: Sequence[str] = (),
+        *,
+        source: str,
+        group: str = DEFAULT_GROUP,
+        missing: bool = False,
+        dry_run: bool = False,
+        confirm: "Confirm[KeyPromotion] | None" = None,
+        **terms: Unpack[Terms],
+    ) -> Change["KeyPromotion"]:
+        """Copy keys or sections from a source, as in ``compare``. All other bytes of the configuration stay.
+
+        Args:
+            missing: only keys that this namespace lacks; without ``keys``, all of them.
+
+        Raises:
+            ConfigRefused: a place is uncertain, or the promotion was not confirmed.
+            CasMismatch: the configuration has changed meanwhile.
+        """
+        from nacos_core.client.administration.promotion import open_sides
+        from nacos_core.client.administration.remote import ask
+
+        if isinstance(keys, str) or not (keys or missing):
+            raise SettingsError("give a list of keys, or --missing")
+        async with open_sides(source, self._session.remote) as sides:
+            shown, base, result = await sides.plan(data_id, group, keys, only_missing=missing)
+        if not shown.keys:
+            return Change("", "unchanged", shown)
+        if confirm and not await ask(confirm, shown):
+            raise ConfigRefused("nothing was copied")
+        if dry_run:
+            return Change("", "checked", shown)
+        if await self.stored(data_id, group=group) != base:  # the condition would pass after a removal
+            raise CasMismatch
+        terms["message"] = terms.get("message") or ("" if terms.get("review") else f"promoted from {source}")
+        values = result.is_template or None
+        done = await self.set(data_id, result.content, group=group, cas_md5=base.md5 or "", values=values, **terms)
+        return Change(done.id, done.state, shown if done.state == "done" else None, done.request_id, done.note)
 
     async def export_archive(
         self,

@@ -8,6 +8,7 @@ from nacos_core.client.administration.remote import Remote, name_override
 from nacos_core.client.administration.rollouts import ROLLOUT_PATH, Status
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.administration.values import Values
+from nacos_core.client.errors import NotFound
 from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.features.config.rules import known_type
@@ -81,7 +82,11 @@ class OlderNames:
         return await self._applies.get(f"{_APPLY_PATH}/list", list[ApplySummary], **filters)
 
     async def get_apply(self, number: str) -> ApplyDetails:
-        """Return the changes of an apply."""
+        """Return the changes of an apply, by its number or the id of its change."""
+        if not number.isdecimal():
+            change = (await self._remote.read_change(number)).change
+            if not (number := change.id.removeprefix("apply-")).isdecimal():
+                raise NotFound(f"{change.change_id} is no direct apply: use `nacos-core changes`")
         return await self._applies.get(_APPLY_PATH, ApplyDetails, id=number)
 
     @submittable

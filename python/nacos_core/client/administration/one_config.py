@@ -24,7 +24,7 @@ from nacos_core.results.config import AttachedSchema, Delivery, ListedEvent, Sto
 _CONFIG: Final = "/nacos/v3/admin/cs/config"
 _CHANGES: Final = "/nacos/v3/console/cs/history/versions"
 _EVENTS: Final = "/nacos/v3/admin/cs/history/list"
-_VERSION_PATH: Final = "/nacos/v3/console/cs/config/version"
+VERSION_PATH: Final = "/nacos/v3/console/cs/config/version"
 
 
 class Publication(msgspec.Struct, kw_only=True):
@@ -54,17 +54,15 @@ class OneConfig:
         self._data_id, self._group = data_id, group
         self._key = remote.name_config(data_id, group)
 
-    async def read_stored(self) -> StoredConfig | None:
-        """Return the stored content, which may be a template, with its attributes."""
-        try:
-            found = await self._admin.request("GET", _CONFIG, self._key)
-        except NotFound as error:
-            if error.code != 404:
-                return None
-            tenant = "" if self._remote.namespace == DEFAULT_NAMESPACE else self._remote.namespace
-            query = {"tenant": tenant, "group": self._group, "dataId": self._data_id, "show": "all"}
-            found = await self._remote.send("GET", "/nacos/v1/cs/configs", **query)
-        return decode(found | {"values": "values" in found}, StoredConfig) if found else None
+    async def find_event(self, id: str) -> str:
+        """Return the number of the event that a change has made here. A number stays as it is."""
+        if "-" not in str(id):
+            return id
+        change, key = (await self._remote.read_change(id)).change, (self._remote.namespace, self._group, self._data_id)
+        for each in change.items:
+            if (each.namespace_id, each.group_name, each.name) == key and each.type == "config" and each.event_id:
+                return str(each.event_id)
+        raise NotFound(f"{id} has made no version of {'/'.join(key)}: `nacos-core changes show {id}` shows it")
 
     async def read_schema(self) -> AttachedSchema:
         """Return the schema, and why it is not enforced."""
@@ -104,10 +102,14 @@ class OneConfig:
 
     async def compare(self, old: str, new: str | None) -> str:
         """Return the difference between two events, or between one and the present."""
-        now = None
+        old, new, now = await self.find_event(old), new and await self.find_event(new), None
         if new is None:  # clients get a template filled in, with its secrets, but the history has it as it is stored
             is_own = await self._list_changes() is not None
-            now = await self.read_stored() if is_own else await self._plain.get(self._data_id, group=self._group)
+            now = (
+                await read_stored(self._remote, self._data_id, self._group)
+                if is_own
+                else await self._plain.get(self._data_id, group=self._group)
+            )
         return await self._admin.difference(self._data_id, old, new, now.content if now else "", group=self._group)
 
     async def publish(self, wanted: Publication) -> Change[str]:
@@ -138,7 +140,7 @@ class OneConfig:
         kept: dict[str, str | None] = {"type": type_of_name(self._data_id)}
         losses = []
         try:
-            if found := await self.read_stored():
+            if found := await read_stored(self._remote, self._data_id, self._group):
                 kept = {"type": found.type or kept["type"], "description": found.description, "schema": found.schema}
         except NacosCoreError as error:
             unknown = ["type", "description"]
@@ -165,19 +167,16 @@ class OneConfig:
 
     async def _warn_of_syntax(self, wanted: Publication, type: str | None) -> None:
         """Warn if a published content does not parse. A template is known only when it is filled in."""
-        from nacos_core.client.administration.folders.validation import find_invalid  # it takes long to import
-        from nacos_core.features.config.validation.schema import TYPES, Subject, ValidationResult
+        from nacos_core.client.administration.folders.validation import find_syntax_error  # it takes long to import
 
         with suppress(NacosCoreError):  # the user may only write
-            if not type and (stored := await self.read_stored()):
+            if not type and (stored := await read_stored(self._remote, self._data_id, self._group)):
                 type = stored.type
         type, content = wanted.type or format_of(self._data_id, type or DEFAULT_TYPE), wanted.content
-        if len(content) > TYPES.get(type, 0) or wanted.encrypted_data_key or find_reference(content):
-            return
-        key = self._remote.namespace, self._group, self._data_id
-        for _, verdict, why in await find_invalid([Subject(*key, type, "", content.encode(), sets_schema=False)]):
-            if verdict is ValidationResult.TYPE:
-                warn(f"published, but {self._data_id} is not valid {type}: {why}")
+        if not (wanted.encrypted_data_key or find_reference(content)) and (
+            why := await find_syntax_error(type, content)
+        ):
+            warn(f"published, but {self._data_id} is not valid {type}: {why}")
 
     async def _publish_in_steps(self, wanted: Publication) -> Change[str]:
         if wanted.create_only and wanted.cas_md5:
@@ -204,6 +203,7 @@ class OneConfig:
 
     async def roll_back(self, event: str, *, values: bool) -> Change[str]:
         """Publish the version that an event shows."""
+        event = await self.find_event(event)
         if self._remote.steps:
             return await self._roll_back_in_steps(event, values=values)
         find_id = await effects.track(self._remote, self._key)
@@ -244,9 +244,22 @@ class OneConfig:
     async def _read_current(self) -> Any:
         """Return the current version; None if there is none, or if the server lacks the route and so also steps."""
         with suppress(NotFound):
-            return await self._admin.request("GET", _VERSION_PATH, self._key)
+            return await self._admin.request("GET", VERSION_PATH, self._key)
         return None
 
 
 def _list_references(version: dict[str, Any]) -> set[str]:
     return set(list_references(version["content"] if version["attributes"].get("values") else ""))
+
+
+async def read_stored(remote: Remote, data_id: str, group: str) -> StoredConfig | None:
+    """Return the stored content, which may be a template, with its attributes."""
+    try:
+        found = await remote.admin.request("GET", _CONFIG, remote.name_config(data_id, group))
+    except NotFound as error:
+        if error.code != 404:
+            return None
+        tenant = "" if remote.namespace == DEFAULT_NAMESPACE else remote.namespace
+        query = {"tenant": tenant, "group": group, "dataId": data_id, "show": "all"}
+        found = await remote.send("GET", "/nacos/v1/cs/configs", **query)
+    return decode(found | {"values": "values" in found}, StoredConfig) if found else None

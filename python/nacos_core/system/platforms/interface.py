@@ -3,9 +3,10 @@
 import os
 import signal
 import socket
+import subprocess
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import IO, Any, NamedTuple, TextIO
 
@@ -41,6 +42,10 @@ class Platform(ABC):
     @abstractmethod
     def copy_access(self, old: Path, new: IO[bytes]) -> None:
         """Give a new file the permissions of an old one."""
+
+    def lock_folder(self, folder: Path) -> AbstractContextManager[object]:
+        """Lock a folder, if the system can. Raise BlockingIOError if another process has its lock."""
+        return nullcontext()
 
     def sync_file(self, descriptor: int) -> None:
         """Make the content of a file durable that is open for writing."""
@@ -180,6 +185,8 @@ class Platform(ABC):
     """The signals that report the end of the terminal."""
     wait_seconds_max = 3600.0
     """Longest single wait for a lock. On some systems, Ctrl-C takes effect only after it."""
+    passed_signals: tuple[signal.Signals, ...] = ()
+    """Those that are meant for the child of this process, beside the ``stop_signals``."""
     apart_from_terminal: Mapping[str, Any]
     """Options of ``subprocess.Popen`` for a process that does not get signals such as Ctrl-C from the terminal."""
 
@@ -189,8 +196,24 @@ class Platform(ABC):
         return self.termination_signal, signal.SIGINT
 
     @abstractmethod
-    def open_signal_receiver(self) -> AbstractContextManager[AsyncIterator[int]]:
-        """Receive the ``stop_signals`` in the event loop of a command."""
+    def open_signal_receiver(self, *more: signal.Signals) -> AbstractContextManager[AsyncIterator[int]]:
+        """Receive the ``stop_signals``, and further ones, in the event loop of a command."""
+
+    @abstractmethod
+    def pass_signal(self, child: subprocess.Popen[bytes], number: int) -> None:
+        """Give a child a signal that this process has received."""
+
+    @abstractmethod
+    def wait_for_child(self, child: subprocess.Popen[bytes]) -> int:
+        """Return the code of the only child when it ends. Meanwhile, process 1 collects the orphans."""
+
+    @abstractmethod
+    def kill_with_children(self, process_id: int) -> None:
+        """Kill a process that was started ``apart_from_terminal``, and those that it has started."""
+
+    @abstractmethod
+    def quote(self, path: str) -> str:
+        """Return a path as one word of the shell."""
 
     @abstractmethod
     def watch_parent(self) -> Callable[[], bool]:

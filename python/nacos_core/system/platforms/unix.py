@@ -4,9 +4,11 @@ import fcntl
 import os
 import resource
 import select
+import shlex
 import signal
 import socket
 import stat
+import subprocess
 import sys
 import time
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
@@ -26,6 +28,7 @@ class Unix(Platform):
     """See ``Platform`` for all methods."""
 
     terminal_signals = (signal.SIGHUP,)
+    passed_signals = (signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2, signal.SIGWINCH, signal.SIGALRM)
     apart_from_terminal = MappingProxyType({"start_new_session": True})
 
     def open_private(self, path: str, flags: int) -> int:
@@ -51,6 +54,15 @@ class Unix(Platform):
         with open(file, "r+b") as opened:
             fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
             yield
+
+    @contextmanager
+    def lock_folder(self, folder: Path) -> Iterator[None]:
+        descriptor = os.open(folder, os.O_RDONLY)
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            yield
+        finally:
+            os.close(descriptor)
 
     def is_mounted_read_only(self, path: Path) -> bool:
         return bool(os.statvfs(path).f_flag & os.ST_RDONLY)
@@ -124,10 +136,29 @@ class Unix(Platform):
                     finally:
                         found.detach()
 
-    def open_signal_receiver(self) -> AbstractContextManager[AsyncIterator[int]]:
+    def open_signal_receiver(self, *more: signal.Signals) -> AbstractContextManager[AsyncIterator[int]]:
         import anyio
 
-        return anyio.open_signal_receiver(*self.stop_signals)
+        return anyio.open_signal_receiver(*self.stop_signals, *more)
+
+    def pass_signal(self, child: subprocess.Popen[bytes], number: int) -> None:
+        if child.returncode is None:
+            with suppress(ProcessLookupError):
+                os.kill(child.pid, number)  # ``send_signal`` might collect it, and leave ``os.wait`` waiting
+
+    def wait_for_child(self, child: subprocess.Popen[bytes]) -> int:
+        while child.returncode is None:
+            ended_id, status = os.waitpid(-1 if os.getpid() == 1 else child.pid, 0)
+            if ended_id == child.pid:
+                child.returncode = os.waitstatus_to_exitcode(status)
+        return child.returncode
+
+    def kill_with_children(self, process_id: int) -> None:
+        with suppress(ProcessLookupError):
+            os.killpg(process_id, signal.SIGKILL)
+
+    def quote(self, path: str) -> str:
+        return shlex.quote(path)
 
     def watch_parent(self) -> Callable[[], bool]:
         parent_id = os.getppid()

@@ -8,6 +8,7 @@ import msvcrt
 import os
 import signal
 import socket
+import subprocess
 import sys
 import threading
 import time
@@ -135,7 +136,7 @@ class Windows(Platform):
         return api.describe_error(error.winerror or number)  # ``strerror`` does not know the numbers of sockets
 
     @contextmanager
-    def open_signal_receiver(self) -> Iterator[AsyncIterator[int]]:
+    def open_signal_receiver(self, *more: signal.Signals) -> Iterator[AsyncIterator[int]]:
         import asyncio  # its loops have no signal handlers here, but a signal wakes the default one
 
         loop, received = asyncio.get_running_loop(), asyncio.Queue[int]()
@@ -147,12 +148,24 @@ class Windows(Platform):
         def handle(number: int, frame: object) -> None:
             loop.call_soon_threadsafe(received.put_nowait, number)
 
-        earlier = {each: signal.signal(each, handle) for each in self.stop_signals}
+        earlier = {each: signal.signal(each, handle) for each in (*self.stop_signals, *more)}
         try:
             yield iterate()
         finally:
             for each, handler in earlier.items():
                 signal.signal(each, handler)
+
+    def pass_signal(self, child: subprocess.Popen[bytes], number: int) -> None:
+        pass  # the console has given it to all of its processes
+
+    def wait_for_child(self, child: subprocess.Popen[bytes]) -> int:
+        return child.wait()
+
+    def kill_with_children(self, process_id: int) -> None:
+        subprocess.run(["taskkill", "/F", "/T", "/PID", str(process_id)], capture_output=True, check=False)
+
+    def quote(self, path: str) -> str:
+        return f'"{path}"'
 
     def watch_parent(self) -> Callable[[], bool]:
         import sysconfig

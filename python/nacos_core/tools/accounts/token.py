@@ -36,7 +36,13 @@ def list_tokens(out: Printer, client: BlockingClient) -> None:
 @main.command("add")
 @argument("name", help="name in the list and in the history of changes")
 @option("--role", default="", shell_complete=ROLES, help="its permissions (default: none, it can only read metrics)")
-@option("--days", metavar="DAYS", type=kinds.number(0.001, ACCESS_TOKEN_DAYS_MAX), required=True, help="its lifetime")
+@option(
+    "--days",
+    metavar="DAYS",
+    type=kinds.seconds(0.001, ACCESS_TOKEN_DAYS_MAX, unit="d"),
+    required=True,
+    help="its lifetime",
+)
 @connected(HASHING_SECONDS)
 def add(out: Printer, client: BlockingClient, name: str, role: str, days: float) -> None:
     """Create an access token and print it; it cannot be shown again."""

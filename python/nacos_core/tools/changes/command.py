@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from nacos_core.results.changes import ChangeClients, ChangedItem, ChangeRow
     from nacos_core.tools.shared.printer import Printer
 
+HEADS: Final = ("ID", "WHEN", "WHO", "NAMESPACES", "WHAT", "CLIENTS", "WHY")
 _TIMEOUT_SECONDS: Final = 30.0
 """The server waits for members that do not name their clients."""
 _ACTIONS: Final = {"I": "created", "U": "changed", "D": "removed"}
@@ -68,7 +69,7 @@ def list_changes(
     found = list(islice(client.changes.list(namespace=only, with_clients=True, page_size=count, **filters), count))
     if not found and only not in ("", "*"):
         require_namespace(client, only)
-    out.items(found[:limit], ("ID", "WHEN", "WHO", "NAMESPACES", "WHAT", "CLIENTS", "WHY"), _build_row)
+    out.items(found[:limit], HEADS, build_row)
     if config and not found:
         out.note(f"{config} has none in namespace {only} and group {group}: give --namespace or --group, or use --name")
     if len(found) > limit:
@@ -160,7 +161,8 @@ def resume(out: Printer, client: BlockingClient, id: str, wait: bool) -> int:
 review.add_decisions(main, _of_one, lambda request: request.change_id)
 
 
-def _build_row(change: ChangeRow) -> tuple[str, ...]:
+def build_row(change: ChangeRow) -> tuple[str, ...]:
+    """Return the cells for ``HEADS``."""
     message = " ".join(change.message.split())
     if len(message) > _MESSAGE_CHARACTERS_MAX:
         message = f"{message[: _MESSAGE_CHARACTERS_MAX - 3]}..."
@@ -172,7 +174,8 @@ def _print_items(out: Printer, change: ChangeRow) -> None:
     items = [(_describe_item(each), each) for each in change.items]
     items += [(f"filled in {each.name}", each) for each in change.filled]
     rows = [(text, each.namespace_id, each.group_name, each.event_id or None) for text, each in items]
-    out.table(("WHAT", "NAMESPACE", "GROUP", "EVENT"), rows)
+    heads = ("WHAT", "NAMESPACE", "GROUP") + ("EVENT",) * (not out.is_for_person)
+    out.table(heads, (each[: len(heads)] for each in rows))
     if (rest_count := change.items_count + change.filled_count - len(rows)) > 0:
         out.text(f"and {rest_count} more")
 

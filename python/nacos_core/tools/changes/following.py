@@ -27,7 +27,8 @@ _RESTING: Final = ("finished", "taken-back", "aborted", "waiting")
 def settle(out: Printer, client: BlockingClient, change: Change[Details]) -> Details:
     """Return the details of a write that has ended. Any other one is printed or followed, and ends the command."""
     if change.request_id is not None:
-        out.result({"request": describe_submitted(change)}, change.note)
+        note = change.note.replace(f"request {change.request_id}", change.id, 1) if out.is_for_person else change.note
+        out.result({"request": describe_submitted(change)}, note)
     elif change.state != "running":
         return cast("Details", change.details)
     if out.is_stream:
@@ -41,6 +42,13 @@ def settle(out: Printer, client: BlockingClient, change: Change[Details]) -> Det
         ):  # it has begun, and a pipeline must not take it for failed
             out.result({"changeId": change.id}, f"{change.id}: running")
     raise Finished(DONE)
+
+
+def report_change(out: Printer, change: Change[object], fields: dict[str, object], text: str) -> None:
+    """Print the result of a write that has ended, with its id if that is known."""
+    out.result(fields | ({"changeId": change.id} if change.id else {}), text)
+    if change.id and not out.is_json:
+        out.hint(f"`nacos-core changes undo {change.id}` takes it back")
 
 
 def describe_submitted(change: Change[object]) -> dict[str, object]:

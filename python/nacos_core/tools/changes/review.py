@@ -29,10 +29,15 @@ _REVISION_HELP: Final = "the revision that `changes show` printed; without it, a
 reveal_option: Final = flag(
     "--reveal", help="show the secrets in the difference of a request; the audit log records this"
 )
-_comment_option: Final = option("-m", "--comment", default="", help="comment for the others")
+_comment_option: Final = option("-m", "--comment", "--message", default="", help="comment for the others")
 _message_option: Final = option("-m", "--message", default="", help="new message of the request")
 _by_number: Final = combine(
-    argument("id", type=int, callback=lambda _, __, number: f"request-{number}", help="number of the request"),
+    argument(
+        "id",
+        type=kinds.numeral("the number of a request"),
+        callback=lambda _, __, id: f"request-{id}" if str(id).isdecimal() else id,
+        help="number of the request, or id of its change",
+    ),
     connected(),
 )
 main: Final = Group("review", "Older names: `nacos-core changes` shows and decides requests.")

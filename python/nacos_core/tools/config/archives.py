@@ -74,7 +74,7 @@ def export(
 @option("--policy", type=_POLICIES, default="abort", help="handling of configurations that already exist (abort)")
 @force_option
 @reviewed
-@in_group()
+@in_group(names_change=True)
 def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: Policy, terms: Terms) -> int:
     """Publish the configurations of an archive."""
     from nacos_core.results.config import BulkResult
@@ -83,6 +83,8 @@ def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: P
         with out.progress("import") as bar:
             change = client.config.import_archive(file, policy=policy, progress=bar, **terms)
         done = settle(out, client, change)
+        if change.id:
+            out.hint(f"id: {change.id}")
     except nacos_core.ServerRefused as error:
         if not isinstance(error.data, BulkResult):
             raise

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
 from nacos_core.client.administration.notes import format_time
-from nacos_core.tools.changes.following import settle
-from nacos_core.tools.config import applies, archives, delivery, folders, gray
+from nacos_core.tools.changes.following import report_change, settle
+from nacos_core.tools.config import applies, archives, delivery, edit, folders, gray, promotion
 from nacos_core.tools.config.content import content_options, data_id_argument, read_schema, take_content
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, flag, option
@@ -21,14 +21,16 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from nacos_core import BlockingClient
-    from nacos_core.client.administration.terms import Change, Terms
+    from nacos_core.client.administration.terms import Terms
     from nacos_core.results.config import ListedEvent
     from nacos_core.tools.shared.printer import Printer
 
 _LONG_COUNT: Final = 1000
 """Longer lists are slow to load, so a bar is shown."""
 _EVENT: Final = kinds.numeral("an event number: `config history` lists them")
-_EVENT_HELP: Final = "the version before this event; for the event that created the configuration, the first version"
+_EVENT_HELP: Final = (
+    "the version before this change or event; for the one that created the configuration, the first version"
+)
 
 main: Final = Group(
     "config",
@@ -60,7 +62,9 @@ def get(out: Printer, client: BlockingClient, data_id: str, group: str, event: s
         out.content(shown, config.content)
     else:
         missing = explain_missing_namespace(client)
-        raise nacos_core.NacosCoreError(f"{data_id} of group {group} is not there" + (missing and f": {missing}"))
+        raise nacos_core.NacosCoreError(
+            f"{data_id} of group {group} is not there: {missing or f'looked in namespace {client.namespace}'}"
+        )
 
 
 @main.command("set")
@@ -93,7 +97,7 @@ def publish(
     change = client.config.set(data_id, content, group=group, **version, **terms)
     md5 = settle(out, client, change)
     text = f"published {data_id} of group {group}, md5 {md5}" if sys.stdout.isatty() else md5  # scripts read the MD5
-    _report(out, change, {"md5": md5}, text)
+    report_change(out, change, {"md5": md5}, text)
 
 
 @main.command("remove")
@@ -103,7 +107,7 @@ def publish(
 def remove(out: Printer, client: BlockingClient, data_id: str, group: str, terms: Terms) -> None:
     """Remove a configuration; succeeds if it does not exist."""
     settle(out, client, change := client.config.unset(data_id, group=group, **terms))
-    _report(out, change, {"removed": True}, "done")
+    report_change(out, change, {"removed": True}, "done")
 
 
 @main.command("list")
@@ -140,17 +144,25 @@ def watch(out: Printer, client: BlockingClient, data_id: str, group: str) -> Non
 
 @main.command("history")
 @data_id_argument
-@option("--count", metavar="COUNT", type=kinds.count, default=100, help="maximum number of events (100)")
+@option("--count", "--limit", metavar="COUNT", type=kinds.count, default=100, help="maximum number of events (100)")
 @in_group()
 def history(out: Printer, client: BlockingClient, data_id: str, group: str, count: int) -> None:
     """List the history of a configuration, newest event first."""
 
     def row(each: ListedEvent) -> tuple[str, ...]:
         message = " ".join(each.message.split())
-        return each.id, _name_operation(each), format_time(each.time), each.source_ip, each.source_user, message
+        return (
+            ids.get(each.id, each.id),
+            _name_operation(each),
+            format_time(each.time),
+            each.source_ip,
+            each.source_user,
+            message,
+        )
 
+    ids = _find_changes(client, data_id, group, count) if out.is_for_person else {}
     events = islice(client.config.history(data_id, group=group, page_size=count), count)
-    if not out.items(events, ("EVENT", "WHAT", "WHEN", "FROM", "WHO", "WHY"), row):
+    if not out.items(events, ("CHANGE" if ids else "EVENT", "WHAT", "WHEN", "FROM", "WHO", "WHY"), row):
         require_namespace(client)
         raise nacos_core.NotFound(f"{data_id} of group {group} has no history")
 
@@ -168,30 +180,40 @@ def roll_back(
     """Publish the version that `get --event` prints."""
     change = client.config.roll_back(data_id, event, group=group, values=not no_values, **terms)
     md5 = settle(out, client, change)  # the first release removes a configuration on rollback to its first event
-    _report(out, change, {"md5": md5}, md5 or f"this server removed {data_id}: it did not exist before event {event}")
+    report_change(
+        out, change, {"md5": md5}, md5 or f"this server removed {data_id}: it did not exist before event {event}"
+    )
 
 
 @main.command("diff")
 @data_id_argument
 @argument("old", type=_EVENT, help=_EVENT_HELP)
-@argument("new", type=_EVENT, required=False, help="another event (default: the current content)")
+@argument("new", type=_EVENT, required=False, help="another one (default: the current content)")
 @in_group()
 def compare(out: Printer, client: BlockingClient, data_id: str, group: str, old: str, new: str | None) -> None:
     """Compare a version of the history with another one, or with the current content."""
     text = client.config.diff(data_id, old, new, group=group)
-    out.content({"diff": text}, text)
+    if out.is_for_person:
+        out.patch(text.split("\n")[:-1])
+    else:
+        out.content({"diff": text}, text)
 
 
+main.add_command(edit.edit)
+main.add_command(promotion.compare)
+main.add_command(promotion.promote)
 for _each in (delivery.show, gray.main, archives.export, archives.load, folders.plan, folders.apply):
     main.add_command(_each)
 main.add_command(applies.list_applies)
 main.add_command(applies.undo)
 
 
-def _report(out: Printer, change: Change[object], fields: dict[str, object], text: str) -> None:
-    out.result(fields | ({"changeId": change.id} if change.id else {}), text)
-    if change.id and not out.is_json:
-        out.note(f"`nacos-core changes undo {change.id}` takes it back")
+def _find_changes(client: BlockingClient, data_id: str, group: str, count: int) -> dict[str, str]:
+    """Return the ids of the latest changes by their events."""
+    with suppress(nacos_core.ServerRefused):  # Nacos has none
+        changes = islice(client.changes.list(data_id=data_id, group=group), count)
+        return {str(item.event_id): each.change_id for each in changes for item in each.items}
+    return {}
 
 
 def _warn_if_stale(out: Printer, config: nacos_core.Config) -> None:

@@ -15,12 +15,12 @@ from nacos_core.tools.shared.writing import force_option, message_option, review
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
-    from nacos_core.client.administration.terms import Terms
+    from nacos_core.client.administration.terms import Change, Terms
     from nacos_core.results.config import ChangedRelease
     from nacos_core.tools.shared.printer import Printer
 
 _release_argument: Final = argument("release", required=False, help="name of the release (default: the only one)")
-_writing: Final = combine(message_option, reviewed, in_group())
+_writing: Final = combine(message_option, reviewed, in_group(names_change=True))
 main: Final = Group("gray", "List, start, promote and stop gray releases, which only some clients get.")
 
 
@@ -57,7 +57,7 @@ def start(out: Printer, client: BlockingClient, data_id: str, same_content: bool
     if same_content and (release.pop("content"), release.pop("file")) != (None, None):
         raise SettingsError("--same-content cannot be combined with a content")
     content = None if same_content else take_content(out, data_id, release)
-    done = settle(out, client, client.gray.start(data_id, content, **release, **terms))
+    done = _settle(out, client, client.gray.start(data_id, content, **release, **terms))
     _report(out, "started" if done.is_new else "replaced", data_id, done)
 
 
@@ -70,7 +70,7 @@ def promote(
     out: Printer, client: BlockingClient, data_id: str, group: str, release: str | None, overwrite: bool, terms: Terms
 ) -> None:
     """Make the content of a release the formal version for all clients."""
-    done = settle(out, client, client.gray.promote(data_id, release, group=group, overwrite=overwrite, **terms))
+    done = _settle(out, client, client.gray.promote(data_id, release, group=group, overwrite=overwrite, **terms))
     _report(out, "promoted", data_id, done)
 
 
@@ -80,8 +80,15 @@ def promote(
 @_writing
 def stop(out: Printer, client: BlockingClient, data_id: str, group: str, release: str | None, terms: Terms) -> None:
     """End a release; its clients return to the formal version."""
-    name = settle(out, client, client.gray.stop(data_id, release, group=group, **terms)).name
+    name = _settle(out, client, client.gray.stop(data_id, release, group=group, **terms)).name
     out.result({"grayName": name, "removed": True}, f"stopped the gray release {name}")
+
+
+def _settle(out: Printer, client: BlockingClient, change: Change[ChangedRelease]) -> ChangedRelease:
+    done = settle(out, client, change)
+    if change.id:
+        out.hint(f"id: {change.id}")
+    return done
 
 
 def _report(out: Printer, verb: str, data_id: str, done: ChangedRelease) -> None:

@@ -79,7 +79,7 @@ def _generate(file: Path | None) -> tuple[bytes, str, str]:
 
 @main.command("status", epilog="With --expect or --wait, the exit code is 1 unless all members are complete.")
 @option("--expect", metavar="FILE|ID", type=kinds.FILE_NAME, help=_EXPECT_HELP)
-@option("--wait", metavar="SECONDS", type=kinds.number(0, 86_400), help=_WAIT_HELP)
+@option("--wait", metavar="TIME", type=kinds.seconds(0), help=_WAIT_HELP)
 @connected(HASHING_SECONDS)
 def show_status(out: Printer, client: BlockingClient, expect: str | None, wait: float | None) -> int:
     """Show the keys of all members, and whether old keys and plain text are gone."""

@@ -10,7 +10,6 @@ import msgspec
 
 import nacos_core
 from nacos_core.client.errors import ClientError
-from nacos_core.errors import SettingsError
 from nacos_core.tools.naming import past
 from nacos_core.tools.naming.addresses import format_address, parse_address, service_argument
 from nacos_core.tools.naming.drain import drain
@@ -38,7 +37,7 @@ main: Final = Group(
 @main.command("register", is_endless=True)
 @_instance_options
 @option("--weight", metavar="WEIGHT", type=kinds.number(0, 10_000), default=1.0, help="share of the requests (1.0)")
-@option("--metadata", metavar="NAME=VALUE", multiple=True, help="may be repeated")
+@option("--metadata", metavar="NAME=VALUE", type=kinds.pair, multiple=True, help="may be repeated")
 @flag("--persistent", help="keep the instance until it is deregistered")
 @in_group(passes=["server"])
 def register(
@@ -47,7 +46,7 @@ def register(
     service: str,
     address: str,
     weight: float,
-    metadata: Sequence[str],
+    metadata: Sequence[tuple[str, str]],
     persistent: bool,
     server: str,
     **place: Any,
@@ -55,7 +54,7 @@ def register(
     """Register an instance until interrupted; a persistent instance stays registered."""
     from nacos_core.tools.shared.signals import wait_for_signal
 
-    (ip, port), pairs = parse_address(address), dict(map(_parse_pair, metadata))
+    (ip, port), pairs = parse_address(address), dict(metadata)
     client.naming.register(service, ip, port, weight=weight, ephemeral=not persistent, metadata=pairs, **place)
     server = client.server or server  # there is no connection if the request went over HTTP
     with suppress(KeyboardInterrupt):
@@ -225,10 +224,3 @@ def _row(instance: Instance) -> tuple[str, ...]:
     metadata = ",".join(f"{name}={value}" for name, value in sorted(instance.metadata.items()))
     is_healthy = "yes" if instance.healthy else "no"
     return format_address(instance.ip, instance.port), instance.cluster, f"{instance.weight:g}", is_healthy, metadata
-
-
-def _parse_pair(text: str) -> tuple[str, str]:
-    name, equals, value = text.partition("=")
-    if not name or not equals:
-        raise SettingsError(f"{text!r} is not NAME=VALUE")
-    return name, value

@@ -21,16 +21,19 @@ if TYPE_CHECKING:
 _CACHES_HELP: Final = "then also wait this long for the caches of callers; Spring's load balancer needs 35"
 
 
-def _read_wait(text: str) -> float:
-    return kinds.number(0, WAIT_SECONDS_MAX)(str(kinds.duration(text)) if text.endswith(("s", "m")) else text)
-
-
 @command("drain")
 @service_argument(metavar="[SERVICE]", help="only this service (default: all services of the address)")
 @argument("address", metavar="IP:PORT", required=False)
 @namespace_option(help="namespace id (all; with SERVICE: public)")
 @option("--group", metavar="NAME", help=f"group name (all; with SERVICE: {DEFAULT_GROUP})")
-@option("--wait-for-caches", "caches", metavar="SECONDS", type=_read_wait, default="0", help=_CACHES_HELP)
+@option(
+    "--wait-for-caches",
+    "caches",
+    metavar="TIME",
+    type=kinds.seconds(0, WAIT_SECONDS_MAX),
+    default="0",
+    help=_CACHES_HELP,
+)
 @flag("--undo", help="bring a drained instance online again")
 @unused_cache_option
 @connected(TIMEOUT_SECONDS_DEFAULT, timeout_help="time for acknowledgements", passes=["namespace", "timeout"])

@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 import click
 
 from nacos_core.common.suggestions import guess_of
+from nacos_core.tools.examples import find_examples
+from nacos_core.tools.shared.spellings import put_command_first
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -34,7 +36,7 @@ class Option(click.Option):
     def __init__(
         self, names: Sequence[str], *, section: str = "options", alone: str | None = None, **more: Any
     ) -> None:
-        super().__init__(names, **more)
+        super().__init__(["-n", *names] if "--namespace" in names else names, **more)
         self.section, self.alone = section, alone
 
 
@@ -86,6 +88,13 @@ class _Program(click.Command):
             print(f"{name}: {_explain(error)}\n`{name} --help` lists the arguments.", file=sys.stderr)
             raise SystemExit(2) from None
 
+    def format_help_text(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write the examples, and then the description."""
+        if examples := find_examples(ctx.command_path):
+            with formatter.section("examples"):
+                formatter.write("".join(f"  {each}\n" for each in examples))
+        super().format_help_text(ctx, formatter)
+
 
 def _explain(error: click.UsageError) -> str:
     text = error.message
@@ -103,13 +112,21 @@ class Command(_Program):
         is_endless: it normally ends by a signal, which is then a success.
         has_secrets: a misplaced argument may be a secret, which no error may repeat.
         abbreviates: the unique beginning of an option stands for it.
+        takes_program: all words from its first argument on belong to another program.
     """
 
     def __init__(
-        self, *, is_endless: bool = False, has_secrets: bool = False, abbreviates: bool = True, **more: Any
+        self,
+        *,
+        is_endless: bool = False,
+        has_secrets: bool = False,
+        abbreviates: bool = True,
+        takes_program: bool = False,
+        **more: Any,
     ) -> None:
         super().__init__(**more)
         self.is_endless, self.has_secrets, self._abbreviates = is_endless, has_secrets, abbreviates
+        self._takes_program = takes_program
         self.epilog = " ".join(filter(None, (self.epilog, getattr(self.callback, "epilog", ""))))
         self.short_help = " ".join((self.help or "").partition("\n\n")[0].split())
 
@@ -132,7 +149,11 @@ class Command(_Program):
         while rest and (word := rest.pop(0)) != "--":
             if not _is_option(word, known):
                 arguments.append(word)
+                if self._takes_program:
+                    break
                 continue
+            if word.startswith("-n") and (meant := f"-{word.partition('=')[0]}") in known:
+                context.fail(f"unknown option {meant[1:]}; did you mean {meant}?")
             name, value = _split(word)
             found = known[name := self._complete_name(context, name, list(known))]
             if found.is_flag and value is not None:
@@ -151,6 +172,8 @@ class Command(_Program):
 
     def _complete_name(self, context: click.Context, name: str, known: list[str]) -> str:
         found = [name] if name in known else [each for each in known if self._abbreviates and each.startswith(name)]
+        if len(found) > 1 and "--context" in found:  # scripts are older than it, and may have `--con` for `--content`
+            found.remove("--context")
         if len(found) == 1:
             return found[0]
         if self.has_secrets and not name.startswith("--"):
@@ -197,7 +220,7 @@ def _split(word: str) -> tuple[str, str | None]:
 def _is_option(word: str, known: dict[str, click.Option]) -> bool:
     if word == "-" or not word.startswith("-") or _NUMBER.fullmatch(word):
         return False
-    return " " not in word or any(each.startswith(_split(word)[0]) for each in known)
+    return " " not in word or any(each.startswith(_split(word)[0]) for each in known.keys() - {"-n"})
 
 
 class Group(_Program, click.Group):
@@ -219,6 +242,7 @@ class Group(_Program, click.Group):
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Find the command."""
+        args = put_command_first(args, self.list_commands(ctx))
         first, path = next(iter(args), "-"), ctx.command_path
         if first in (*self.list_commands(ctx), *ctx.help_option_names) or (ctx.resilient_parsing and not args):
             return super().parse_args(ctx, args)

@@ -41,7 +41,9 @@ def _explain(error: Exception, options: Mapping[str, Any]) -> str:
     from nacos_core.features.config.rules import check_key
 
     if isinstance(error, AccessDenied) and error.is_anonymous:
-        return f"{error} (the server needs a login: give --username, or set {ADMIN_VARIABLE})"
+        return (
+            f"{error} (the server needs a login: give --username, or set {ADMIN_VARIABLE}, or run `nacos-core login`)"
+        )
     if isinstance(error, ServerRefused) and not isinstance(error, AccessDenied | NotSupported):
         try:
             check_key(namespace_of(options.get("namespace")), options.get("group") or "", options.get("data_id") or "")

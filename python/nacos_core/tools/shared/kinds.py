@@ -12,7 +12,8 @@ import click
 PATH: Final = click.Path(readable=False, path_type=Path)
 FILE_NAME: Final = click.Path(readable=False)
 PAST_HELP: Final = "an age such as 30m, 1h or 7d, or 2027-03-01T02:00+08:00"
-_UNITS: Final = {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86_400}
+_UNITS: Final = {"ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "d": 86_400, "w": 604_800}
+_PART: Final = re.compile(r"([0-9]{1,12}(?:\.[0-9]{1,6})?)(ms|min|[smhdw])")
 
 
 def number(lowest: float, highest: float) -> Callable[[str], float]:
@@ -30,11 +31,34 @@ def number(lowest: float, highest: float) -> Callable[[str], float]:
     return parse
 
 
+def _read_units(text: str) -> float | None:
+    """Return the seconds of a text such as 500ms or 1h30m."""
+    if not text or _PART.sub("", text):
+        return None
+    return round(sum(float(amount) * _UNITS[unit] for amount, unit in _PART.findall(text)), 6)
+
+
+def seconds(lowest: float, highest: float = 86_400, *, unit: str = "s") -> Callable[[str], float]:
+    """Return a parser for a time such as 90, 90s or 1m30s. The limits, a bare number and the result have ``unit``."""
+
+    def parse(text: str) -> float:
+        found = _read_units(str(text))
+        try:
+            return number(lowest, highest)(text if found is None else str(found / _UNITS[unit]))
+        except click.BadParameter:
+            raise click.BadParameter(
+                f"{text!r} is not a number from {lowest:g} to {highest:g}, or such a time as 30{unit}"
+            ) from None
+
+    return parse
+
+
 def duration(text: str) -> int:
-    """Read a time such as 90, 90s or 10m in seconds."""
-    if not (found := re.fullmatch(r"([0-9]{1,12})([smh]?)", text)):
+    """Read a time such as 90, 90s or 10m in whole seconds."""
+    found = _read_units(f"{text}s" if text.isdecimal() else text)
+    if found is None or found % 1:
         raise click.BadParameter(f"{text!r} is no time such as 90, 90s, 10m or 1h")
-    return int(found[1]) * _UNITS[found[2]]
+    return int(found)
 
 
 def moment(text: str) -> datetime:
@@ -51,8 +75,8 @@ def past_moment(text: str) -> datetime:
     """Read an age or a time."""
     from nacos_core.system.clock import system_wall_clock
 
-    if age := re.fullmatch(r"([0-9]{1,9})([smhd])", text):
-        return datetime.fromtimestamp(max(0, system_wall_clock() / 1000 - int(age[1]) * _UNITS[age[2]]), UTC)
+    if (age := _read_units(text)) is not None:
+        return datetime.fromtimestamp(max(0, system_wall_clock() / 1000 - age), UTC)
     try:
         return moment(text)
     except click.BadParameter:
@@ -68,10 +92,10 @@ def filled(text: str) -> str:
 
 
 def numeral(meaning: str) -> Callable[[str], str]:
-    """Return a reader for an id that consists of digits."""
+    """Return a reader for the id of a change, or an older one that consists of digits."""
 
     def read(text: str) -> str:
-        if not text.isdecimal():
+        if not re.fullmatch(r"([a-z]+-)?\d+", text):
             raise click.BadParameter(f"{text!r} is not {meaning}")
         return text
 
@@ -83,3 +107,11 @@ def count(text: str | int) -> int:
     if not re.fullmatch(r"0*[1-9][0-9]{0,8}", str(text)):
         raise click.BadParameter(f"{text!r} is not a number from 1")
     return int(text)
+
+
+def pair(text: str) -> tuple[str, str]:
+    """Read ``NAME=VALUE``."""
+    name, equals, value = text.partition("=")
+    if not name or not equals:
+        raise click.BadParameter(f"{text!r} is not NAME=VALUE")
+    return name, value

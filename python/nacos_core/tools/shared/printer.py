@@ -5,29 +5,41 @@ import logging
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Final, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 from unicodedata import combining, east_asian_width
 
 import msgspec
 
-from nacos_core.common.printable import escape_json, to_line
+from nacos_core.common.printable import escape_json, to_line, to_lines
 from nacos_core.system.platforms import PLATFORM
+
+if TYPE_CHECKING:
+    from rich.progress import Progress
 
 Item = TypeVar("Item")
 
-_BAR_WIDTH: Final = 30
+_PATCH_STYLES: Final = {"+": "green", "-": "red", "@": "cyan"}
 _LOGGERS: Final = ("nacos_core.client.outages", "nacos_core.client.administration")
 
 
 class Printer:
-    """The output of one command. It escapes control characters, except in contents."""
+    """The output of one command. It escapes control characters, except in contents for a pipe.
+
+    Only a terminal loads ``terminal``, because rich takes long to import.
+    """
 
     def __init__(self, command: str, *, is_json: bool = False) -> None:
         self.command = command
         self.is_json = is_json
         self.is_stream = False
         """The command prints several results, so each JSON value takes one line."""
-        self._bar = ""
+        self._bar: Progress | None = None
+        self._has_printed = False
+
+    @property
+    def is_for_person(self) -> bool:
+        """Whether the results go to a terminal as text. Scripts depend on the other forms."""
+        return not self.is_json and sys.stdout.isatty()
 
     def result(self, value: object, *lines: str) -> None:
         """Print a value as JSON, or these lines."""
@@ -41,13 +53,27 @@ class Printer:
         """Return one JSON object with the fields of several."""
         return {name: value for each in objects for name, value in msgspec.to_builtins(each).items()} | fields
 
-    def text(self, *lines: str) -> None:
+    def text(self, *lines: str, style: str = "") -> None:
         """Print lines that JSON does not have."""
-        for line in lines:
-            self.raw(f"{to_line(line)}\n")
+        self._print([(to_line(each), style) for each in lines])
+
+    def heading(self, title: str, colour: str = "") -> None:
+        """Begin a part of the text."""
+        self.text(*[""] * self._has_printed, title, style=f"bold {colour}")
+
+    def _print(self, lines: Sequence[tuple[str, str]]) -> None:
+        self._has_printed |= bool(lines)
+        if self.is_for_person and any(style for _, style in lines):
+            from nacos_core.tools.shared import terminal
+
+            terminal.print_lines(lines)
+        else:
+            self.raw("".join(f"{text}\n" for text, _ in lines))
 
     def raw(self, text: str) -> None:
-        """Print a text unchanged, unless the output is JSON."""
+        """Print a text that JSON does not have. A pipe gets it unchanged."""
+        if self.is_for_person:
+            text = "\t".join(map(to_lines, text.replace("\r\n", "\n").split("\t")))
         if not self.is_json:
             print(text, end="", flush=True)
 
@@ -59,7 +85,7 @@ class Printer:
 
     def patch(self, lines: Iterable[str]) -> None:
         """Print the lines of a difference with their tabs."""
-        self.raw("".join("\t".join(map(to_line, line.split("\t"))) + "\n" for line in lines))
+        self._print([("\t".join(map(to_line, it.split("\t"))), _PATCH_STYLES.get(it[:1], "")) for it in lines])
 
     def items(self, items: Iterable[Item], heads: Sequence[str], row: Callable[[Item], Sequence[object]]) -> list[Item]:
         """Print a list as JSON or as a table, and return it."""
@@ -71,6 +97,11 @@ class Printer:
     def table(self, heads: Sequence[str], rows: Iterable[Sequence[object]]) -> None:
         """Print aligned columns that JSON does not have. None is an empty cell."""
         whole = [heads, *([to_line("" if cell is None else str(cell)) for cell in row] for row in rows)]
+        if self.is_for_person:
+            from nacos_core.tools.shared import terminal
+
+            terminal.print_table(list(zip(*whole, strict=True)))
+            return
         widths = [max(map(_width_of, column)) for column in zip(*whole, strict=True)]
         for row in whole:
             cells = (text + " " * (width - _width_of(text)) for text, width in zip(row, widths, strict=True))
@@ -80,6 +111,12 @@ class Printer:
         """Print a line about the command to stderr, and an indented line for each detail."""
         self._end_bar()
         print("\n  ".join(map(to_line, (f"nacos-core {self.command}: {text}", *details))), file=sys.stderr, flush=True)
+
+    def hint(self, text: str) -> None:
+        """Print a line to stderr if that is a terminal. A script may take any text there for a failure."""
+        if sys.stderr.isatty():
+            self._end_bar()
+            print(to_line(text), file=sys.stderr, flush=True)
 
     def warn_of_white_space(self, secret: str) -> None:
         """Warn of white space around a secret of one line. Nobody can see that later."""
@@ -92,10 +129,14 @@ class Printer:
         return sys.stdin is not None and sys.stdin.isatty()
 
     @staticmethod
-    def ask(question: str) -> bool:
+    def prompt(question: str) -> str:
+        """Ask in the terminal, and return the answer."""
+        print(f"{question} ", end="", file=sys.stderr, flush=True)
+        return sys.stdin.readline().strip()
+
+    def ask(self, question: str) -> bool:
         """Ask in the terminal, and return whether the answer is yes."""
-        print(f"{question} [y/N] ", end="", file=sys.stderr, flush=True)
-        return sys.stdin.readline().strip().lower() in ("y", "yes")
+        return self.prompt(f"{question} [y/N]").lower() in ("y", "yes")
 
     @staticmethod
     async def confirm(question: str) -> bool:
@@ -129,26 +170,30 @@ class Printer:
 
         def show(done: int, whole: int | None) -> None:
             if not whole:
-                self._draw(f"{label} {done / 1_000_000:.1f} MB")
+                self._draw(label, f"{done / 1_000_000:.1f} MB")
             elif whole > above:
-                self._draw(f"{label} [{'#' * (_BAR_WIDTH * done // whole):.<{_BAR_WIDTH}}] {100 * done // whole} %")
+                self._draw(label, f"{100 * done // whole} %", done, whole)
 
         if not above:
-            self._draw(f"{label} ...")
+            self._draw(label, "")
         try:
             yield show
         finally:
             self._end_bar()
 
-    def _draw(self, bar: str) -> None:
-        if bar != self._bar and sys.stderr.isatty():
-            self._bar = bar
-            print(f"\r{bar}", end="", file=sys.stderr, flush=True)
+    def _draw(self, label: str, amount: str, done: int = 0, whole: int | None = None) -> None:
+        if sys.stderr.isatty():
+            from nacos_core.tools.shared import terminal
+
+            bar = self._bar = self._bar or terminal.open_bar(label)
+            (task,) = bar.tasks
+            bar.update(task.id, completed=done, total=whole, amount=amount, refresh=amount != task.fields["amount"])
+            bar.start()
 
     def _end_bar(self) -> None:
-        if self._bar:
-            self._bar = ""
-            print(file=sys.stderr)
+        bar, self._bar = self._bar, None
+        if bar:
+            bar.stop()
 
 
 def _width_of(text: str) -> int:

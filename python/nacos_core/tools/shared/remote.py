@@ -20,11 +20,14 @@ from nacos_core.tools.shared.commands import combine, flag, option
 from nacos_core.tools.shared.own_node import find_own_node
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping
+    from contextlib import AbstractAsyncContextManager
 
     from nacos_core import BlockingClient
+    from nacos_core.client.contexts import Context
     from nacos_core.client.login import Login
     from nacos_core.client.servers import ServerAddress
+    from nacos_core.client.session import Session
     from nacos_core.client.tls import Tls
     from nacos_core.tools.shared.printer import Printer
 
@@ -37,6 +40,8 @@ EPILOG: Final = (
 )
 HASHING_SECONDS: Final = 10.0
 """The timeout of commands for which the server hashes a password, or asks other members."""
+_READING: Final = ("get", "list", "show", "history", "diff", "watch", "subscribe", "callers", "changes", "doctor")
+"""All other commands name their target in a terminal."""
 _COMPLETION_SECONDS: Final = 1.0
 _COMPLETED_COUNT_MAX: Final = 500
 _PLAIN_NAME: Final = re.compile(r"[\w.:@/-]+")
@@ -55,17 +60,45 @@ class Server(NamedTuple):
     timeout: float
     origin: str = ""
     """The variable that the login comes from, if no option has asked for one."""
+    context: Context | None = None
+    """Only one that has these servers."""
 
     @classmethod
     def take(cls, options: dict[str, Any], *, may_ask: bool = True) -> Server:
         """Remove these options from those of a command, and complete the login."""
-        given = cls(*(options.pop(name) for name in cls._fields[:-1]))
+        given = cls(*(options.pop(name) for name in cls._fields[:-2]))
+        server, context = _choose_context(given.server, options.pop("context"))
+        given = given._replace(server=server, context=context)
+        if context:
+            given = given._replace(ca_file=given.ca_file or context.ca_file)
+            if not (given.cert_file or given.key_file):
+                given = given._replace(cert_file=context.cert_file, key_file=context.key_file)
+            if not given.password and (not given.username or (context.token and given.username == context.username)):
+                return given._replace(username=None, password=None)  # the password of a local node stays here
+            given = given._replace(username=given.username or context.username)
         username, password, origin = credentials.complete(given.username, given.password, may_ask=may_ask)
         return given._replace(username=username, password=password, origin=origin)
 
+    @property
+    def uses_token(self) -> bool:
+        """Whether the login is that of the context."""
+        return bool(self.password is None and self.context and self.context.token)
+
+    def choose_namespace(self, named: str | None) -> str:
+        """Return the namespace of the option, the variable or the context."""
+        saved = self.context.namespace if self.context else None
+        return namespace_of(os.environ.get("NACOS_CORE_NAMESPACE") or saved if named is None else named)
+
+    def describe(self) -> str:
+        """Return the name of the cluster for people."""
+        from nacos_core.client.servers import parse_servers
+
+        url = parse_servers(self.server)[0].url
+        return f"{self.context.name} ({url})" if self.context else url
+
     def prepare(self, ca_option: str = "--ca-file") -> tuple[tuple[ServerAddress, ...], Tls | None, Login | None]:
         """Return the parts of a client. The own node needs no authority, because its certificate is known."""
-        from nacos_core.client.login import Login
+        from nacos_core.client.login import Login, SavedLogin
         from nacos_core.client.servers import parse_servers
         from nacos_core.client.tls import tls_for
         from nacos_core.limits import CLIENT_CONNECT_SECONDS
@@ -75,29 +108,77 @@ class Server(NamedTuple):
         files = own.tls_cert if is_pinned else self.ca_file, self.cert_file, self.key_file
         tls = tls_for(servers, *files, option_names=(ca_option, "--cert-file"), is_pinned=is_pinned)
         if self.username is None or self.password is None:
-            return servers, tls, None
+            return servers, tls, SavedLogin(self.context) if self.context and self.uses_token else None
         seconds = max(CLIENT_CONNECT_SECONDS, self.timeout)
         return servers, tls, Login(self.username, self.password, tls, timeout_seconds=seconds, origin=self.origin)
 
+    def plan_client(
+        self, session: Callable[..., Session], namespace: str | None, cache: str | None, labels: Mapping[str, str]
+    ) -> Callable[[], AbstractAsyncContextManager[nacos_core.Client]]:
+        """Return a function that opens an asynchronous client."""
+        from nacos_core.client.opening import run_client
+
+        servers, tls, login = self.prepare()
+        open = partial(run_client, session, servers, namespace=self.choose_namespace(namespace), login=login, tls=tls)
+        return partial(open, cache=cache, request_timeout_seconds=self.timeout, labels=labels)
+
     def connect(
-        self, command: str, namespace: str, cache: str | None = None, *, finds_ids: bool = False
+        self, command: str, namespace: str | None, cache: str | None = None, *, finds_ids: bool = False
     ) -> BlockingClient:
         """Open the client of a command."""
         from nacos_core.client.http_fallback import FallbackSession
-        from nacos_core.client.opening import run_client
         from nacos_core.client.session import Session
 
-        servers, tls, login = self.prepare()
         # Over HTTP, these would print the first state and then miss all changes.
         session = Session if command in ("watch", "subscribe") else partial(FallbackSession, finds_ids=finds_ids)
         labels = {"nacos-core.command": command}  # so its reads are no sign of a caller
-        open = partial(run_client, session, servers, namespace=namespace, login=login, tls=tls, cache=cache)
-        return nacos_core.BlockingClient(partial(open, request_timeout_seconds=self.timeout, labels=labels))
+        return nacos_core.BlockingClient(self.plan_client(session, namespace, cache, labels))
 
 
-def default_namespace() -> str:
-    """Return the namespace of commands that name none: that of the clients in this environment."""
-    return os.environ.get("NACOS_CORE_NAMESPACE") or DEFAULT_NAMESPACE
+def _choose_context(server: str | None, name: str | None) -> tuple[str, Context | None]:
+    """Return the servers of a command, and its context if that is for them."""
+    from nacos_core.client import contexts
+    from nacos_core.client.administration.notes import warn
+
+    name, own = name or os.environ.get(contexts.VARIABLE), find_own_node(os.environ)
+    if server is None and not name and own != find_own_node({}):
+        server = own.url
+    if chosen := name or contexts.read_current():
+        found = contexts.load(chosen)
+        if server is None or found.owns(server):
+            return server or found.server, found
+        if name:
+            warn(f"ignoring the context {name}, because --server or NACOS_CORE_SERVER names another server")
+    return own.url if server is None else server, None
+
+
+def complete_context(context: click.Context, parameter: click.Parameter, typed: str) -> list[str]:
+    """Offer the names of the contexts."""
+    from nacos_core.client import contexts
+
+    return [each for each in contexts.list_names() if each.startswith(typed)]
+
+
+def _variable(name: str, metavar: str, help: str) -> Callable[[Handler], Handler]:
+    read = partial(os.getenv, "NACOS_CORE_" + name.strip("-").replace("-", "_").upper())
+    kind = kinds.FILE_NAME if metavar == "FILE" else str
+    return option(name, section="server", metavar=metavar, type=kind, default=read, help=help)
+
+
+context_option: Final = partial(
+    option,
+    "--context",
+    metavar="NAME",
+    type=kinds.filled,
+    default=None,
+    shell_complete=complete_context,
+    help="a server that `nacos-core login` has saved (the current one)",
+)
+certificate_options: Final = combine(
+    _variable("--ca-file", "FILE", "trusted certificates for https:// (default: those of the system)"),
+    _variable("--cert-file", "FILE", "certificate of this client, for servers that ask for one"),
+    _variable("--key-file", "FILE", "key of that certificate, if it is in a file of its own"),
+)
 
 
 def server_options(
@@ -105,29 +186,19 @@ def server_options(
 ) -> Callable[[Handler], Handler]:
     """Add the options of ``Server``, and ``--json``."""
     add = partial(option, section="server")
-
-    def variable(name: str, metavar: str, help: str) -> Callable[[Handler], Handler]:
-        read = partial(os.getenv, "NACOS_CORE_" + name.strip("-").replace("-", "_").upper())
-        return add(name, metavar=metavar, type=kinds.FILE_NAME if metavar == "FILE" else str, default=read, help=help)
-
     servers = "URLs of one or more servers, separated by commas; a path replaces /nacos (http://127.0.0.1:8848)"
     timeout = f"{timeout_help} ({timeout_seconds:g})"
     return combine(
-        add("--server", metavar="URL", default=_find_server, help=servers),
+        context_option(section="server"),
+        _variable("--server", "URL", servers),
         flag("--json", help="print JSON; commands that watch print one line per change"),
-        variable("--username", "USER", "user for the login (nacos)"),
-        variable(
+        _variable("--username", "USER", "user for the login (nacos)"),
+        _variable(
             "--password", "TEXT", "without it, a terminal asks. NACOS_CORE_PASSWORD keeps it out of the process list"
         ),
-        variable("--ca-file", "FILE", "trusted certificates for https:// (default: those of the system)"),
-        variable("--cert-file", "FILE", "certificate of this client, for servers that ask for one"),
-        variable("--key-file", "FILE", "key of that certificate, if it is in a file of its own"),
-        add("--timeout", metavar="SECONDS", type=kinds.number(0.001, 86_400), default=timeout_seconds, help=timeout),
+        certificate_options,
+        add("--timeout", metavar="TIME", type=kinds.seconds(0.001), default=timeout_seconds, help=timeout),
     )
-
-
-def _find_server() -> str:
-    return os.environ.get("NACOS_CORE_SERVER", find_own_node(os.environ).url)
 
 
 def connected(
@@ -146,11 +217,14 @@ def connected(
         def run(out: Printer, /, **options: Any) -> int | None:
             from nacos_core.tools.shared.signals import interrupting
 
-            passed = {name: options[name] for name in passes}
-            server, namespace, cache = Server.take(options), options.pop("namespace", None), options.pop("cache", None)
-            namespace = default_namespace() if namespace is None else namespace
+            before, server = dict(options), Server.take(options)
+            passed = {name: server.server if name == "server" else before[name] for name in passes}
+            namespace, cache = options.pop("namespace", None), options.pop("cache", None)
             name, finds_ids = out.command.split()[-1], names_change and (out.is_json or sys.stderr.isatty())
             with interrupting(), server.connect(name, namespace, cache, finds_ids=finds_ids) as client:
+                if name not in _READING:
+                    is_inside = namespace or ("namespace" in before and "namespace" not in passes)
+                    out.hint(f"target: {server.describe()}" + f", namespace {client.namespace}" * bool(is_inside))
                 return handler(out, client, **options, **passed)
 
         vars(run)["epilog"] = EPILOG
@@ -171,7 +245,7 @@ def live_names(
             server = Server.take(options | {"timeout": _COMPLETION_SECONDS}, may_ask=False)
             with (
                 context.scope(cleanup=False),
-                server.connect("completion", context.params.get("namespace") or default_namespace()) as client,
+                server.connect("completion", context.params.get("namespace")) as client,
             ):
                 names = islice(read(client, typed), _COMPLETED_COUNT_MAX)
                 return sorted({each for each in names if each.startswith(typed) and _PLAIN_NAME.fullmatch(each)})

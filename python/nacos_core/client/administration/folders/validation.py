@@ -6,7 +6,7 @@ from io import BytesIO
 
 import anyio
 
-from nacos_core.features.config.validation.schema import Subject, ValidationResult
+from nacos_core.features.config.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.features.config.validation.tasks import schema_protocol as protocol
 
 
@@ -17,6 +17,14 @@ async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, Valid
         results += await _check(subjects[len(results) :])
     found = [(subject, *result) for subject, result in zip(subjects, results, strict=True)]
     return [each for each in found if each[1] is not ValidationResult.FITS]
+
+
+async def find_syntax_error(type: str, content: str) -> str:
+    """Return why a content does not parse; an empty text if it does, or if that is unknown."""
+    if len(content) > TYPES.get(type, 0):
+        return ""
+    found = await find_invalid([Subject("", "", "", type, "", content.encode(), sets_schema=False)])
+    return "".join(why for _, verdict, why in found if verdict is ValidationResult.TYPE)
 
 
 async def _check(subjects: Sequence[Subject]) -> list[tuple[ValidationResult, str]]:

@@ -20,7 +20,14 @@ from nacos_core.features.config.receivers import (
     read_reports,
 )
 from nacos_core.features.config.rules import check_key
-from nacos_core.results.config import Delivery, HeldVersion, ListeningClient, OtherRejection
+from nacos_core.results.config import (
+    Delivery,
+    DeliverySummary,
+    FoundDeliveries,
+    HeldVersion,
+    ListeningClient,
+    OtherRejection,
+)
 from nacos_core.server.authorization import ANY, may
 from nacos_core.server.call import Call
 from nacos_core.server.clients.members import ask_members
@@ -126,34 +133,6 @@ class _Versions:
             found = HeldVersion(md5, self._releases.get(md5), False, self._published.get(md5), 0)
             self.held[md5] = found
         return found
-
-
-class DeliverySummary(msgspec.Struct, rename="camel"):
-    """Number of listeners of a configuration."""
-
-    namespace_id: str
-    group_name: str
-    data_id: str
-    exists: bool
-    modify_time: int
-    """0 if the configuration does not exist."""
-    client_count: int
-    behind_count: int
-    gray_count: int = 0
-    """Number of gray releases. Their clients are not behind, although they lack the formal version."""
-    applied_count: int = 0
-    """Listeners that have reported that they use their version."""
-    rejected_count: int = 0
-    """Clients that have rejected a current version, including those that do not listen."""
-
-
-class FoundDeliveries(msgspec.Struct, rename="camel"):
-    """Configurations with listeners: first those with rejections, then those with clients that are behind."""
-
-    total_count: int
-    items: list[DeliverySummary]
-    silent_member_count: int
-    """Members that did not respond. Their clients are missing."""
 
 
 class FindDeliveries(Parameters):

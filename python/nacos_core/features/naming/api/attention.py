@@ -2,15 +2,13 @@
 
 from typing import Final
 
-import msgspec
-
 from nacos_core.common.names import Key
 from nacos_core.features.naming.api.history import SHOWN_COUNT_MAX, OneService, routes
 from nacos_core.features.naming.api.instances import read_instances
 from nacos_core.features.naming.api.parameters import grouped, may_read_services
 from nacos_core.features.naming.conditions import DismissService
 from nacos_core.features.naming.tasks.conditions import Assessment, assess_services
-from nacos_core.results.naming import State
+from nacos_core.results.naming import Attention, TroubledService
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, endpoint
 from nacos_core.server.parameters import Parameters, text
@@ -18,34 +16,6 @@ from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND
 
 _PATHS: Final = ("/nacos/v3/admin/ns/attention", "/nacos/v3/console/ns/attention")
-
-
-class TroubledService(msgspec.Struct, rename="camel"):
-    """A service that is down, has lost much of its capacity, or has an instance that keeps failing."""
-
-    namespace_id: str
-    group_name: str
-    service_name: str
-    state: State
-    departures_count: int
-    """Failures within an hour if it is down, otherwise within ten minutes."""
-    time: int | None
-    """Of the last departure, in ms. None: unknown."""
-    reason: str
-    healthy_count: int
-    instances_count: int
-    lost_count: int
-    """Instances that have failed and were not replaced."""
-    expected_count: int
-    """Serving instances if none had been lost."""
-
-
-class Attention(msgspec.Struct, rename="camel"):
-    """The services that need attention: the worst first, then the newest."""
-
-    services: list[TroubledService]
-    total_count: int
-    missing_members: list[str]
 
 
 class FindTroubled(Parameters):

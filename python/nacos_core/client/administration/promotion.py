@@ -1,0 +1,130 @@
+"""Compares two namespaces by key, also of two clusters, and plans the copy of chosen keys."""
+
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from functools import partial
+from typing import NamedTuple
+
+import anyio
+
+from nacos_core.client import contexts
+from nacos_core.client.admin import V3
+from nacos_core.client.administration.namespaces import explain_missing
+from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.one_config import VERSION_PATH, read_stored
+from nacos_core.client.administration.remote import Remote
+from nacos_core.client.administration.terms import Progress
+from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.signing_in import open_admin
+from nacos_core.common.content_types import DEFAULT_TYPE
+from nacos_core.common.names import namespace_of
+from nacos_core.errors import SettingsError
+from nacos_core.features.config.masking.hiding import MASK, hidden_difference, hide
+from nacos_core.features.config.promotion.outline import Uncertain
+from nacos_core.features.config.promotion.pairs import Pair, Version
+from nacos_core.results.config import StoredConfig
+from nacos_core.results.promotion import ConfigDifference, KeyPromotion
+
+
+class Planned(NamedTuple):
+    """A promotion before it is published."""
+
+    shown: KeyPromotion
+    base: StoredConfig
+    result: Version
+
+
+@asynccontextmanager
+async def open_sides(place: str, target: Remote) -> AsyncIterator["Sides"]:
+    """Open the source at ``NAMESPACE``, ``CONTEXT:`` or ``CONTEXT:NAMESPACE``."""
+    name, _, namespace = place.rpartition(":")
+    async with AsyncExitStack() as stack:
+        admin = target.admin
+        if name:
+            context = contexts.load(name)
+            admin = await stack.enter_async_context(open_admin(context, admin.timeout_seconds))
+            namespace = namespace or context.namespace or ""
+        namespace = namespace_of(namespace)
+        if (admin.servers, namespace) == (target.admin.servers, target.namespace):
+            raise SettingsError(f"source and target are both the namespace {namespace} of one server")
+        yield Sides(Remote(admin.in_namespace(namespace, V3), namespace), target)
+
+
+class Sides:
+    """A source and a target."""
+
+    def __init__(self, source: Remote, target: Remote) -> None:
+        self._source, self._target = source, target
+
+    async def compare(self, pattern: str, group: str, progress: Progress | None) -> list[ConfigDifference]:
+        """Return the configurations that differ in more than comments and layout."""
+        new, old = await _list(self._source, pattern, group), await _list(self._target, pattern, group)
+        if not (names := sorted(new | old)):
+            raise NotFound("neither side has such a configuration, as far as this user may read")
+        found = []
+        for number, name in enumerate(names, 1):
+            if name not in new or name not in old:
+                found.append(ConfigDifference(*name, "missing" if name in new else "extra"))
+            elif (difference := await self._compare_keys(*name)).keys or difference.obstacle:
+                found.append(difference)
+            if progress:
+                progress(number, len(names))
+        return found
+
+    async def _compare_keys(self, group: str, data_id: str) -> ConfigDifference:
+        found = ConfigDifference(group, data_id, "different")
+        try:
+            new, old = await _read(self._source, data_id, group), await _read(self._target, data_id, group)
+            if (new.content, new.values) != (old.content, old.values):
+                pair, _ = await self._pair(data_id, group, new, old)
+                found.keys = pair.compare()
+        except (Uncertain, ServerRefused) as error:
+            found.obstacle = str(error)
+        return found
+
+    async def plan(self, data_id: str, group: str, names: Sequence[str], *, only_missing: bool) -> Planned:
+        """Return the target with the chosen keys."""
+        new, old = await _read(self._source, data_id, group), await _read(self._target, data_id, group)
+        pair, is_mask_known = await self._pair(data_id, group, new, old)
+        keys = pair.choose(names, only_missing=only_missing)
+        result = await anyio.to_thread.run_sync(pair.promote, keys)
+        shown = KeyPromotion([pair.describe(each) for each in keys], "")
+        if is_mask_known:
+            compare = partial(hidden_difference, old.content, result.content, pair.format, data_id)
+            shown.difference = await anyio.to_thread.run_sync(compare, data_id, f"{data_id}, promoted")
+        if secrets := [each.key for each in shown.keys if MASK in (each.source or "")]:
+            warn(f"the target gets a secret of the source with {', '.join(secrets)}")
+        if result.is_template and not old.values:
+            warn(f"{data_id} becomes a template, which the values of {self._target.namespace} fill in")
+        return Planned(shown, old, result)
+
+    async def _pair(self, data_id: str, group: str, *stored: StoredConfig) -> tuple[Pair, bool]:
+        """Return the pair, and whether this client finds all of its secrets. Servers also hide the named ones."""
+        new, old = (Version(each.content, each.type or DEFAULT_TYPE, each.values) for each in stored)
+        known: set[str] = set()
+        for remote, version in ((self._source, new), (self._target, old)):
+            with suppress(NotFound):  # Nacos hides nothing
+                query = remote.name_config(data_id, group) | {"secrets": "hide"}
+                hidden = (await remote.admin.request("GET", VERSION_PATH, query))["content"]
+                if hidden != await anyio.to_thread.run_sync(hide, version.content, version.type, data_id):
+                    known |= set(version.content.splitlines()) - set(hidden.splitlines())
+        return await anyio.to_thread.run_sync(Pair, data_id, new, old, known), not known
+
+
+async def _list(remote: Remote, pattern: str, group: str) -> set[tuple[str, str]]:
+    found = {(each.group, each.data_id) async for each, _ in remote.admin.search(data_id=pattern, group=group)}
+    if not found:
+        await _require_namespace(remote)
+    return found
+
+
+async def _read(remote: Remote, data_id: str, group: str) -> StoredConfig:
+    if (found := await read_stored(remote, data_id, group)) is None:
+        await _require_namespace(remote)
+        raise NotFound(f"{remote.namespace} at {remote.admin.servers[0]} has no {data_id} of group {group}")
+    return found
+
+
+async def _require_namespace(remote: Remote) -> None:
+    if missing := await explain_missing(remote, remote.namespace):
+        raise NotFound(f"{missing} (a context needs a colon, as in {remote.namespace}:)")

@@ -1,0 +1,63 @@
+"""Gets the token of a context, and opens its server."""
+
+import ssl
+from collections.abc import Callable, Sequence
+
+import anyio
+import httpx
+import msgspec
+
+from nacos_core.client.admin import Admin
+from nacos_core.client.contexts import Context
+from nacos_core.client.errors import Unreachable
+from nacos_core.client.location import locate, parse_state, request_state
+from nacos_core.client.login import Login, SavedLogin
+from nacos_core.client.remedies import explain
+from nacos_core.client.servers import ServerAddress, parse_servers
+from nacos_core.client.tls import Tls, http_context, tls_for
+from nacos_core.common.names import namespace_of
+from nacos_core.system.clock import system_wall_clock
+
+
+def open_admin(context: Context, timeout_seconds: float) -> Admin:
+    """Return the HTTP API of a context. No variable changes it."""
+    servers = parse_servers(context.server)
+    tls = tls_for(servers, context.ca_file, context.cert_file, context.key_file)
+    login = SavedLogin(context) if context.token else None
+    return Admin(servers, namespace_of(context.namespace), login, timeout_seconds=timeout_seconds, tls=tls)
+
+
+def sign_in(context: Context, ask: Callable[[], tuple[str, str]], timeout_seconds: float) -> Context:
+    """Return the context with a new token. ``ask`` returns user and password, if the server has logins."""
+    context = msgspec.structs.replace(context, username="", token="", expires_ms=0)
+
+    servers = parse_servers(context.server)
+    tls = tls_for(servers, context.ca_file, context.cert_file, context.key_file)
+    server, state = anyio.run(_find_server, servers, tls, timeout_seconds)
+    if state.get("auth_enabled") == "false" and state.get("login_page_enabled") != "true":
+        return context
+    username, password = ask()
+    session = anyio.run(Login(username, password, tls, timeout_seconds=timeout_seconds).fetch, server)
+    is_access_token = session.access_token == password
+    return msgspec.structs.replace(
+        context,
+        username=session.username or username,
+        token=session.access_token,
+        expires_ms=0 if is_access_token else system_wall_clock() + int(session.token_ttl * 1000),
+    )
+
+
+async def _find_server(
+    servers: Sequence[ServerAddress], tls: Tls | None, timeout_seconds: float
+) -> tuple[ServerAddress, dict[str, object]]:
+    """Return the first server that answers, with its state."""
+    failures = []
+    async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
+        for each in servers:
+            try:
+                return each, parse_state(await request_state(http, await locate(each, tls))) or {}
+            except Unreachable as error:
+                failures.append(str(error))
+            except (httpx.HTTPError, ssl.SSLError) as error:
+                failures.append(f"{each}: {explain(error, tls)}")
+    raise Unreachable(f"no server answers: {'; '.join(failures)}")

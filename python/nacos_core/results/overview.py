@@ -1,0 +1,27 @@
+"""What needs attention in a cluster."""
+
+import msgspec
+
+from nacos_core.results.changes import ChangeRow
+from nacos_core.results.config import DeliverySummary
+from nacos_core.results.naming import TroubledService
+
+
+class Overview(msgspec.Struct, rename="camel"):
+    """The first page of the console, as far as the user may read it."""
+
+    troubles: list[str] = []
+    """The faults of the cluster, with their remedies."""
+    services: list[TroubledService] = []
+    rejections: list[DeliverySummary] = []
+    """Configurations that clients reject."""
+    unknown: list[str] = []
+    """What could not be checked, and why."""
+    open_changes: list[ChangeRow] = []
+    """Those that wait for a person or a time, or take their steps."""
+    latest_changes: list[ChangeRow] = []
+
+    @property
+    def is_well(self) -> bool:
+        """Whether all was checked, and nothing is in trouble. An open change is no trouble."""
+        return not (self.troubles or self.services or self.rejections or self.unknown)

@@ -1,0 +1,79 @@
+"""``nacos-core run``."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+import click
+
+from nacos_core.features.naming.drain_limits import WAIT_SECONDS_MAX
+from nacos_core.tools.agents.options import Opening, as_application
+from nacos_core.tools.shared import kinds
+from nacos_core.tools.shared.commands import argument, command, option
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from nacos_core.tools.shared.printer import Printer
+    from nacos_core.tools.shared.remote import Server
+
+_CACHES_HELP: Final = "after the drain, wait this long for callers (5s); Spring's load balancer needs 35s"
+_EPILOG: Final = "The exit code is that of the process, 128 plus its signal, or 126 or 127 if it cannot be started."
+_of_instance: Final = partial(option, section="registration")
+
+
+def _read_service(text: str) -> tuple[str, int]:
+    name, _, port = text.rpartition(":")
+    if not name or not port.isdecimal() or not 0 < int(port) < 65536:
+        raise click.BadParameter(f"{text!r} is not SERVICE:PORT")
+    return name, int(port)
+
+
+@command("run", takes_program=True, epilog=_EPILOG)
+@argument("program", metavar="-- PROGRAM...", nargs=-1, required=True)
+@option(
+    "--env", metavar="DATA_ID", type=kinds.filled, multiple=True, help="configuration with variables; a later one wins"
+)
+@option("--allow", metavar="NAME", multiple=True, help="let it set a variable such as PATH; may be repeated")
+@_of_instance("--register", metavar="SERVICE:PORT", type=_read_service, multiple=True, help="may be repeated")
+@_of_instance(
+    "--ip", envvar="NACOS_CORE_INSTANCE_IP", help="address for callers (default: that on the way to the server)"
+)
+@_of_instance("--cluster", metavar="NAME", default="DEFAULT", help="cluster of the instance (DEFAULT)")
+@_of_instance(
+    "--weight", metavar="WEIGHT", type=kinds.number(0, 10_000), default=1.0, help="share of the requests (1.0)"
+)
+@_of_instance("--metadata", metavar="NAME=VALUE", type=kinds.pair, multiple=True, help="may be repeated")
+@_of_instance(
+    "--wait-for-caches",
+    "cache_seconds",
+    metavar="TIME",
+    type=kinds.seconds(0, WAIT_SECONDS_MAX),
+    default=5.0,
+    help=_CACHES_HELP,
+)
+@as_application
+def main(
+    out: Printer,
+    server: Server,
+    opening: Opening,
+    program: Sequence[str],
+    env: Sequence[str],
+    allow: Sequence[str],
+    register: Sequence[tuple[str, int]],
+    group: str,
+    **instance: Any,
+) -> int:
+    """Start a process with the variables of a configuration, and register it while its port answers."""
+    import anyio
+
+    from nacos_core.tools.agents.registration import Registration
+    from nacos_core.tools.agents.supervision import Supervisor, load_variables
+
+    async def work() -> int:
+        async with opening as client:
+            ports = [Registration(out, client, server, *each, group, **instance) for each in register]
+            return await Supervisor(out, ports).run(program, partial(load_variables, out, client, env, group, allow))
+
+    return anyio.run(work)

@@ -1,0 +1,1 @@
+"""``nacos-core login``, ``logout`` and ``context``."""

@@ -1,0 +1,66 @@
+"""``nacos-core status``."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.client.administration.notes import count_of, format_time
+from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.tools.changes.command import HEADS, build_row
+from nacos_core.tools.shared.commands import command
+from nacos_core.tools.shared.exit_codes import DONE, REFUSED
+from nacos_core.tools.shared.remote import connected, namespace_option
+
+if TYPE_CHECKING:
+    from nacos_core import BlockingClient
+    from nacos_core.results.naming import TroubledService
+    from nacos_core.tools.shared.printer import Printer
+
+_TIMEOUT_SECONDS: Final = 30.0
+"""The server waits for silent members."""
+
+
+@command("status", epilog="The exit code is 1 in trouble, and if a part could not be checked.")
+@namespace_option("only", default="", help="namespace id (all)")
+@connected(_TIMEOUT_SECONDS)
+def main(out: Printer, client: BlockingClient, only: str) -> int:
+    """Show what needs attention: the cluster, services, rejected configurations and open changes."""
+    found = client.cluster.overview(namespace=only)
+    out.result(out.merge(found, isWell=found.is_well))
+    if found.is_well:
+        out.text("No trouble in the cluster, or in what this user may read.", style="green")
+    for title, lines in {"Cluster": found.troubles, "Not checked": found.unknown}.items():
+        if lines:
+            out.heading(title, "red")
+            out.text(*lines)
+    if found.services:
+        out.heading("Services in trouble", "red")
+        out.table(("SERVICE", "NAMESPACE", "STATE", "HEALTHY", "WHEN", "WHY"), map(_describe_service, found.services))
+    if found.rejections:
+        out.heading("Rejected configurations: `nacos-core config delivery` says why", "red")
+        rows = [
+            (_name(it.group_name, it.data_id), it.namespace_id, count_of(it.rejected_count, "client"))
+            for it in found.rejections
+        ]
+        out.table(("CONFIGURATION", "NAMESPACE", "REJECTED BY"), rows)
+    for title, changes in {"Open changes": found.open_changes, "Latest changes": found.latest_changes}.items():
+        if changes:
+            out.heading(title)
+            out.table(HEADS, map(build_row, changes))
+    return DONE if found.is_well else REFUSED
+
+
+def _describe_service(it: TroubledService) -> tuple[str, ...]:
+    healthy = f"{it.healthy_count} of {max(it.expected_count, it.instances_count)}"
+    return (
+        _name(it.group_name, it.service_name),
+        it.namespace_id,
+        it.state,
+        healthy,
+        format_time(it.time or ""),
+        it.reason.replace("-", " "),
+    )
+
+
+def _name(group: str, name: str) -> str:
+    return name if group == DEFAULT_GROUP else f"{group}/{name}"

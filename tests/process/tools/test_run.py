@@ -1,0 +1,103 @@
+"""`nacos-core run` gives a process its variables, its registration and its signals."""
+
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from support.agents import open_agents
+from support.network_namespaces import require_namespaces
+from support.patience import PATIENCE_S, wait_until
+from support.ports import free_ports
+
+PROGRAM = """
+import signal, socket, sys
+handled = {signal.SIGUSR1, signal.SIGUSR2, signal.SIGHUP, signal.SIGTERM}
+signal.pthread_sigmask(signal.SIG_BLOCK, handled)
+print("started", flush=True)
+while (number := signal.sigwait(handled)) in (signal.SIGUSR1, signal.SIGUSR2):
+    port = socket.create_server(("127.0.0.1", int(sys.argv[1]))) if number == signal.SIGUSR1 else None
+print("ending", flush=True)
+sys.exit(7)
+"""
+
+
+@pytest.fixture
+def agents(tmp_path):
+    with open_agents(tmp_path) as opened:
+        yield opened
+
+
+def test_variables_arrive_intact_and_the_exit_code_returns(agents):
+    secret = 'a "b" $(touch run) #c'
+    with agents.server.client(request_timeout_seconds=PATIENCE_S) as client:
+        client.values.set("word", secret, secret=True)
+        client.config.set("a.env", "export WORD=${{ word }}\r\nSIZE=1 # small\r\nHOME=/srv", values=True)
+        client.config.publish("b.properties", "SIZE: 2")
+    agents.environment["NACOS_CORE_PASSWORD"] = "own"
+    script = 'printf %s "$WORD|$SIZE|$HOME|$NACOS_CORE_PASSWORD|$0"; exit 9'
+    done = agents.run("run", "--env", "a.env", "--env", "b.properties", "--allow", "HOME", "sh", "-c", script, "-n")
+    assert (done.returncode, done.stdout, done.stderr) == (9, f"{secret}|2|/srv||-n", "")
+    assert agents.run("run", "--", "sh", "-c", "kill -9 $$").returncode == 137
+    assert agents.run("run", "--", "no-such-program").returncode == 127
+
+
+@pytest.mark.parametrize(
+    ("content", "reason"),
+    [("LD_PRELOAD=secret", "--allow LD_PRELOAD"), ("Path=secret", "--allow Path"), ("A=1\n\nB='secret", "line 3 is")],
+)
+def test_nothing_starts_with_a_dangerous_or_broken_variable(agents, content, reason):
+    agents.server.config.publish("a.env", content)
+    done = agents.run("run", "--env", "a.env", "--", "echo", "started")
+    assert (done.returncode, done.stdout, reason in done.stderr, "secret" in done.stderr) == (1, "", True, False)
+
+
+def start_serving(agents, wait):
+    port = str(free_ports(1)[0])
+    process = agents.start(
+        "run", "--register", f"shop:{port}", "--wait-for-caches", wait, "--", sys.executable, "-c", PROGRAM, port
+    )
+    agents.wait_for("started")
+    assert not agents.server.naming.list("shop").hosts
+    process.send_signal(signal.SIGUSR1)
+    agents.wait_for("registered")
+    return process
+
+
+def test_the_registration_follows_the_port_and_a_crash_is_an_incident(agents):
+    process, naming = start_serving(agents, "0"), agents.server.naming
+    process.send_signal(signal.SIGUSR2)
+    wait_until(lambda: not naming.list("shop").hosts)
+    process.send_signal(signal.SIGUSR1)
+    wait_until(lambda: naming.list("shop").hosts)
+    process.send_signal(signal.SIGHUP)
+    assert process.wait() == 7
+    with agents.server.client(request_timeout_seconds=PATIENCE_S) as client:
+        assert wait_until(lambda: client.cluster.overview().services)[0].state == "down"
+
+
+def test_the_process_gets_its_signal_after_the_drain(agents):
+    process = start_serving(agents, "0.1")
+    process.terminate()
+    assert process.wait() == 7
+    assert agents.read("log").index("drained") < agents.read("log").index("ending")
+    with agents.server.client(request_timeout_seconds=PATIENCE_S) as client:
+        assert client.cluster.overview().services == []
+
+
+def test_a_second_signal_does_not_wait_for_callers(agents):
+    process = start_serving(agents, "10m")
+    process.terminate()
+    wait_until(lambda: not agents.server.naming.list("shop").hosts)
+    assert "ending" not in agents.read("log")
+    process.terminate()
+    assert process.wait() == 7
+
+
+@pytest.mark.external
+def test_process_1_collects_orphans_and_takes_signals(agents):
+    require_namespaces()
+    script = "orphan=$(sleep 0.1 & echo $!); while kill -0 $orphan; do sleep 0.05; done; kill 1; exec sleep 600"
+    words = ["unshare", "--pid", "--kill-child", sys.executable, "-m", "nacos_core", "run", "--", "sh", "-c", script]
+    assert subprocess.run(words, env=agents.environment, timeout=PATIENCE_S, check=False).returncode == 143
