@@ -67,7 +67,9 @@ test-upgrade: test-build .venv/.test-tools .venv/.tests previous-version
 
 ## test-all: linters and all tests; the slow ones cover old SDKs and releases, frameworks, packages, mutants, the whole API
 test-all: verify test-ci
-	@$(call test_both,--ignored mutants,-m slow)
+	@$(call test_both,--ignored mutants,-m slow --ignore=tests/chaos)
+	@# Alone, because they bound the pause of a client, which a busy machine prolongs.
+	$(BIN)/python -m pytest -m slow tests/chaos
 	$(OTHER_MAKE) test-windows-reactor
 
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
