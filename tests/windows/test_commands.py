@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import codecs
 import json
+import sys
 import zipfile
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -124,3 +125,16 @@ def test_skill_with_the_name_of_a_device_is_not_saved_on_windows() -> None:
     assert run("ai", "publish", "skill", "notes.zip").code == 0
     done = run("ai", "get", "skill", "notes", "--output", "copy")
     assert (done.code, Path("copy").exists()) == ((2, False) if IS_WINDOWS else (0, True)), done.errors
+
+
+def test_sync_and_run_use_the_shell_and_the_processes_of_the_system(client: nacos_core.BlockingClient) -> None:
+    sync = "sync", "my file", "--config", "a.env", "--once", "--check"
+    client.config.publish("a.env", "CODE=6\n")
+    assert run(*sync, "type {file}" if IS_WINDOWS else "cat {file}").code == 0
+    client.config.publish("a.env", "CODE=7\n")
+    assert "exit code 3" in run(*sync, "exit 3").errors
+    assert Path("my file").read_bytes() == b"CODE=6\n"
+    assert (
+        run("run", *PATIENTLY, "--env", "a.env", sys.executable, "-c", "import os; exit(int(os.environ['CODE']))").code
+        == 7
+    )

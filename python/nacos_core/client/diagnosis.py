@@ -103,7 +103,7 @@ async def diagnose(
 
     Args:
         environment: variables of this process, which may name a proxy.
-        login: one that nobody has asked for is checked only if the server has authentication on.
+        login: one with an ``origin`` is checked only if the server has authentication on.
         tls: needed for an https:// address.
     """
     findings = _check_proxy_variables(server, environment)

@@ -9,13 +9,14 @@ import pytest
 import trio
 from trio.testing import MockClock
 
+import nacos_core
 from nacos_core import Instance
 from nacos_core.tools.agents.following import Follower
 from nacos_core.tools.agents.sources import ConfigSource, TemplateSource
 from nacos_core.tools.shared.printer import Printer
 from support.agents import open_agents
 from support.patience import PATIENCE_S, wait_until
-from support.ports import closed_address
+from support.ports import closed_address, free_ports
 
 SYNC = ("sync", "out", "--config", "a", "--settle", "0")
 
@@ -132,3 +133,27 @@ def test_a_burst_causes_one_reload(tmp_path):
         return [each.args[0] for each in file.replace.call_args_list]
 
     assert trio.run(work, clock=MockClock(autojump_threshold=0)) == [b"0", b"4"]
+
+
+@pytest.mark.thorough
+def test_files_follow_again_after_a_start_during_an_outage(agents, tmp_path):
+    def open_server(port):
+        seeds = {"configs": {"a": "first"}, "services": {"a": ["10.0.0.1:80"], "b": ["10.0.0.2:80"]}}
+        return nacos_core.testing.server(port=port, seeds=seeds)
+
+    (port,) = free_ports(1)
+    (tmp_path / "t.j2").write_text("{{ (service('a') + service('b')) | join(' ', 'ip') }}")
+    agents.environment["NACOS_CORE_SERVER"] = f"127.0.0.1:{port}"
+    commands = [SYNC, ("sync", "list", "--template", "t.j2", "--cache", "cache")]
+    with open_server(port):
+        assert [agents.run(*each, "--once").returncode for each in commands] == [0, 0]
+    for each in commands:
+        agents.start(*each, "--timeout", "1")
+        agents.wait_for(f"{each[1]} is not current")
+    assert (agents.read("out"), agents.read("list")) == ("first", "10.0.0.1 10.0.0.2")
+
+    with open_server(port) as server:
+        server.config.publish("a", "second")
+        server.naming.register("b", "10.0.0.3", 80)
+        agents.wait_for("second", "out")
+        agents.wait_for("10.0.0.1 10.0.0.2 10.0.0.3", "list")

@@ -71,6 +71,7 @@ def test_a_context_keeps_a_private_token_and_no_password(run, locked):
     assert run("config get a") == "1"
     run("logout")
     assert "needs a login" in run("config get a", 1)
+    assert run("config get a", ADMIN_PASSWORD=PASSWORD, PORT=str(locked.port)) == "1"
     file.chmod(0o644)
     assert "chmod 600" in run("config get a", 2)
 
@@ -143,6 +144,29 @@ def test_edit_keeps_the_text_that_it_does_not_publish(server, editor, cause):
 
     commands.ok("config", "edit", "a.yaml", "-y", "--create", *re.search(r"--resume .*", done.err)[0].split())
     assert server.config.get("a.yaml").text == "a: mine"
+
+
+def test_edit_opens_the_text_again_after_a_mistake(server, editor):
+    server.config.publish("a.json", "[1]")
+    editor += [lambda _: "[2", lambda text: f"{text}]"]
+    assert Commands(server.url).run("config", "edit", "a.json", stdin=b"y\ny\n", is_terminal=True).code == 0
+    assert server.config.get("a.json").text == "[2]"
+
+
+def test_a_promoted_reference_gets_the_value_of_the_target_in_steps(server):
+    commands = Commands(server.url)
+    commands.ok("namespace", "add", "dev")
+    commands.ok("value", "set", "host", "staging", "-n", "dev")
+    commands.ok("config", "set", "a.yaml", "host: ${{ host }}", "--values", "-n", "dev")
+    server.config.publish("a.yaml", "b: 1")
+    promote = "config", "promote", "a.yaml", "host", "--from", "dev", "--steps", "50,100", "--pause", "1h"
+    assert "host" in commands.refused(*promote).splitlines()[-1]
+    commands.ok("value", "set", "host", "prod")
+    with server.client(request_timeout_seconds=PATIENCE_S) as client, client.config.watch("a.yaml"):
+        wait_until(lambda: client.config.delivery("a.yaml").clients)
+        commands.ok(*promote)
+        wait_until(lambda: client.config.get("a.yaml").text == "b: 1\nhost: prod")
+    assert server.config.get("a.yaml").text == "b: 1"
 
 
 def test_keys_are_promoted_between_contexts_as_one_change(run, server, locked):

@@ -93,7 +93,7 @@ class GuardedFile:
                 self._write(self.path, content)
                 self._copy.unlink(missing_ok=True)
             self._absent.unlink(missing_ok=True)  # the program may be unable to start without its first file
-            with anyio.CancelScope(shield=True):  # otherwise nobody knows which content the program has
+            with anyio.CancelScope(shield=True):  # an interrupted reload leaves the program with either content
                 try:
                     await self._reload()
                 except Rejected:

@@ -1,4 +1,4 @@
-"""The variables of a configuration. Whoever may change it must not get to run code on the machine."""
+"""The variables of a configuration. Its writers must not be able to run code on the machine."""
 
 import re
 from collections.abc import Collection

@@ -48,7 +48,7 @@ def edit(
 ) -> None:
     """Change a configuration or its template in $VISUAL or $EDITOR."""
     if not yes and (out.is_json or not out.can_ask()):
-        raise SettingsError("nobody can confirm the difference: give --yes")
+        raise SettingsError("only a terminal can confirm the difference: give --yes")
     if data_id.startswith("cipher-"):
         raise ConfigRefused(f"only its clients can decrypt {data_id}")
     draft = _Draft(out, client, data_id, group)
@@ -133,9 +133,9 @@ class _Draft:
     def _check_base(self) -> None:
         known, self.base = self.content, self._client.config.stored(self._data_id, group=self._group)
         if self.content != known:
-            self._print_difference(known, self.content, "changed by somebody else")
+            self._print_difference(known, self.content, "changed meanwhile")
             done = "changed" if self.base else "removed"
-            raise ConfigRefused(f"somebody has {done} {self._data_id} meanwhile, and your text would undo that")
+            raise ConfigRefused(f"another writer has {done} {self._data_id} meanwhile, and your text would undo that")
 
     def _publish(self, text: str, terms: Terms) -> Change[str]:
         self._check_base()  # the condition would pass after a removal

@@ -53,7 +53,7 @@ def _between(handler: Handler) -> Handler:
 
 
 def _only_context(name: str, namespace: str | None) -> dict[str, object]:
-    """Return options that no variable changes. With two servers, nobody knows which one it would mean."""
+    """Return options that no variable changes. With two servers, a variable could mean either."""
     from nacos_core.client import contexts
 
     found = contexts.load(name)
@@ -63,7 +63,7 @@ def _only_context(name: str, namespace: str | None) -> dict[str, object]:
 
 @command("compare")
 @argument("data_id", metavar="[PATTERN]", default="", help="data id; * matches any text, as in app-*")
-@flag("--missing", help="only what the target lacks, and what cannot be compared by key")
+@flag("--missing", help="only missing keys and configurations, and contents that have no readable keys")
 @flag("--exit-code", help="exit with 5 if anything is listed")
 @_between
 @in_group("")

@@ -1,5 +1,6 @@
 """Turns the errors of a command into a message and an exit code."""
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -31,7 +32,10 @@ def run_reporting_errors(
         out.note("an argument is not UTF-8")
         return USAGE
     except (NacosCoreError, OSError) as error:
-        out.note(_explain(error, options if out.command.startswith(("config", "rollout", "namespace")) else {}))
+        text = _explain(error, options if out.command.startswith(("config", "rollout", "namespace")) else {})
+        if out.is_for_person and str(id := options.get("id")).startswith("change-"):
+            text = re.sub(r"(?<!-)request \d+", lambda _: str(id), text, count=1)  # servers name it by its older id
+        out.note(text)
         return (
             UNREACHABLE if isinstance(error, Unreachable) else UNKNOWN if isinstance(error, OutcomeUnknown) else REFUSED
         )

@@ -73,9 +73,15 @@ class Server(NamedTuple):
             given = given._replace(ca_file=given.ca_file or context.ca_file)
             if not (given.cert_file or given.key_file):
                 given = given._replace(cert_file=context.cert_file, key_file=context.key_file)
-            if not given.password and (not given.username or (context.token and given.username == context.username)):
-                return given._replace(username=None, password=None)  # the password of a local node stays here
-            given = given._replace(username=given.username or context.username)
+            # The password of the local node goes to no other server.
+            is_local_administrator = os.environ.get(credentials.ADMIN_VARIABLE) and context.owns(
+                find_own_node(os.environ).url
+            )
+            is_its_user = not given.username or (context.token and given.username == context.username)
+            if given.password:
+                given = given._replace(username=given.username or context.username)
+            elif is_its_user and not is_local_administrator:
+                return given._replace(username=None, password=None)
         username, password, origin = credentials.complete(given.username, given.password, may_ask=may_ask)
         return given._replace(username=username, password=password, origin=origin)
 

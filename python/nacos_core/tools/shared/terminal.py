@@ -86,7 +86,7 @@ def _fits(columns: Sequence[Column], count: int, width: int) -> bool:
 
 
 def _shorten(column: Column) -> Column:
-    """Give a column of times the local zone, and omit what the present makes plain."""
+    """Give a column of times the local zone, and omit the present day or year."""
     now = datetime.fromtimestamp(system_wall_clock() / 1000).astimezone()
 
     def shorten(text: str) -> str:
