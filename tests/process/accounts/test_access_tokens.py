@@ -47,9 +47,9 @@ def accounts(node: NodeThread) -> Accounts:
     return Accounts(node.port)
 
 
-def create(accounts: Accounts, name: str, role: str = "", seconds: float = 3600) -> str:
+def create(accounts: Accounts, name: str, role: str = "", *, now_ms: int, seconds: int = 3600) -> str:
     """Create a token, and give its role all permissions in the namespace dev."""
-    expires = str(int((time.time() + seconds) * 1000))
+    expires = str(now_ms + seconds * 1000)
     created = accounts.do("POST", "token", name=name, role=role, expires=expires)
     if role:
         accounts.do("POST", "permission", role=role, resource="dev:*:*", action="rw")
@@ -66,7 +66,7 @@ def status(port: int, headers: dict[str, str], path: str = METRICS, **query: str
 
 
 def test_token_is_accepted_wherever_a_login_is(node: NodeThread, accounts: Accounts) -> None:
-    secret = create(accounts, "everywhere", "deploys")
+    secret = create(accounts, "everywhere", "deploys", now_ms=node.clock.wall_ms())
     bearer = {"Authorization": f"Bearer {secret}"}
     form = CONFIG | {"content": "1"}
     assert call_http(node.port, "POST", phrases.V1_CONFIG, form=form, headers=bearer).text == "true"
@@ -76,7 +76,7 @@ def test_token_is_accepted_wherever_a_login_is(node: NodeThread, accounts: Accou
         assert status(node.port, headers, f"{AUTH}/user/list") == 403, "the name in a request gives no permissions"
     answer = call_http(node.port, "POST", f"{AUTH}/user/login", form={"username": "nacos", "password": secret}).json
     assert (answer["accessToken"], answer["globalAdmin"], answer["username"]) == (secret, False, "token everywhere")
-    assert 0 < answer["tokenTtl"] <= 3600
+    assert answer["tokenTtl"] == 3600
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         asked = phrases.config("a", tenant="dev")
@@ -87,7 +87,7 @@ def test_token_is_accepted_wherever_a_login_is(node: NodeThread, accounts: Accou
 
 
 def test_token_without_a_role_only_reads_metrics(node: NodeThread, accounts: Accounts) -> None:
-    headers = basic("prometheus", create(accounts, "prometheus"))
+    headers = basic("prometheus", create(accounts, "prometheus", now_ms=node.clock.wall_ms()))
     assert status(node.port, headers) == 200
     assert status(node.port, headers, phrases.V1_CONFIG, **CONFIG) == 403
     assert status(node.port, basic("prometheus", "nacos-core-token-wrong")) == 403
@@ -106,7 +106,7 @@ def publish(accounts: Accounts, content: str) -> None:
 
 def test_expired_token_gets_no_answers_and_no_pushes(new_node: NodeThread) -> None:
     node, accounts = new_node, Accounts(new_node.port)
-    secret = create(accounts, "short", "deploys", seconds=600)
+    secret = create(accounts, "short", "deploys", now_ms=node.clock.wall_ms(), seconds=600)
     bearer = {"Authorization": f"Bearer {secret}"}
     assert status(node.port, bearer) == 200
     with GrpcConnection(node.grpc_port) as connection:
@@ -126,11 +126,11 @@ def test_expired_token_gets_no_answers_and_no_pushes(new_node: NodeThread) -> No
 
 
 def test_token_secret_is_not_stored_or_listed(node: NodeThread, accounts: Accounts) -> None:
-    secret = create(accounts, "listed")
+    secret = create(accounts, "listed", now_ms=node.clock.wall_ms())
     page = accounts.do("GET", "token/list", name="list*", search="blur")
     (found,) = page["pageItems"]
     assert set(found) == {"name", "role", "created", "expires"}
-    assert abs(found["created"] / 1000 - time.time()) < PATIENCE_S
+    assert abs(found["created"] - node.clock.wall_ms()) < 1000
     files = [path for path in node.data.rglob("*") if path.is_file()]
     assert any(b"listed" in path.read_bytes() for path in files)
     assert not any(secret.encode() in path.read_bytes() for path in files)
@@ -161,7 +161,7 @@ def test_removed_token_is_refused_by_all_members_at_once(cluster_of: Callable[..
     cluster.start()
     first, *_, last = cluster.nodes
     accounts = Accounts(first.port)
-    bearer = {"Authorization": f"Bearer {create(accounts, 'shared', 'deploys')}"}
+    bearer = {"Authorization": f"Bearer {create(accounts, 'shared', 'deploys', now_ms=int(time.time() * 1000))}"}
     assert [status(node.port, bearer) for node in cluster.nodes] == [200, 200, 200]
     with GrpcConnection(last.grpc_port) as connection:
         assert listen(connection, bearer["Authorization"].removeprefix("Bearer "))["success"]
