@@ -10,7 +10,7 @@ from nacos_core.features.config.commands import DescribeConfig, PublishConfig
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.server.push.driver import Pushes
-from support.patience import PATIENCE_S
+from support.patience import PATIENCE_S, wait_until
 
 LISTEN = b"POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/1.1\r\nHost: h\r\n\r\n"
 
@@ -32,9 +32,14 @@ def test_only_a_turn_returns_events_of_other_threads() -> None:
         client.sendall(b"GET /delegated HTTP/1.1\r\nHost: h\r\n\r\n")
         wake_up = select.poll()
         wake_up.register(reactor)
-        assert wake_up.poll(1000 * PATIENCE_S)
-        assert hub.connections.take_events() == []
-        assert [event.path for event in reactor.turn(1, 1000)] == ["/delegated"]
+
+        def turn_when_woken() -> list[str]:
+            assert wake_up.poll(1000 * PATIENCE_S)
+            assert hub.connections.take_events() == []
+            return [event.path for event in reactor.turn(1, 1000)]
+
+        # On Windows, a turn interrupts the thread that waits for sockets, which can leave a wake-up without an event.
+        assert wait_until(turn_when_woken) == ["/delegated"]
         reactor.close(1)
 
 
