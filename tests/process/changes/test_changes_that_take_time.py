@@ -11,7 +11,7 @@ import pytest
 
 import nacos_core.testing
 from nacos_core.client.administration import rollouts as steps
-from nacos_core.tools.shared import remote
+from nacos_core.tools.shared import printer, remote
 from process.changes.test_changes_command import log_in
 from process.rollouts.test_rollout_commands import APPLICATIONS
 from support import stopped
@@ -205,6 +205,7 @@ def test_user_who_may_only_write_a_value_follows_its_steps(server, team, admin, 
 def test_writes_name_their_changes_for_timeline_and_undo(admin, monkeypatch):
     assert admin.run("config", "set", "app", "d=${{ pw }}").err == "", "scripts get no new output"
     monkeypatch.setattr(remote, "sys", SimpleNamespace(stderr=SimpleNamespace(isatty=lambda: True)))
+    monkeypatch.setattr(printer.Printer, "hint", printer.Printer.note)
     published = admin.run("config", "set", "app", "c=${{ pw }}")
     assert re.fullmatch(r"[0-9a-f]{32}\n", published.out)
     ids = [id_in(published.err), id_in(admin.ok("value", "set", "pw", "--secret", stdin=b"third"))]

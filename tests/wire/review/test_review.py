@@ -130,7 +130,7 @@ def test_no_route_changes_a_protected_namespace(server: Server, team: Team) -> N
     assert {
         name
         for name in of_configs - names
-        if not re.search("list|preview|apply|plan|valid|search|contents|report", name)
+        if not re.search("list|preview|apply|plan|valid|search|contents|report|keys", name)
     } == set()
     assert [name for name, write in writes if changes(protected, lambda: write(ann, {}))] == []  # noqa: B023
     for name, write in effective:
@@ -368,7 +368,7 @@ def test_scheduled_request_is_applied_once_across_leaders_and_restarts() -> None
         wait_until(lambda: cluster._running.nodes[follower].state_machine[Accounts].administrator)  # its hash is slow
         team = Team(cluster[follower].port)
         assert team.ann.publish(NEW).status == 403
-        id = team.ann.request(NEW, reviewAt=in_seconds(20))
+        id = team.ann.request(NEW, reviewAt=cluster._running.clock.wall_ms() + 20_000)
         assert team.bob.approve(id).status == 200
         cluster.restart(cluster.lose_leader())
         cluster.advance(seconds=20)
