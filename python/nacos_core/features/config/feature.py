@@ -34,6 +34,7 @@ from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, Folde
 from nacos_core.features.config.history import Retention, Setbacks
 from nacos_core.features.config.masking.tasks import MaskGuard, lacks_masks
 from nacos_core.features.config.promotion import api as promotion
+from nacos_core.features.config.promotion.tasks.comparer import Comparer
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.reports import ABILITY, ClientReports
 from nacos_core.features.config.service import ConfigCommands
@@ -68,6 +69,7 @@ def _open(host: Host) -> None:
     strictness = host.settings.config_validation
     validator = ContentValidator(strictness, context.state, host.process_events, host.open_process)
     host.keep_running("schemas", host.keep(validator).run)
+    host.keep(Comparer())
 
 
 def _steps(host: Host) -> Iterator[Step]:

@@ -111,11 +111,15 @@ class SchemaProcess:
     async def _start(self) -> trio.Process:
         if not sys.executable or getattr(sys, "frozen", False):
             raise _NoAnswer("there is no Python interpreter to start the validation process")
-        memory_bytes = min(protocol.SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, SCHEMA_MEMORY_BYTES_MIN))
-        command = protocol.build_command(memory_bytes)
+        command = protocol.build_command(choose_memory_bytes())
         return await self._open_process(
             command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, **PLATFORM.apart_from_terminal
         )
+
+
+def choose_memory_bytes() -> int:
+    """Return the address space for a process that parses contents."""
+    return min(protocol.SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, SCHEMA_MEMORY_BYTES_MIN))
 
 
 async def _exchange(process: trio.Process, request: bytes) -> bytes:
