@@ -74,7 +74,7 @@ def export(
 @option("--policy", type=_POLICIES, default="abort", help="handling of configurations that already exist (abort)")
 @force_option
 @reviewed
-@in_group(names_change=True)
+@in_group(hints_change=True)
 def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: Policy, terms: Terms) -> int:
     """Publish the configurations of an archive."""
     from nacos_core.results.config import BulkResult

@@ -208,7 +208,12 @@ def server_options(
 
 
 def connected(
-    timeout_seconds: float = 5.0, *, passes: Iterable[str] = (), names_change: bool = False, **more: str
+    timeout_seconds: float = 5.0,
+    *,
+    passes: Iterable[str] = (),
+    names_change: bool = False,
+    hints_change: bool = False,
+    **more: str,
 ) -> Callable[[Handler], Handler]:
     """Add the options of a server, and give the command a client for its ``--namespace``.
 
@@ -216,6 +221,7 @@ def connected(
         passes: those options of the client that the command gets, too.
         names_change: it prints an id that takes further requests. A script may take any text on stderr for a failure,
             so only JSON and a terminal get it.
+        hints_change: only a terminal gets that id.
     """
 
     def decorate(handler: Handler) -> Handler:
@@ -226,7 +232,8 @@ def connected(
             before, server = dict(options), Server.take(options)
             passed = {name: server.server if name == "server" else before[name] for name in passes}
             namespace, cache = options.pop("namespace", None), options.pop("cache", None)
-            name, finds_ids = out.command.split()[-1], names_change and (out.is_json or sys.stderr.isatty())
+            name = out.command.split()[-1]
+            finds_ids = (names_change or hints_change) if sys.stderr.isatty() else names_change and out.is_json
             with interrupting(), server.connect(name, namespace, cache, finds_ids=finds_ids) as client:
                 if name not in _READING:
                     is_inside = namespace or ("namespace" in before and "namespace" not in passes)
