@@ -1,4 +1,4 @@
-"""What a node and its process for comparisons tell each other."""
+"""Messages between a node and its process for comparisons."""
 
 import msgspec
 
