@@ -258,10 +258,11 @@ def test_terminal_shows_the_progress(
     node: Node, old: Side, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr("sys.stderr.isatty", lambda: True)
+    monkeypatch.setenv("TERM", "xterm")
     fill(old)
     assert migrate.main([old.url, "--server", node.url]) == 0
     shown = capsys.readouterr().err
-    assert shown.index("] 50 %") < shown.index("] 100 %")
+    assert shown.index(" 50 %") < shown.index(" 100 %")
 
 
 def test_port_of_the_console_gets_a_hint(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
