@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import select
 import socket
 
@@ -10,7 +11,7 @@ from nacos_core.features.config.commands import DescribeConfig, PublishConfig
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.server.push.driver import Pushes
-from support.patience import PATIENCE_S, wait_until
+from support.patience import PATIENCE_S
 
 LISTEN = b"POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/1.1\r\nHost: h\r\n\r\n"
 
@@ -38,8 +39,11 @@ def test_only_a_turn_returns_events_of_other_threads() -> None:
             assert hub.connections.take_events() == []
             return [event.path for event in reactor.turn(1, 1000)]
 
-        # On Windows, a turn interrupts the thread that waits for sockets, which can leave a wake-up without an event.
-        assert wait_until(turn_when_woken) == ["/delegated"]
+        paths = turn_when_woken()
+        if not paths and os.environ.get("NACOS_TEST_WINDOWS_REACTOR"):
+            # There, a turn interrupts the thread that waits for sockets, which can leave one wake-up without an event.
+            paths = turn_when_woken()
+        assert paths == ["/delegated"]
         reactor.close(1)
 
 
