@@ -34,6 +34,9 @@ MARK = "<!-- `make api` writes the rest of this page -->"
 COMMANDS = {str(each.__struct_config__.tag): each for feature in FEATURES for each in feature.commands}
 NEWER_COMMANDS = {
     "a new access token": "token.add",
+    "[enforcing](access.md) a namespace, disabling a user, limiting a role, and ending a session": (
+        "access.* user.disable user.enable role.limit session.end"
+    ),
     "`config apply` as one change, and its undoing": "config.apply",
     "any step of a [rollout](rollouts.md)": (
         "rollout.start rollout.pause rollout.continue rollout.abort rollout.note rollout.round rollout.end"

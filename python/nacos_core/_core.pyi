@@ -8,7 +8,7 @@ in by the caller.
 from collections.abc import Iterable, Mapping, Sequence, Set
 from ipaddress import IPv4Address, IPv6Address
 from os import PathLike
-from typing import Protocol, final, overload, type_check_only
+from typing import Protocol, TypeAlias, final, overload, type_check_only
 
 __all__ = [
     "BULK_VALUES_COUNT_MAX",
@@ -22,10 +22,12 @@ __all__ = [
     "INPUT_BYTES_MAX",
     "JSON_VALUES_COUNT_MAX",
     "NAMESPACE_CHARACTERS_MAX",
+    "PLACEHOLDER_TOKEN",
     "RESPONSE_TYPES",
     "THREADS_COUNT_MAX",
     "Access",
     "Appended",
+    "Asker",
     "ConfigSearch",
     "ConfigView",
     "Configs",
@@ -107,6 +109,8 @@ DELETE_TIMEOUT_MS_DEFAULT: int
 DISTRO_NODES_COUNT: int
 JSON_VALUES_COUNT_MAX: int
 BULK_VALUES_COUNT_MAX: int
+PLACEHOLDER_TOKEN: str
+"""The token of a login that was not checked. It stands for no user."""
 INPUT_BYTES_MAX: int
 THREADS_COUNT_MAX: int
 RESPONSE_TYPES: Mapping[str, str]
@@ -160,6 +164,7 @@ class HttpRequest:
     """The authenticated user; None if authentication is off or the sender is unknown."""
     denied: str | None
     """The missing permission, if the core has denied the request."""
+    asker: Asker
 
 @final
 class GrpcRequest:
@@ -177,6 +182,7 @@ class GrpcRequest:
     """This and the next two fields are as in `HttpRequest`."""
     user: str | None
     denied: str | None
+    asker: Asker
 
 @final
 class Publications:
@@ -276,8 +282,7 @@ class LongPoll:
     """Client ip from proxy headers, else from the socket."""
     tag: str | None
     """The client's tag."""
-    user: str | None
-    """The user; None if authentication is off."""
+    asker: Asker
     keys: list[tuple[str, str, str | None, str]]
     """(data id, group, tenant as sent or None, md5)."""
     hang_ms: int
@@ -303,8 +308,7 @@ class UdpSubscribed:
     ip: str
     port: int
     agent: str
-    user: str | None
-    """The user; None if authentication is off."""
+    asker: Asker
     namespace: str
     group: str
     service: str
@@ -737,8 +741,11 @@ class Connections:
         """
     def take_slow_requests(self) -> list[tuple[str, str, int, float, float]]:
         """Return the slow requests since the last call: method, route, status, duration, seconds since the response."""
-    def proceed(self, connection: int, call: int, user: str, now_ms: int) -> None:
-        """Resume a request with `authorized=False` after its sender was authenticated as `user`."""
+    def proceed(self, connection: int, call: int, user: str, now_ms: int, *, is_open: bool = False) -> None:
+        """Resume a request with `authorized=False` after its sender was authenticated as `user`.
+
+        If its route `is_open`, an empty name lets it go on without a user.
+        """
     def route_shown(self, connection: int, call: int, now_ms: int) -> None:
         """Handle the request of a `RequestShown` event."""
     def send_shown(self, connection: int, type: str, body: bytes) -> None:
@@ -1566,13 +1573,65 @@ class Distro:
     def publishers(self, namespace: str, group: str, service: str) -> list[DistroPublisher]:
         """Return all ephemeral publications in a service, the oldest known here first."""
 
+_Ranges: TypeAlias = Sequence[tuple[IPv4Address | IPv6Address, IPv4Address | IPv6Address]]
+"""The first and last address of each network."""
+
+@final
+class Asker:
+    """The sender of a request with its source. Without authentication its texts are empty."""
+
+    @property
+    def address(self) -> str:
+        """The address of the connection, or the one that a trusted proxy reports."""
+    @property
+    def application(self) -> str:
+        """The name that the client reports; empty if it has none."""
+    @property
+    def is_open(self) -> bool:
+        """Whether the request came on a route that needs no login, although others do."""
+
 @final
 class Access:
     """Users, roles and permissions that the core checks."""
 
+    def configure(self, *, observes: bool, proxies: _Ranges, hidden_from_console: Sequence[tuple[str, str]]) -> None:
+        """Set whether open routes are checked, the trusted proxies, and the routes that the console's port lacks."""
+    def set_enforced(self, namespaces: Sequence[str]) -> None:
+        """Set the namespaces in which open routes need permissions too."""
+    def is_enforced(self, namespace: str) -> bool: ...
+    def decide(
+        self, asker: Asker, action: str, kind: str, key: tuple[str, str, str], now_ms: int | None = None
+    ) -> str | None:
+        """Return why a request must be refused, or None. With a time, a missing permission is noted for the report."""
+    def may_from(self, user: str, address: str, action: str, kind: str, key: tuple[str, str, str]) -> bool:
+        """Return whether a user has a permission at an address."""
+    def reaches(self, kind: str, key: tuple[str, str, str], namespace: str) -> bool:
+        """Return whether enforcing a namespace closes a resource."""
+    def note_need(self, asker: Asker, namespace: str, need: str, now_ms: int, *, is_refused: bool) -> None:
+        """Note for the report that a request lacks something other than a permission."""
+    def note_standing(self, namespace: str, place: int, count: int, now_ms: int) -> int | None:
+        """Note the permissions that `count` clients lack for their subscriptions and instances.
+
+        An empty namespace means all. Return the next place if there are more clients.
+        """
+    def refusals(self) -> tuple[list[tuple[list[str], int, bool]], int]:
+        """Return each subject with its last time and whether it was refused; and the time of the latest evicted one.
+
+        A subject has application, address, user, action, kind, namespace, group and name.
+        """
+    def take_refused(self) -> list[list[str]]:
+        """Return one subject for each client that was refused since the last call."""
+    def disconnect(self, user: str) -> None:
+        """Revoke the tokens of a user, and close its connections."""
+    def forget_tokens(self, user: str) -> None:
+        """Let Python check the tokens of a user again. Pushes continue."""
+    def note_use(self, user: str, time_ms: int) -> None:
+        """Note a use of a user, unless a later one is known."""
+    def last_uses(self, now_ms: int) -> dict[str, int]:
+        """Return the last use of each user that has one. An open connection is a use."""
     def set_user(self, user: str, roles: Sequence[str] | None) -> None:
         """Set the roles of a user. None means full access."""
-    def set_role(self, role: str, grants: Sequence[tuple[str, str]]) -> None:
+    def set_role(self, role: str, grants: Sequence[tuple[str, str]], networks: _Ranges | None = None) -> None:
         """Set the permissions of a role: (action, resource) pairs as accepted by `check_grant`."""
     def remove_user(self, user: str) -> None:
         """Remove a user, revoke its tokens, close its connections and drop their publications."""
@@ -1583,7 +1642,7 @@ class Access:
         """
     def allow_token(self, token: str, user: str, until_ms: int) -> None:
         """Accept `token` for `user` until `until_ms`."""
-    def has_permission_in(self, user: str, namespace: str, only: tuple[str, str] | None = None) -> bool:
+    def has_permission_in(self, asker: Asker, namespace: str, only: tuple[str, str] | None = None) -> bool:
         """Return whether a user has any permission in a namespace.
 
         `only` is an action (r or w) and a kind (config or naming): then other permissions do not count.
@@ -1678,7 +1737,7 @@ class Reactor:
     """The event loop that owns the sockets of one hub and serves all of them in one call."""
 
     def __new__(cls, hub: Hub) -> Reactor: ...
-    def listen(self, fd: int, *, grpc: bool) -> None:
+    def listen(self, fd: int, *, grpc: bool, console: bool = False) -> None:
         """Accept connections from a bound, listening socket, whose descriptor is duplicated.
 
         With `grpc=False` the first bytes of a connection decide between HTTP/1.1 and gRPC with prior knowledge.

@@ -18,8 +18,8 @@ from nacos_core.system.networks import parse_networks
 _logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
-Auth: TypeAlias = bool | Literal["console"]
-"""Whether logins are required: True for all clients, ``"console"`` only for people."""
+Auth: TypeAlias = bool | Literal["console", "observe"]
+"""Who must log in: True for all clients, else only people. ``"observe"`` also reports who would be refused."""
 
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 LOG_FORMATS: Final = ("text", "json")
@@ -195,10 +195,12 @@ def parse_switch(value: object) -> bool:
 def parse_auth(value: object) -> Auth:
     if isinstance(value, str) and value.lower() == "console":
         return "console"
+    if isinstance(value, str) and value.lower() == "observe":
+        return "observe"
     try:
         return parse_switch(value)
     except ValueError:
-        raise ValueError("must be on, off or console") from None
+        raise ValueError("must be on, off, console or observe") from None
 
 
 def address(*schemes: str) -> Callable[[object], str]:
@@ -280,6 +282,13 @@ def parse_strictness(value: object) -> Strictness:
 def parse_network_list(value: object) -> str:
     text = parse_listed(value)
     parse_networks(text)
+    return text
+
+
+def parse_proxies(value: object) -> str:
+    text = parse_listed(value)
+    if any(each.prefixlen == 0 for each in parse_networks(text).allowed):
+        raise ValueError("must name only the proxies: otherwise every client could choose its address")
     return text
 
 

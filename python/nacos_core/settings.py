@@ -12,21 +12,20 @@ from typing import Any, Final
 from nacos_core import limits, options
 from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX, HISTORY_KEEP_COUNT, THREADS_COUNT_MAX
 from nacos_core.common.suggestions import guess_of, most_similar
-from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
 from nacos_core.options import LOG_FORMATS as LOG_FORMATS
 from nacos_core.options import LOG_LEVELS as LOG_LEVELS
 from nacos_core.options import PORT_MAX as PORT_MAX
 from nacos_core.options import Auth as Auth
-from nacos_core.options import Group, Strictness, address, number, one_of, parse_path, parse_switch
+from nacos_core.options import Group, Strictness, address, number, one_of, parse_switch
 from nacos_core.options import Option as Option
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.secret import load_secret, parse_secret
+from nacos_core.system.settings_file import read_file
 
 THREADS_COUNT_DEFAULT_MAX: Final = 8
 
 
-_SINGLE_QUOTES: Final = r"write a path with backslashes in single quotes, as in 'C:\nacos'"
 _logger = logging.getLogger(__name__)
 
 ENVIRONMENT_PREFIX: Final = "NACOS_CORE_"
@@ -156,10 +155,10 @@ class Settings:
     auth: Auth = _SECURITY.option(
         False,
         options.parse_auth,
-        "on|off|console",
+        "on|off|console|observe",
         "who must log in: everyone, nobody or only people",
         is_common=True,
-        more="See [users.md](users.md)",
+        more="See [users.md](users.md). `observe` also [reports](access.md) who would be refused",
     )
     insecure: bool = _SECURITY.option(
         False,
@@ -167,7 +166,30 @@ class Settings:
         "",
         "allow non-loopback addresses without authentication",
         is_common=True,
-        more="`--auth console` needs it, too",
+        more="`--auth console` and `--auth observe` need it, too",
+    )
+    session_seconds: int = _SECURITY.option(
+        limits.SESSION_SECONDS,
+        number(60, 86_400),
+        "SECONDS",
+        "life of a login",
+        more="Clients renew theirs by themselves",
+    )
+    password_min_length: int = _SECURITY.option(1, number(1, 24), "COUNT", "minimum length of new passwords")
+    console_port: int | None = _SECURITY.option(
+        None,
+        number(1, 65_535),
+        "PORT",
+        "further port for people, without the routes of applications",
+        more="See [access.md](access.md#the-port-of-the-console)",
+    )
+    trusted_proxies: str = _SECURITY.option(
+        "",
+        options.parse_proxies,
+        "LIST",
+        "networks of proxies whose X-Forwarded-For counts for roles",
+        is_list=True,
+        more="See [access.md](access.md#networks)",
     )
     tls_cert: Path | None = _SECURITY.option(
         None,
@@ -576,50 +598,11 @@ def _is_service_link(option: Option, value: str) -> bool:
 
 
 def _read_file(name: str) -> dict[str, object]:
-    import tomllib
-
     try:
-        path = parse_path(name)
+        path = options.parse_path(name)
     except ValueError as error:
         raise SettingsError(f"cannot read the settings file {name}: {error}") from None
-    try:
-        text, note = decode(path.read_bytes())
-        values = tomllib.loads(text.replace("\r\n", "\n").replace("\r", "\n"))
-    except OSError as error:
-        raise SettingsError(f"cannot read the settings file {path}: {error.strerror}") from None
-    except NotText as error:
-        raise SettingsError(f"the settings file {path} is {error}") from None
-    except tomllib.TOMLDecodeError as error:
-        spaces = text.partition("\N{NO-BREAK SPACE}")
-        hint = (
-            f"; line {spaces[0].count(chr(10)) + 1} contains a no-break space: replace it with a space"
-            if spaces[1]
-            else ""
-        )
-        hint = hint or (f"; {_SINGLE_QUOTES}" if "\\" in text else "")
-        raise SettingsError(f"the settings file {path} is not valid TOML: {error}{hint}") from None
-    if note:
-        _logger.warning("settings file %s: %s", path, note)
-    known = {option.name for option in OPTIONS}
-    if unknown := [_explain_key(key, value, known) for key, value in values.items() if key not in known]:
-        raise SettingsError(f"{path}: {'. '.join(unknown)}")
-    for key, value in values.items():
-        if isinstance(value, str) and re.match(r"(?:[A-Za-z]:|\.{1,2})[\b\t\n\f\r]", value):  # as from "D:\tools"
-            raise SettingsError(f"{path}: {key} contains a control character: {_SINGLE_QUOTES}")
-    return values
-
-
-def _explain_key(key: str, value: object, known: set[str]) -> str:
-    """Return the error for an unknown key of the settings file, with the remedy."""
-    name = key.lower().replace("-", "_").strip("_").removeprefix(ENVIRONMENT_PREFIX.lower())
-    if isinstance(value, dict):
-        return f"unknown key {key}: the file has no sections; write all keys at its top, without dots"
-    if name.upper() in (*SECRETS, "CLUSTER_SECRET"):
-        return f"unknown key {key}: set {ENVIRONMENT_PREFIX}{name.upper()} in the environment"
-    similar = most_similar(name, known, 0.7)
-    return f"unknown key {key}; " + (
-        f"did you mean {similar}?" if similar else "nacos-core --help-all lists the options"
-    )
+    return read_file(path, {option.name for option in OPTIONS}, ENVIRONMENT_PREFIX, (*SECRETS, "CLUSTER_SECRET"))
 
 
 def changed_options(settings: Settings) -> dict[str, str]:
@@ -643,8 +626,8 @@ def check(settings: Settings, addresses: list[str]) -> None:
     exposed = [each for each in addresses if not is_loopback(each)]
     if exposed and settings.auth is not True and not settings.insecure:
         risk = (
-            "applications need no login with --auth console: anyone who can reach it could read and change all "
-            "configurations and services"
+            f"applications need no login with --auth {settings.auth}: anyone who can reach it could read and change "
+            "all configurations and services"
             if settings.auth
             else "authentication is off: anyone who can reach it could read and change everything"
         )
@@ -657,6 +640,10 @@ def check(settings: Settings, addresses: list[str]) -> None:
     if settings.tls_cert is None and settings.tls_client_ca is not None:
         raise SettingsError("--tls-client-ca has no effect without --tls-cert and --tls-key")
     _check_external(settings)
+    if settings.admin_password and len(settings.admin_password) < settings.password_min_length:
+        raise SettingsError(
+            f"NACOS_CORE_ADMIN_PASSWORD is shorter than --password-min-length {settings.password_min_length}"
+        )
     if settings.config_history_count > HISTORY_EVENTS_PER_KEY_MAX:
         raise SettingsError(
             f"--config-history-count {settings.config_history_count} is above the limit of "
@@ -670,8 +657,9 @@ def check(settings: Settings, addresses: list[str]) -> None:
 
 
 def _check_external(settings: Settings) -> None:
-    """Raise ``SettingsError`` for an incomplete sign-in with a provider or a directory."""
+    """Raise ``SettingsError`` for a way to sign in that lacks another setting."""
     needed = {
+        "console_port": ("auth",),
         "oidc_issuer": ("auth", "console_url", "oidc_client_id", "group_roles"),
         "ldap_url": ("auth", "ldap_user_base", "ldap_group_base", "group_roles"),
     }

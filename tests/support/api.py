@@ -14,6 +14,8 @@ Route = tuple[str, str]
 
 DOCUMENT: dict[str, Any] = msgspec.to_builtins(document(NODE_ROUTES.operations, "1.2.3"))
 ROUTES = sorted(NODE_ROUTES.operations)
+LOGOUT = ("POST", "/nacos/v3/auth/user/logout")
+"""It ends its token, so that all later requests of a sweep would be refused."""
 ACCESS = {route: operations.default.endpoint.access for route, operations in NODE_ROUTES.operations.items()}
 AUDIENCES = {route: operations.default.route.audience for route, operations in NODE_ROUTES.operations.items()}
 OPEN = {route for route, access in ACCESS.items() if access == "open"}

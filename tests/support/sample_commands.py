@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from nacos_core import _core
+from nacos_core.features.access import commands as access
 from nacos_core.features.accounts import commands as accounts
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, Version
@@ -159,7 +160,13 @@ def _accounts(state: StateMachine) -> Iterator[Command]:
     yield accounts.AddToken("ci", "team", bytes(32), 2**40)
     yield accounts.UnbindRole("team", "")
     yield accounts.BindRole("team", "ann")
+    yield accounts.LimitRole("team", "10.0.0.0/8")
+    yield accounts.EndSession("ann", 9, b"digest")
+    yield accounts.DisableUser("ann")
+    yield accounts.EnableUser("ann")
     yield accounts.RemoveUser("ann")
+    yield access.EnforceNamespace("shop")
+    yield access.ReleaseNamespace("shop")
 
 
 def _locks(state: StateMachine) -> Iterator[Command]:

@@ -25,6 +25,7 @@ const CHINESE: Record<string, string> = {
   disk_full: "磁盘已满，无法更改存储的数据：请释放空间",
   disk_hangs: "磁盘已有 5 秒未完成写入，该节点无法存储变更：请检查磁盘",
   disk_unreliable: "该节点的磁盘在一周内多次损坏数据。节点已修复数据，但未必每次都能修复：请更换磁盘",
+  enforcement_ignored: "有成员未开启鉴权，已强制鉴权的命名空间在该成员上是开放的。请用 --auth observe 或 --auth on 启动它。",
   encryption_stalled: "该成员无法加密仍为明文或使用旧密钥的数据：运行 `nacos-core key status` 查看原因",
   era_refused: "已过时或已被移除的成员被强制提升，该成员与 {all} 互不跟随。双方都保留各自的数据，且可能都接受写入：请停止已过时的一方，并按手册“Sites”页的“A promotion that is not followed”处理",
   folder_damaged: "该成员的数据目录已损坏。其余成员构成多数后它会自行修复：请启动其他成员，或按手册 Failures 一页中的“No majority”处理",

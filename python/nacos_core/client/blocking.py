@@ -33,6 +33,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
+    from nacos_core.client.administration.access import BlockingAccess
     from nacos_core.client.administration.accounts import (
         BlockingPermissions,
         BlockingRoles,
@@ -307,6 +308,7 @@ class BlockingClient:
     roles: LazyPart["BlockingRoles"] = LazyPart("accounts", "Roles")
     permissions: LazyPart["BlockingPermissions"] = LazyPart("accounts", "Permissions")
     tokens: LazyPart["BlockingTokens"] = LazyPart("accounts", "Tokens")
+    access: LazyPart["BlockingAccess"] = LazyPart("access", "Access")
     webhooks: LazyPart["BlockingWebhooks"] = LazyPart("webhooks", "Webhooks")
     cluster: LazyPart["BlockingCluster"] = LazyPart("cluster", "Cluster")
     backups: LazyPart["BlockingBackups"] = LazyPart("backups", "Backups")

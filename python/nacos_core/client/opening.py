@@ -28,6 +28,7 @@ from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
 
 if TYPE_CHECKING:
+    from nacos_core.client.administration.access import Access
     from nacos_core.client.administration.accounts import Permissions, Roles, Tokens, Users
     from nacos_core.client.administration.ai import AiRegistry
     from nacos_core.client.administration.backups import Backups
@@ -60,6 +61,7 @@ class Client:
     roles: LazyPart["Roles"] = LazyPart("accounts", "Roles")
     permissions: LazyPart["Permissions"] = LazyPart("accounts", "Permissions")
     tokens: LazyPart["Tokens"] = LazyPart("accounts", "Tokens")
+    access: LazyPart["Access"] = LazyPart("access", "Access")
     webhooks: LazyPart["Webhooks"] = LazyPart("webhooks", "Webhooks")
     cluster: LazyPart["Cluster"] = LazyPart("cluster", "Cluster")
     backups: LazyPart["Backups"] = LazyPart("backups", "Backups")

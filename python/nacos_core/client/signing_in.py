@@ -2,6 +2,7 @@
 
 import ssl
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 
 import anyio
 import httpx
@@ -9,7 +10,7 @@ import msgspec
 
 from nacos_core.client.admin import Admin
 from nacos_core.client.contexts import Context
-from nacos_core.client.errors import Unreachable
+from nacos_core.client.errors import AccessDenied, Unreachable
 from nacos_core.client.location import locate, parse_state, request_state
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import explain
@@ -45,6 +46,18 @@ def sign_in(context: Context, ask: Callable[[], tuple[str, str]], timeout_second
         token=session.access_token,
         expires_ms=0 if is_access_token else system_wall_clock() + int(session.token_ttl * 1000),
     )
+
+
+def sign_out(context: Context, timeout_seconds: float) -> None:
+    """End the session of a context on all members. An access token stays valid."""
+
+    async def send() -> None:
+        async with open_admin(context, timeout_seconds) as admin:
+            with suppress(AccessDenied):  # it has ended already
+                await admin.request("POST", "/nacos/v3/auth/user/logout", {})
+
+    if context.token and context.expires_ms:
+        anyio.run(send)
 
 
 async def _find_server(

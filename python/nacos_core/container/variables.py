@@ -54,7 +54,7 @@ _SWITCHES: Final = {
     "nacos.core.api.compatibility.admin.enabled": "API_COMPATIBILITY_ADMIN",
     "nacos.core.api.compatibility.console.enabled": "API_COMPATIBILITY_CONSOLE",
 }
-_STRENGTHS: Final = {"console": 1, **dict.fromkeys(("on", "true", "yes", "1"), 2)}
+_STRENGTHS: Final = {"console": 1, "observe": 1, **dict.fromkeys(("on", "true", "yes", "1"), 2)}
 _ACCESS_NOTES: Final = {
     "console": "only people log in: anyone who can reach this server can read and change configurations and services "
     "as an application. NACOS_AUTH_ENABLE=true requires a login of applications, too",
@@ -214,8 +214,8 @@ def _translate_access(
         if strength > own_strength:
             notes.append(f"NACOS_CORE_AUTH={own['AUTH']} overrides settings for Nacos that ask for more authentication")
         return {}
-    if asked is not None and own_strength > strength:  # a variable would override the settings file
-        asked = "console" if own_strength == 1 else "on"
+    if asked is not None and own_strength >= max(strength, 1):  # a variable would override the settings file
+        asked = own["AUTH"].lower() if own_strength == 1 else "on"
     if asked in _STRENGTHS and "ADMIN_PASSWORD" not in own:
         notes.append(
             "with authentication, the first start generates the password of nacos, and scripts cannot set it through "
@@ -223,8 +223,8 @@ def _translate_access(
         )
     if asked is None or asked == "on":
         return {"AUTH": "on"}
-    notes.append(_ACCESS_NOTES[asked])
-    return {"INSECURE": "on"} | ({"AUTH": "console"} if asked == "console" else {})
+    notes.append(_ACCESS_NOTES["off" if asked == "off" else "console"])
+    return {"INSECURE": "on"} | ({} if asked == "off" else {"AUTH": asked})
 
 
 def _name_unused(sources: Sources, notes: list[str]) -> None:

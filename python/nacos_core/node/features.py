@@ -5,6 +5,7 @@ from functools import cache
 from typing import Final
 
 from nacos_core._core import Hub
+from nacos_core.features.access import feature as access
 from nacos_core.features.accounts import feature as accounts
 from nacos_core.features.ai import feature as ai
 from nacos_core.features.audit import feature as audit
@@ -57,6 +58,7 @@ FEATURES: Final = (
     backup.FEATURE,
     dns.FEATURE,
     accounts.FEATURE,
+    access.FEATURE,
     audit.FEATURE,
     telemetry.FEATURE,
 )

@@ -116,6 +116,7 @@ class Node(Visited, WithClient):
             self._udp_port = UdpPort(addresses, self._supervisor, lambda *ack: self._pushes.record_udp_ack(*ack))
             self._listeners = bind_pair(settings.host, settings.port, random.Random(random_bytes(8)))
             resources.callback(self._listeners.close)
+            self._listeners.bind_console(settings.host, settings.console_port)
         keyring = open_keyring(settings.data_key_file)
         self._storage = runtime.storage or open_folder(settings.data, resources, keyring)
         self._storage.keyring = keyring

@@ -53,3 +53,15 @@ class Permission(msgspec.Struct):
     role: str
     resource: str
     action: str
+
+
+class AccountDetails(msgspec.Struct, rename="camel"):
+    """The last uses and the restrictions of accounts. Nacos has none."""
+
+    user_uses: dict[str, int]
+    """The last use of each user that has a known one, in milliseconds since 1970."""
+    token_uses: dict[str, int]
+    disabled_users: list[str]
+    role_networks: dict[str, list[str]]
+    missing_members: list[str]
+    """Addresses of the members that did not answer. They may know later uses."""

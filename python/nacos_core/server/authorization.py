@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 from nacos_core.common.names import READER_ROLE, Key, namespace_of
 from nacos_core.errors import Denied
 from nacos_core.server import responses
-from nacos_core.server.applications import needs_no_login
+from nacos_core.server.applications import needs_no_login, note_need
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest
@@ -39,18 +39,25 @@ def action_of(request: "HttpRequest") -> Action:
 
 def check(context: "Context", request: "Request", action: Action, kind: Kind, key: Key) -> None:
     """Raise ``Denied`` unless the user may do this with everything that ``key`` covers."""
-    if needs_no_login(context, request):
+    if context.authenticator is None:
         return
-    reason = context.hub.access.denial_reason(request.user or "", action, kind, *key)
+    reason = context.hub.access.decide(request.asker, action, kind, key, context.wall_clock())
     if reason is not None:
         raise Denied(reason)
 
 
 def may(context: "Context", request: "Request", action: Action, kind: Kind, key: Key) -> bool:
-    """Return whether the user may do this with everything that ``key`` covers."""
-    if needs_no_login(context, request):
-        return True
-    return context.hub.access.denial_reason(request.user or "", action, kind, *key) is None
+    """Return whether the user may do this with everything that ``key`` covers. The report does not learn of it."""
+    return context.authenticator is None or context.hub.access.decide(request.asker, action, kind, key) is None
+
+
+def passes(context: "Context", request: "Request", action: Action, kind: Kind, key: Key) -> bool:
+    """Return whether ``check`` passes. For a part of a request that is left out otherwise."""
+    try:
+        check(context, request, action, kind, key)
+    except Denied:
+        return False
+    return True
 
 
 def may_view(context: "Context", request: "Request", key: Key) -> bool:
@@ -91,8 +98,10 @@ def check_reader(context: "Context", request: "Request", name: str) -> None:
 
 def check_not_read_only(context: "Context", request: "Request") -> None:
     """Raise ``Denied`` for users who may only read. For changes that need no permission."""
-    if not needs_no_login(context, request) and _roles(context).is_read_only(request.user or ""):
-        raise Denied(f"{REFUSED} User '{request.user}' may only read.")
+    if request.user is not None and _roles(context).is_read_only(request.user):
+        if not needs_no_login(context, request):
+            raise Denied(f"{REFUSED} User '{request.user}' may only read.")
+        note_need(context, request, "a role that may do more than read")
 
 
 def check_user(context: "Context", request: "HttpRequest", user: str) -> None:
@@ -109,9 +118,9 @@ def check_namespace(context: "Context", request: "HttpRequest", namespace: str) 
 
 def may_enter(context: "Context", request: "HttpRequest", namespace: str) -> bool:
     """Return whether the user has any permission in a namespace."""
-    if needs_no_login(context, request):
+    if context.authenticator is None:
         return True
-    return context.hub.access.has_permission_in(request.user or "", namespace_of(namespace))
+    return context.hub.access.has_permission_in(request.asker, namespace_of(namespace))
 
 
 def author_of(context: "Context", request: "Request", named: str | None) -> str | None:

@@ -8,7 +8,7 @@ import msgspec
 import trio
 
 from nacos_core.common.partial_writes import PartlyWritten
-from nacos_core.errors import NacosCoreError
+from nacos_core.errors import Denied, NacosCoreError
 from nacos_core.server.background import BUSY
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
 from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, failure
@@ -65,6 +65,8 @@ class Call(msgspec.Struct, eq=False):
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
+        if isinstance(error, Denied):
+            self.context.note_refusal(self.request, str(error))
         if isinstance(error, Submitted | PartlyWritten):  # they have the same form in all versions
             self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
         else:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 import msgspec
 
 from nacos_core._core import GrpcRequest, HttpRequest
+from nacos_core.server.authorization import REFUSED
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -62,6 +63,13 @@ class Guard(Protocol):
     ) -> None:
         """Hand the request back to the core with its user, now or later, or refuse it."""
 
+    def admit_open(self, request: Request, parameters: Mapping[str, str]) -> None:
+        """Hand a request on an open route back to the core, with its user if its credentials are valid."""
+
+    @property
+    def first_uses(self) -> Mapping[tuple[str, str, str], int]:
+        """When each application, at each address, first sent a valid login of each user to this node."""
+
 
 class Auditor(Protocol):
     """Records what authenticated users do."""
@@ -71,6 +79,9 @@ class Auditor(Protocol):
 
     def note(self, request: Request | None, action: str, object: str, detail: str = "") -> None:
         """Record an operation that is no command. Without a request it is one of the server itself."""
+
+    def note_attempt(self, request: Request, action: str, user: str, object: str, detail: str = "") -> None:
+        """Record a login or a refusal, unless there are too many."""
 
 
 class Tracer(Protocol):
@@ -127,3 +138,16 @@ class Context(msgspec.Struct, kw_only=True):
         """Record an operation that is no command in the audit log, if an authenticated user sent the request."""
         if request.user is not None and self.auditor is not None:
             self.auditor.note(request, action, object, detail)
+
+    def note_login(self, request: Request, user: str, failure: str = "") -> None:
+        """Record a login in the audit log, or the reason why it has failed."""
+        if self.authenticator is not None and self.auditor is not None:
+            self.auditor.note_attempt(request, "login.failed" if failure else "login", user, f"user {user}", failure)
+
+    def note_refusal(self, request: Request, reason: str) -> None:
+        """Record in the audit log that a request lacks a login or a right."""
+        if self.authenticator is not None and self.auditor is not None:
+            name = f"{request.method} {request.path}" if isinstance(request, HttpRequest) else request.type
+            self.auditor.note_attempt(
+                request, "access.refused", request.user or "", name, reason.removeprefix(f"{REFUSED} ")
+            )

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import Denied
+from nacos_core.server.applications import has_open_routes, note_missing_login
 from nacos_core.server.authorization import check_administrator, explain_no_login
 from nacos_core.server.call import INTERNAL_ERROR
 from nacos_core.server.context import Context
@@ -60,19 +61,14 @@ def handle(context: Context, routes: Routes, request: "GrpcRequest") -> None:
 def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
     endpoint = routes.grpc_endpoints.get(request.type)
     if not request.authorized:
-        assert context.authenticator is not None, "without authentication the core authorizes everything"
-        response_type = _find_response_type(context, routes, request)
-        context.authenticator.admit(
-            request,
-            parameters={},
-            refuse=partial(fail, context, request, response_type, NO_RIGHT),
-            busy=partial(_refuse_busy, context, request, response_type),
-        )
+        _admit(context, routes, request)
     elif request.denied is not None:
         raise Denied(request.denied)
     elif endpoint is not None:
         if endpoint.access == "administrator":
             check_administrator(context, request, request.type)
+        elif endpoint.access == "identity":
+            note_missing_login(context, request)
         endpoint.handle(context, request)
     elif request.type in _BETWEEN_NODES:
         fail(context, request, ERROR_RESPONSE, BAD_PAYLOAD, f"{request.type} is for nodes, not for clients")
@@ -82,6 +78,21 @@ def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
         fail(context, request, _OPTIONAL[request.type], _NOT_SUPPORTED, text)
     else:
         fail(context, request, _find_response_type(context, routes, request), NO_HANDLER, "RequestHandler Not Found")
+
+
+def _admit(context: Context, routes: Routes, request: "GrpcRequest") -> None:
+    assert context.authenticator is not None, "without authentication the core authorizes everything"
+    if has_open_routes(context.settings):
+        context.authenticator.admit_open(request, {})
+        return
+    response_type = _find_response_type(context, routes, request)
+
+    def refuse(reason: str) -> None:
+        note_missing_login(context, request)
+        fail(context, request, response_type, NO_RIGHT, reason)
+
+    busy = partial(_refuse_busy, context, request, response_type)
+    context.authenticator.admit(request, parameters={}, refuse=refuse, busy=busy)
 
 
 def _find_response_type(context: Context, routes: Routes, request: "GrpcRequest") -> str:

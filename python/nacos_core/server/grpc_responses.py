@@ -40,6 +40,8 @@ def fail(
     data: object = None,
 ) -> None:
     """Send a failure, in the response type of the request or as ``ErrorResponse``."""
+    if error_code == NO_RIGHT:
+        context.note_refusal(request, message)
     body: dict[str, object] = {"resultCode": FAIL, "errorCode": error_code, "message": message}
     if request_id is not None:
         body["requestId"] = request_id

@@ -13,7 +13,7 @@ from urllib.parse import unquote
 
 from nacos_core.errors import Denied
 from nacos_core.server import responses
-from nacos_core.server.applications import is_for_applications
+from nacos_core.server.applications import has_open_routes, is_for_applications, note_missing_login
 from nacos_core.server.authorization import check_administrator, check_reader, refuse_busy
 from nacos_core.server.call import INTERNAL_ERROR
 from nacos_core.server.compatibility import Compatibility
@@ -48,6 +48,7 @@ class HttpDispatcher:
         try:
             self._route(request)
         except Denied as error:
+            self._context.note_refusal(request, str(error))
             self._refuse(request, 403, str(error))
         except Exception:
             _logger.exception("%s %s failed", request.method, request.path)
@@ -67,13 +68,7 @@ class HttpDispatcher:
         elif refusal := context.standing.refusal(request.method, path):
             self._refuse(request, 503, refusal)
         elif not request.authorized or (operation is not None and self._is_for_people(request, operation)):
-            assert context.authenticator is not None, "without authentication the core authorizes everything"
-            context.authenticator.admit(
-                request,
-                parameters=request.parameters,
-                refuse=partial(self._refuse, request, 403),
-                busy=partial(refuse_busy, context, request),
-            )
+            self._admit(request, is_of_application=operation is not None and is_for_applications(operation.route))
         elif request.denied is not None:
             raise Denied(request.denied)
         elif operation is not None and operations is not None and operation.endpoint.handler is not None:
@@ -87,15 +82,36 @@ class HttpDispatcher:
             self._refuse(request, 404, f"No endpoint {request.method} {request.path}.")
 
     def _is_for_people(self, request: "HttpRequest", operation: Operation) -> bool:
-        """Return whether a request without a user selects an operation for people under a path of applications."""
+        """Return whether a request selects an operation for people under an open path of applications."""
+        return (
+            has_open_routes(self._context.settings)
+            and request.asker.is_open
+            and not is_for_applications(operation.route)
+        )
+
+    def _admit(self, request: "HttpRequest", *, is_of_application: bool) -> None:
         context = self._context
-        return request.user is None and context.settings.auth == "console" and not is_for_applications(operation.route)
+        assert context.authenticator is not None, "without authentication the core authorizes everything"
+
+        def refuse(reason: str) -> None:
+            if is_of_application:
+                note_missing_login(context, request)
+            context.note_refusal(request, reason)
+            self._refuse(request, 403, reason)
+
+        if is_of_application and has_open_routes(context.settings):
+            context.authenticator.admit_open(request, request.parameters)
+        else:
+            busy = partial(refuse_busy, context, request)
+            context.authenticator.admit(request, parameters=request.parameters, refuse=refuse, busy=busy)
 
     def _run(self, request: "HttpRequest", operations: PathOperations, operation: Operation) -> None:
         if operation.endpoint.access == "administrator":
             check_administrator(self._context, request, f"{request.method} {request.path}")
         elif operation.endpoint.access == "reader":
             check_reader(self._context, request, f"{request.method} {request.path}")
+        elif operation.endpoint.access == "identity":
+            note_missing_login(self._context, request)
         if request.is_foreign and operation.route.has_effect:
             self._refuse(request, 403, "Pages of other sites must not send this request.")
         elif (name := _find_cut_off(request, operations)) is not None:

@@ -52,6 +52,10 @@ class Networks(msgspec.Struct, frozen=True):
     def __bool__(self) -> bool:
         return bool(self.allowed)
 
+    def list_ranges(self) -> list[tuple[Address, Address]]:
+        """Return the first and the last address of each network, for the core."""
+        return [(each[0], each[-1]) for each in self.allowed]
+
     def find(self, ip: str) -> Address | NotAllowed:
         """Parse an IP address and check that connections to it are allowed."""
         try:

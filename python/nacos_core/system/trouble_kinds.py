@@ -121,6 +121,10 @@ KINDS: Final = {
             "Send `audit.jsonl` to a log collector, or lower `--config-history-days` "
             "([details](history.md#the-audit-log)).",
         ),
+        "enforcement_ignored": Kind(
+            "A member runs without authentication, so enforced namespaces are open there.",
+            "Start it with `--auth observe` or `--auth on` ([details](access.md#enforced-namespaces)).",
+        ),
         "encryption_stalled": Kind(
             "Files in plain text or with an old key cannot be rewritten, usually because the disk is full.",
             "`nacos-core key status` names the cause ([details](encryption.md)).",

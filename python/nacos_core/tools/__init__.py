@@ -6,6 +6,7 @@ COMPLETION_VARIABLE: Final = "_NACOS_CORE_COMPLETE"
 """With it, a shell asks for completions."""
 
 TOOLS: Final = {
+    "access": "nacos_core.tools.accounts.access",
     "ai": "nacos_core.tools.ai.command",
     "backup": "nacos_core.tools.backup.command",
     "changes": "nacos_core.tools.changes.command",
@@ -56,6 +57,7 @@ SUMMARIES: Final = {
     "role": "list the roles of users, grant and revoke them",
     "permission": "list the permissions of roles, grant and revoke them",
     "token": "list, create and remove access tokens for programs",
+    "access": "see who would be refused, and close namespaces one by one",
     "webhook": "send events to other programs and to chats",
     "migrate": "copy the data of a Nacos server, its database or a dump",
     "tls": "create certificates for encrypted connections",

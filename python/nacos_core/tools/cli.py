@@ -186,7 +186,12 @@ async def _serve(chosen: "Settings", companion: Companion | None) -> None:
         raise failure
 
 
-_AUTHENTICATION: Final = {True: "on", False: "off", "console": "on for people, off for applications"}
+_AUTHENTICATION: Final = {
+    True: "on",
+    False: "off",
+    "console": "on for people, off for applications",
+    "observe": "on for people, observed for applications",
+}
 _IN_BROWSERS: Final = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}
 """Browsers cannot open the addresses that stand for all interfaces."""
 
@@ -202,7 +207,8 @@ def _announce(node: "Node") -> None:
     place = f":{node.http_port}{node.settings.context_path}"
     http, grpc, data = f"{scheme}://{host}{place}", f"{host}:{node.grpc_port}", str(node.data.resolve())
     has_console = node.settings.console and is_built()
-    console = f"{scheme}://{_IN_BROWSERS.get(host, host)}{place}/ui/" if has_console else "off"
+    console_place = f":{node.settings.console_port or node.http_port}{node.settings.context_path}"
+    console = f"{scheme}://{_IN_BROWSERS.get(host, host)}{console_place}/ui/" if has_console else "off"
     changed = changed_options(node.settings)
     if not sys.stderr.isatty():
         fields = {"version": __version__, "http": http, "grpc": grpc, "console": console, "data": data}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from nacos_core.tools.shared.commands import command
+from nacos_core.tools.shared.commands import command, flag
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
 from nacos_core.tools.shared.remote import connected
 
@@ -14,13 +14,18 @@ if TYPE_CHECKING:
 
 
 @command("doctor", epilog="The exit code is 1 if there are problems.")
+@flag("--security", help="check instead which steps to harden the site are missing")
 @connected()
-def main(out: Printer, client: BlockingClient) -> int:
+def main(out: Printer, client: BlockingClient, security: bool) -> int:
     """Check from this machine whether Nacos clients can use a server.
 
     It checks HTTP, gRPC, TLS, login, clock, versions, proxies, and the troubles of the cluster. It contacts only the
     servers of --server, and works with Nacos, too.
     """
+    if security:
+        steps = client.access.hardening()
+        out.result(steps, *(f"{'ok' if each.is_done else 'missing':<8} {each.name:<15} {each.text}" for each in steps))
+        return DONE if all(each.is_done for each in steps) else REFUSED
     found = client.cluster.diagnose()
     out.result([{"server": server, "findings": findings} for server, findings in found.items()])
     for server, findings in found.items():

@@ -10,6 +10,9 @@ _OF_PROGRAM: Final = (
     "config edit orders.yaml -n shop",
 )
 _LINES: Final = """\
+access report --since 1d
+access enforce shop
+access release shop
 ai list skill
 ai show skill pdf
 ai get prompt greeting
@@ -103,6 +106,7 @@ permission add shop 'shop:*:*' rw
 permission remove shop 'shop:*:*' rw
 restore monday.backup --data nacos-data
 role list
+role limit shop 10.0.0.0/8
 role add shop ann
 role remove shop ann
 run --env shop.env --register shop:8080 -- php -S 0.0.0.0:8080
@@ -119,6 +123,8 @@ token remove pipeline
 user list
 user add ann
 user password ann
+user disable ann
+user enable ann
 user remove ann
 value list
 value set pool.size 20 -m "more load"

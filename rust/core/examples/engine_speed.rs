@@ -6,7 +6,7 @@ use bytes::Bytes;
 use nacos_core::grpc::payload::encode;
 use nacos_core::grpc::{Grpc, GrpcEvent};
 use nacos_core::http1::{Http1, Step};
-use nacos_core::serve::{Hub, HubSettings, Owner};
+use nacos_core::serve::{Hub, HubSettings, Owner, Port};
 use std::time::{Duration, Instant};
 
 const RUN: Duration = Duration::from_millis(1500);
@@ -61,7 +61,7 @@ fn beats() {
         shows_traffic: false,
     });
     hub.set_ready(true);
-    let connection = hub.open(Owner::Streams, ("10.0.0.9", 40_000), false, 0).expect("below the connection limit");
+    let connection = hub.open(Owner::Streams, ("10.0.0.9", 40_000), Port::Main, 0).expect("below the connection limit");
     let send = |method: &str, path: &str| {
         let head = format!("{method} {path}?serviceName=g%40%40demo&ip=10.0.0.1&port=80 HTTP/1.1\r\nHost: h\r\n\r\n");
         move |hub: &mut Hub| {

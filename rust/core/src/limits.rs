@@ -165,6 +165,10 @@ pub const CLIENT_SCAN_COUNT: usize = 1024;
 /// Maximum number of cached access tokens. Above it, expired tokens are removed first, then all tokens; the core
 /// requests them again.
 pub const TOKENS_COUNT_MAX: usize = 100_000;
+/// Memory for the clients that were refused, or would have been.
+pub const REFUSALS_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// One name among them. The rest is cut off.
+pub const REFUSAL_TEXT_BYTES_MAX: usize = 768;
 /// Changes of one object by one writer. Its earlier ones are the first to give way when room is short.
 pub const CHATTER_AFTER_COUNT: usize = 100;
 /// Maximum number of history events per configuration. This and the next three limits hold until the history is made to

@@ -1,6 +1,6 @@
 //! Parts that the fuzz targets share.
 
-use nacos_core::serve::{Hub, HubSettings, Owner};
+use nacos_core::serve::{Hub, HubSettings, Owner, Port};
 
 pub const NOW_MS: u64 = 1_000_000;
 /// The first bytes of an HTTP/2 client: the preface and empty settings.
@@ -26,7 +26,7 @@ pub fn hub() -> Hub {
 /// Send the pieces to a new hub over one connection, and close that.
 pub fn serve(pieces: &[&[u8]]) {
     let mut hub = hub();
-    let id = hub.open(Owner::Streams, ("10.0.0.9", 40_000), false, NOW_MS).expect("room");
+    let id = hub.open(Owner::Streams, ("10.0.0.9", 40_000), Port::Main, NOW_MS).expect("room");
     for piece in pieces {
         hub.feed(id, piece, NOW_MS);
         hub.output(id).expect("open").clear();

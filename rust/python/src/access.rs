@@ -1,10 +1,39 @@
 //! Users, roles and permissions for Python.
 
-use nacos_core::serve::{Action, Grant, Kind, Resource};
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use nacos_core::serve::{self, Action, Grant, Kind, Networks, Occasion, Resource};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 
 use crate::hub::Access;
+
+type Key = (String, String, String);
+type RefusalRow = ([String; 8], u64, bool);
+
+/// The sender of a request with its source.
+#[pyclass(frozen, eq, hash, module = "nacos_core._core")]
+#[derive(Debug, Clone, PartialEq, Hash)]
+pub struct Asker(pub serve::Asker);
+
+#[pymethods]
+impl Asker {
+    #[getter]
+    fn address(&self) -> &str {
+        &self.0.address
+    }
+
+    #[getter]
+    fn application(&self) -> &str {
+        &self.0.application
+    }
+
+    #[getter]
+    fn is_open(&self) -> bool {
+        self.0.is_open()
+    }
+}
 
 /// Raise `ValueError` if the action or the resource of a permission is invalid.
 #[pyfunction]
@@ -23,23 +52,65 @@ fn kind_of(name: &str) -> PyResult<Kind> {
     found.ok_or_else(|| PyValueError::new_err(format!("kind {name:?} must be config, naming or value")))
 }
 
+fn resource_of<'a>(kind: &str, (namespace, group, name): &'a Key) -> PyResult<Resource<'a>> {
+    Ok(Resource { kind: kind_of(kind)?, key: (namespace, group, name) })
+}
+
+fn networks_of(ranges: Vec<(IpAddr, IpAddr)>) -> Networks {
+    Networks(ranges.into_iter().map(|(first, last)| first..=last).collect())
+}
+
 #[pymethods]
 impl Access {
+    #[pyo3(signature = (*, observes, proxies, hidden_from_console))]
+    fn configure(&self, observes: bool, proxies: Vec<(IpAddr, IpAddr)>, hidden_from_console: Vec<(String, String)>) {
+        let mut hub = self.lock();
+        let access = hub.access_mut();
+        (access.observes, access.proxies) = (observes, networks_of(proxies));
+        access.hide_from_console(hidden_from_console);
+    }
+
+    fn set_enforced(&self, namespaces: Vec<String>) {
+        self.lock().access_mut().enforced = namespaces.into_iter().collect();
+    }
+
+    fn is_enforced(&self, namespace: &str) -> bool {
+        self.lock().access().enforced.contains(namespace)
+    }
+
     #[pyo3(signature = (user, roles))]
     fn set_user(&self, user: &str, roles: Option<Vec<String>>) {
         self.lock().set_user(user, roles.as_deref());
     }
 
-    fn set_role(&self, role: &str, grants: Vec<(String, String)>) {
+    #[pyo3(signature = (role, grants, networks = None))]
+    fn set_role(&self, role: &str, grants: Vec<(String, String)>, networks: Option<Vec<(IpAddr, IpAddr)>>) {
         // Ignore grants that only another version can parse: they give no permission here.
         let read = grants.iter().filter_map(|(action, resource)| Grant::read(action, resource).ok()).collect();
-        self.lock().set_role(role, read);
+        self.lock().access_mut().set_role(role, read, networks.map(networks_of));
+    }
+
+    fn disconnect(&self, user: &str) {
+        let connections = self.lock().connections_of(user);
+        connections.into_iter().for_each(|connection| self.0.lock_for(connection).close(connection));
+        self.lock().end_tokens(Some(user));
     }
 
     fn remove_user(&self, user: &str) {
-        let connections = self.lock().connections_of(user);
-        connections.into_iter().for_each(|connection| self.0.lock_for(connection).close(connection));
+        self.disconnect(user);
         self.lock().remove_user(user);
+    }
+
+    fn forget_tokens(&self, user: &str) {
+        self.lock().access_mut().forget_tokens(user);
+    }
+
+    fn note_use(&self, user: &str, time_ms: u64) {
+        self.lock().access().note_use(user, time_ms);
+    }
+
+    fn last_uses(&self, now_ms: u64) -> BTreeMap<String, u64> {
+        self.lock().access().last_uses(now_ms).map(|(user, time_ms)| (user.to_owned(), time_ms)).collect()
     }
 
     #[pyo3(signature = (user))]
@@ -51,10 +122,52 @@ impl Access {
         self.lock().allow_token(token, user, until_ms);
     }
 
-    #[pyo3(signature = (user, namespace, only = None))]
-    fn has_permission_in(&self, user: &str, namespace: &str, only: Option<(String, String)>) -> PyResult<bool> {
+    #[pyo3(signature = (asker, namespace, only = None))]
+    fn has_permission_in(&self, asker: &Asker, namespace: &str, only: Option<(String, String)>) -> PyResult<bool> {
         let only = only.map(|(action, kind)| Ok::<_, PyErr>((action_of(&action)?, kind_of(&kind)?))).transpose()?;
-        Ok(self.lock().has_rights_in(user, namespace, only))
+        Ok(self.lock().has_rights_in(&asker.0, namespace, only))
+    }
+
+    #[pyo3(signature = (asker, action, kind, key, now_ms = None))]
+    fn decide(
+        &self,
+        asker: &Asker,
+        action: &str,
+        kind: &str,
+        key: Key,
+        now_ms: Option<u64>,
+    ) -> PyResult<Option<String>> {
+        let decided = self.lock().decide(&asker.0, action_of(action)?, resource_of(kind, &key)?, now_ms);
+        Ok(decided.err().map(|denied| denied.to_string()))
+    }
+
+    fn may_from(&self, user: &str, address: &str, action: &str, kind: &str, key: Key) -> PyResult<bool> {
+        Ok(self.lock().check_right(user, Some(address), action_of(action)?, resource_of(kind, &key)?).is_ok())
+    }
+
+    fn reaches(&self, kind: &str, key: Key, namespace: &str) -> PyResult<bool> {
+        Ok(self.lock().reaches(resource_of(kind, &key)?, namespace))
+    }
+
+    #[pyo3(signature = (asker, namespace, need, now_ms, *, is_refused))]
+    fn note_need(&self, asker: &Asker, namespace: &str, need: &str, now_ms: u64, is_refused: bool) {
+        let occasion = if is_refused { Occasion::Refused } else { Occasion::Observed };
+        self.lock().note_need(&asker.0, (namespace, need), occasion, now_ms);
+    }
+
+    fn note_standing(&self, namespace: &str, place: u64, count: usize, now_ms: u64) -> Option<u64> {
+        self.lock().note_standing(namespace, place, count, now_ms)
+    }
+
+    fn refusals(&self) -> (Vec<RefusalRow>, u64) {
+        let hub = self.lock();
+        let table = hub.refusals();
+        let rows = table.iter().map(|(subject, time_ms, is_refused)| (subject.map(str::to_owned), time_ms, is_refused));
+        (rows.collect(), table.lost_ms)
+    }
+
+    fn take_refused(&self) -> Vec<[String; 8]> {
+        self.lock().refusals().take_news()
     }
 
     fn denial_reason(
@@ -67,7 +180,7 @@ impl Access {
         name: &str,
     ) -> PyResult<Option<String>> {
         let (action, kind) = (action_of(action)?, kind_of(kind)?);
-        let checked = self.lock().check_right(user, action, Resource { kind, key: (namespace, group, name) });
+        let checked = self.lock().check_right(user, None, action, Resource { kind, key: (namespace, group, name) });
         Ok(checked.err().map(|denied| denied.to_string()))
     }
 }

@@ -2,7 +2,7 @@
 
 use nacos_core::configs::ClientContext;
 use nacos_core::limits;
-use nacos_core::serve::{Damage, ForwardError, ListenKey, Owner, Watchable};
+use nacos_core::serve::{Damage, ForwardError, ListenKey, Owner, Port, Watchable};
 use pyo3::exceptions::{PyOSError, PyValueError};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyList};
@@ -136,7 +136,7 @@ impl Connections {
     #[pyo3(signature = (remote_ip, remote_port, *, grpc, now_ms))]
     fn open(&self, remote_ip: &str, remote_port: u16, grpc: bool, now_ms: u64) -> PyResult<u64> {
         self.lock()
-            .open(Owner::Streams, (remote_ip, remote_port), grpc, now_ms)
+            .open(Owner::Streams, (remote_ip, remote_port), if grpc { Port::Grpc } else { Port::Main }, now_ms)
             .ok_or_else(|| PyOSError::new_err("too many client connections"))
     }
 
@@ -228,8 +228,9 @@ impl Connections {
         })
     }
 
-    fn proceed(&self, connection: u64, call: u32, user: &str, now_ms: u64) {
-        self.0.lock_for(connection).proceed(connection, call, user, now_ms);
+    #[pyo3(signature = (connection, call, user, now_ms, *, is_open = false))]
+    fn proceed(&self, connection: u64, call: u32, user: &str, now_ms: u64, is_open: bool) {
+        self.0.lock_for(connection).proceed(connection, call, user, is_open, now_ms);
     }
 }
 

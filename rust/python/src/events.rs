@@ -5,6 +5,7 @@ use nacos_core::serve::{self, Event, ListenKey, Pairs};
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyDict, PyList};
 
+use crate::access::Asker;
 use crate::publications::Publications;
 
 /// An HTTP request that the core does not answer itself.
@@ -26,6 +27,7 @@ pub struct HttpRequest {
     authorized: bool,
     user: Option<String>,
     denied: Option<String>,
+    asker: Asker,
 }
 
 /// A unary gRPC request that the core does not answer itself.
@@ -42,6 +44,7 @@ pub struct GrpcRequest {
     authorized: bool,
     user: Option<String>,
     denied: Option<String>,
+    asker: Asker,
 }
 
 /// A new request of a client that the core has not routed yet.
@@ -105,7 +108,7 @@ pub struct LongPoll {
     call: u32,
     client_ip: String,
     tag: Option<String>,
-    user: Option<String>,
+    asker: Asker,
     keys: Py<PyList>,
     hang_ms: u64,
 }
@@ -124,7 +127,7 @@ pub struct UdpSubscribed {
     ip: String,
     port: u16,
     agent: String,
-    user: Option<String>,
+    asker: Asker,
     namespace: String,
     group: String,
     service: String,
@@ -210,6 +213,7 @@ pub fn http_request(py: Python<'_>, request: serve::HttpRequest) -> PyResult<Bou
         authorized: request.authorized,
         user: request.user,
         denied: request.denied,
+        asker: Asker(request.asker),
     };
     Ok(Bound::new(py, converted)?.into_any())
 }
@@ -227,6 +231,7 @@ pub fn grpc_request(py: Python<'_>, request: serve::GrpcRequest) -> PyResult<Bou
         authorized: request.authorized,
         user: request.user,
         denied: request.denied,
+        asker: Asker(request.asker),
     };
     Ok(Bound::new(py, converted)?.into_any())
 }
@@ -283,8 +288,8 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
         Event::LongPoll(event) => {
             let keys = poll_keys(py, event.keys)?;
             let (connection, call, hang_ms) = (event.connection, event.call, event.hang_ms);
-            let (client_ip, tag, user) = (event.client_ip, event.tag, event.user);
-            Bound::new(py, LongPoll { connection, call, client_ip, tag, user, keys, hang_ms })?.into_any()
+            let (client_ip, tag, asker) = (event.client_ip, event.tag, Asker(event.asker));
+            Bound::new(py, LongPoll { connection, call, client_ip, tag, asker, keys, hang_ms })?.into_any()
         }
         Event::OutdatedPoll(event) => {
             let keys = poll_keys(py, event.keys)?;
@@ -296,7 +301,7 @@ fn to_object(py: Python<'_>, event: Event) -> PyResult<Bound<'_, PyAny>> {
                 ip: event.ip,
                 port: event.port,
                 agent: event.agent,
-                user: event.user,
+                asker: Asker(event.asker),
                 namespace: event.namespace,
                 group: event.group,
                 service: event.service,

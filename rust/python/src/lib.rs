@@ -68,7 +68,7 @@ mod _core {
     use super::retention::Past;
 
     #[pymodule_export]
-    use super::access::check_grant;
+    use super::access::{Asker, check_grant};
     #[pymodule_export]
     use super::metrics::duration_bounds;
     #[pymodule_export]
@@ -97,6 +97,7 @@ mod _core {
         module.add("THREADS_COUNT_MAX", nacos_core::serve::HUBS_COUNT_MAX - 1)?;
         module.add("RESPONSE_TYPES", nacos_core::serve::RESPONSE_TYPES.into_py_dict(module.py())?)?;
         module.add("FAILURE_FIELDS", nacos_core::serve::FAILURE_FIELDS.into_py_dict(module.py())?)?;
+        module.add("PLACEHOLDER_TOKEN", nacos_core::serve::PLACEHOLDER_TOKEN)?;
         module.add("INPUT_BYTES_MAX", limits::INPUT_BYTES_MAX)?;
         module.add("JSON_VALUES_COUNT_MAX", limits::JSON_VALUES_COUNT_MAX)?;
         module.add("BULK_VALUES_COUNT_MAX", limits::BULK_VALUES_COUNT_MAX)?;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use nacos_core::platform::Descriptor;
 use nacos_core::reactor;
+use nacos_core::serve::Port;
 use pyo3::prelude::*;
 use pyo3::types::PyList;
 
@@ -44,10 +45,15 @@ impl Reactor {
     }
 
     /// Accept connections from a listening socket. The descriptor is duplicated, so the caller still owns its socket.
-    #[pyo3(signature = (fd, *, grpc))]
-    fn listen(&self, fd: Descriptor, grpc: bool) -> PyResult<()> {
+    #[pyo3(signature = (fd, *, grpc, console = false))]
+    fn listen(&self, fd: Descriptor, grpc: bool, console: bool) -> PyResult<()> {
+        let port = match (grpc, console) {
+            (_, true) => Port::Console,
+            (true, _) => Port::Grpc,
+            _ => Port::Main,
+        };
         reactor::duplicate_listener(fd)
-            .and_then(|socket| self.lock().listen(socket, grpc))
+            .and_then(|socket| self.lock().listen(socket, port))
             .map_err(|error| errors::io(&error))
     }
 

@@ -154,12 +154,12 @@ def test_any_member_shows_the_changes_of_all(cluster_of: Callable[..., ClusterPr
     accounts.do("POST", "user", username="via-first", password="x")
     others.do("POST", "user", username="via-last", password="x")
     for each in (accounts, others):
-        assert [entry["object"] for entry in search(each)] == ["user via-last", "user via-first"]
+        assert [entry["object"] for entry in search(each)] == ["user via-last", "user via-first", *2 * ["user nacos"]]
     page = accounts.do("GET", "audit/list")
     assert (page["missingMembers"], page["completeSince"]) == ([], 0)
     last.kill()
     page = accounts.do("GET", "audit/list")
-    assert (page["missingMembers"], page["completeSince"], len(page["entries"])) == ([last.address], None, 1)
+    assert (page["missingMembers"], page["completeSince"], len(page["entries"])) == ([last.address], None, 2)
     query = {"dataId": "a", "groupName": "G", "serviceName": "s", "accessToken": accounts.token}
     for path in ("cs/config/listener", "ns/service/subscribers", "ns/client/list"):
         answer = call_http(first.port, "GET", f"/nacos/v3/admin/{path}", query)
@@ -170,7 +170,7 @@ def test_publication_that_changes_nothing_is_only_counted(node: NodeProcess, acc
     user = User(node.port, accounts.add("repeater", prod="rw"))
     for fields in ({}, {}, {"desc": "new"}, {"desc": "new"}, {}):
         assert user.publish("same", **fields).status == 200
-    assert len(search(accounts, username="repeater")) == 2
+    assert [each["action"] for each in search(accounts, username="repeater")] == [*2 * ["config.publish"], "login"]
     metrics = User(node.port, accounts.token).ask("GET", "/nacos/actuator/prometheus").text
     assert "nacos_core_unchanged_publications_total 3" in metrics
 
@@ -184,7 +184,7 @@ def test_simultaneous_publications_have_their_own_digests(node: NodeProcess, acc
         requests = [Payload("ConfigPublishRequest", json.dumps(each).encode(), headers).encode() for each in bodies]
         for call in [connection.start_raw(each) for each in requests]:
             assert connection.finish(call).body["success"] is True
-    assert {each["after"] for each in search(accounts, username="hasty")} == set(map(md5, contents))
+    assert {each["after"] for each in search(accounts, username="hasty", action="config.")} == set(map(md5, contents))
 
 
 def test_instance_entries_name_the_service_address_and_change(node: NodeProcess, accounts: Accounts) -> None:

@@ -32,7 +32,7 @@ class Hub:
         self.answered_polls: list[tuple[int, object]] = []
         self.connections = self.naming = self.configs = self.access = self
 
-    def denial_reason(self, user: str, *_right: str) -> str | None:
+    def decide(self, user: str, *_right: str) -> str | None:
         return "no" if user in self.denied else None
 
     def md5_for_client(self, *_key: str, client_ip: str, tag: str | None) -> str:
@@ -216,7 +216,7 @@ async def test_datagram_without_acknowledgement_is_sent_once_more(
     address = ("10.0.0.1", 9)
     fields = dict(zip(("namespace", "group", "service"), SERVICE, strict=True))
     async with a_world() as world:
-        subscribed = SimpleNamespace(**fields, ip=address[0], port=address[1], clusters="", agent="a", user=None)
+        subscribed = SimpleNamespace(**fields, ip=address[0], port=address[1], clusters="", agent="a", asker=None)
         world.pushes.add_udp_subscription(subscribed)  # type: ignore[arg-type]
         world.hub.subscribers.clear()
         world.service_changes()
@@ -233,7 +233,7 @@ async def test_users_without_permission_get_no_notification(
     fields = dict(zip(("namespace", "group", "service"), SERVICE, strict=True))
     async with a_world() as world:
         for user, port in (("ann", 1), ("bob", 2)):
-            subscribed = SimpleNamespace(**fields, ip="10.0.0.1", port=port, clusters="", agent="a", user=user)
+            subscribed = SimpleNamespace(**fields, ip="10.0.0.1", port=port, clusters="", agent="a", asker=user)
             world.pushes.add_udp_subscription(subscribed)  # type: ignore[arg-type]
             keys = [(CONFIG[2], CONFIG[1], None, "old md5")]
             poll = SimpleNamespace(
@@ -241,7 +241,7 @@ async def test_users_without_permission_get_no_notification(
                 call=1,
                 client_ip="",
                 tag=None,
-                user=user,
+                asker=user,
                 keys=keys,
                 hang_ms=600_000,
             )

@@ -69,6 +69,10 @@ def test_a_context_keeps_a_private_token_and_no_password(run, locked):
     assert "nacos-core login --context prod" in run("config get a", 1)
     run("login", PASSWORD=PASSWORD)
     assert run("config get a") == "1"
+    copy = file.read_bytes()
+    run("logout")
+    file.write_bytes(copy)
+    assert "token expired" in run("config get a", 1)
     run("logout")
     assert "needs a login" in run("config get a", 1)
     assert run("config get a", ADMIN_PASSWORD=PASSWORD, PORT=str(locked.port)) == "1"

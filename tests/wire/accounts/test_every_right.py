@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.node.features import ROUTES as NODE_ROUTES
+from nacos_core.server.applications import application_routes
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from wire import phrases
-from wire.client import GrpcConnection, HttpAnswer, ask_http, call_http
+from wire.client import GrpcAnswer, GrpcConnection, HttpAnswer, ask_http, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -23,6 +24,7 @@ CONSOLE_SEARCHES = {("POST", f"/nacos/v3/console/cs/config/{name}") for name in 
 SEARCHES = {*CONSOLE_SEARCHES, ("POST", "/nacos/v3/admin/cs/config/list"), ("POST", "/nacos/v3/console/cs/config/keys")}
 """Reads that take their filters in the body, because the text to find may be a secret."""
 FOR_ALL_USERS = {
+    api.LOGOUT,
     ("GET", "/nacos/actuator/prometheus"),
     *(("GET", f"/nacos/{path}/metrics") for path in ("v1/ns/ops", "v2/ns/operator", "v2/ns/ops")),
     ("GET", "/nacos/v3/admin/ns/ops/metrics"),
@@ -103,7 +105,7 @@ VALUES = {
     "resource": "dev:*:*",
 }
 KEYS = ("tenant", "namespaceId", "group", "groupName", "dataId", "content")
-GUARDED = [route for route in api.ROUTES if route not in api.OPEN]
+GUARDED = sorted((route for route in api.ROUTES if route not in api.OPEN), key=api.LOGOUT.__eq__)
 
 
 @pytest.fixture(scope="module")
@@ -119,13 +121,17 @@ def accounts(node: NodeThread) -> Accounts:
     return Accounts(node.port)
 
 
-def request_all(node: NodeThread, token: str) -> dict[tuple[str, str], HttpAnswer]:
+def request_all(node: NodeThread, token: str, namespace: str = "dev") -> dict[tuple[str, str], HttpAnswer]:
     """Send a valid request to each route and return the responses."""
     connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=PATIENCE_S)
     answers = {}
     for method, path in GUARDED:
         names = api.parameters(method, path).items()
-        query = {name: VALUES.get(name, "a") for name, is_required in names if is_required or name in KEYS}
+        query = {
+            name: VALUES.get(name, "a").replace("dev", namespace)
+            for name, is_required in names
+            if is_required or name in KEYS
+        }
         sent = re.sub(r"\{(\w+)\}", lambda name: VALUES.get(name[1], "a"), path)
         answers[method, path] = ask_http(connection, method, sent, query, headers={"accessToken": token})
     connection.close()
@@ -170,7 +176,8 @@ def test_reader_role_reads_everything_and_changes_nothing(node: NodeThread, acco
     refused = {route for route, answer in answers.items() if answer.status == 403}
     changes = {(method, path) for method, path in answers if method != "GET" and path != phrases.V1_LISTEN}
     assert refused - changes == NOT_FOR_READERS
-    assert changes - refused - BY_IDS == {*SEARCHES, ("POST", REPORT)}
+    assert changes - refused - BY_IDS == {*SEARCHES, ("POST", REPORT), api.LOGOUT}
+    token = log_in(node.port, "support", "password of support")
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
         lock = {"key": "of-support", "lockType": "NACOS_LOCK", "expiredTime": 1000}
@@ -220,23 +227,63 @@ def test_administrator_routes_refuse_users_with_all_permissions(node: NodeThread
         assert "is for the administrator" in answers[route].json["message"]
 
 
-def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeThread, accounts: Accounts) -> None:
-    token = {"accessToken": accounts.add("silent")}
-    key = {"dataId": "a", "group": "g", "tenant": "dev", "namespace": "dev", "groupName": "g", "serviceName": "a"}
+def call_all(connection: GrpcConnection, token: str, namespace: str = "dev") -> dict[str, GrpcAnswer]:
+    """Send each gRPC request that needs a permission, and return the responses."""
+    key = {
+        "dataId": "a",
+        "group": "g",
+        "tenant": namespace,
+        "namespace": namespace,
+        "groupName": "g",
+        "serviceName": "a",
+    }
     kinds = {"InstanceRequest": "registerInstance", "PersistentInstanceRequest": "registerInstance"}
-    watch = {"groupKeyPattern": "dev>>g>>*", "watchType": "WATCH"}
+    watch = {"groupKeyPattern": f"{namespace}>>g>>*", "watchType": "WATCH"}
     listened = {"listen": True, "configListenContexts": [key]}
     specification = {"name": "a", "protocol": "stdio", "versionDetail": {"version": "1"}}
-    released = {"namespaceId": "dev", "mcpName": "a", "serverSpecification": specification}
+    released = {"namespaceId": namespace, "mcpName": "a", "serverSpecification": specification}
+    answers = {}
+    for kind in sorted(NODE_ROUTES.response_types.keys() - {"LockOperationRequest", "MemberStandingRequest"}):
+        kind_of_change = {"type": kinds.get(kind, "batchRegisterInstance"), "instance": phrases.instance()}
+        body = key | watch | listened | released | kind_of_change | {"content": "x", "subscribe": True}
+        answers[kind] = connection.call(kind, body, {"accessToken": token})
+    return answers
+
+
+@pytest.mark.parametrize(
+    "action", [None, *(pytest.param(each, marks=pytest.mark.thorough) for each in ("r", "w", "rw", "v"))]
+)
+def test_enforced_namespace_refuses_like_auth_on_beside_an_open_one(tmp_path, action) -> None:
+    def list_refused(node, namespace):
+        token = log_in(node.port, "app", "password of app") if action else ""
+        with GrpcConnection(node.grpc_port) as connection:
+            connection.set_up()
+            calls = {kind for kind, it in call_all(connection, token, namespace).items() if it.body["errorCode"] == 403}
+        return calls | {route for route, it in request_all(node, token, namespace).items() if it.status == 403}
+
+    refused = {}
+    for mode in ("on", "observe"):
+        with NodeThread(tmp_path / mode, "--auth", mode, admin_password=ADMINISTRATOR_PASSWORD) as node:
+            accounts = Accounts(node.port)
+            accounts.add("app", dev=action or "r")
+            accounts.do("POST", "access/enforcement", namespaceId="dev")
+            refused[mode] = list_refused(node, "dev"), list_refused(node, "open")
+        assert "Traceback" not in node.errors
+    of_applications = {*application_routes(NODE_ROUTES), *NODE_ROUTES.response_types}
+    # Without a login, a client may drain only its own address.
+    drains = set() if action else {(method, "/nacos/v3/client/ns/instance/drain") for method in ("POST", "DELETE")}
+    assert refused["observe"][0] == refused["on"][0] - (of_applications & FOR_ALL_USERS)
+    assert refused["observe"][1] == refused["on"][1] - of_applications | drains
+
+
+def test_user_without_permissions_can_only_use_locks_over_grpc(node: NodeThread, accounts: Accounts) -> None:
+    token = {"accessToken": accounts.add("silent")}
     with GrpcConnection(node.grpc_port) as connection:
         connection.set_up()
-        for kind, answers in NODE_ROUTES.response_types.items():
-            kind_of_change = {"type": kinds.get(kind, "batchRegisterInstance"), "instance": phrases.instance()}
-            body = key | watch | listened | released | kind_of_change | {"content": "x", "subscribe": True}
-            answer = connection.call(kind, body, token)
-            if kind not in ("LockOperationRequest", "MemberStandingRequest"):
-                assert (answer.kind, answer.body["resultCode"], answer.body["errorCode"]) == (answers, 500, 403), kind
-                assert "User 'silent' needs the right" in answer.body["message"]
+        for kind, answer in call_all(connection, token["accessToken"]).items():
+            expected = (NODE_ROUTES.response_types[kind], 500, 403)
+            assert (answer.kind, answer.body["resultCode"], answer.body["errorCode"]) == expected, kind
+            assert "User 'silent' needs the right" in answer.body["message"]
         lock = {"key": "k", "lockType": "NACOS_LOCK", "expiredTime": 1000}
         asked = {"lockInstance": lock, "lockOperationEnum": "ACQUIRE"}
         assert connection.call("LockOperationRequest", asked, token).body["success"] is True

@@ -13,6 +13,7 @@ import pytest
 
 from nacos_core.node.features import ROUTES as NODE_ROUTES
 from support import api
+from support.accounts import log_in
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.slow import slow_after
@@ -151,11 +152,15 @@ def token(guarded: NodeThread) -> str:
     return given
 
 
+def choose_token(node: NodeThread, token: str, *route: str) -> str:
+    return log_in(node.port, "nacos", node.environment["NACOS_CORE_ADMIN_PASSWORD"]) if route == api.LOGOUT else token
+
+
 @pytest.mark.thorough
 def test_every_route_accepts_the_administrator(guarded: NodeThread, token: str) -> None:
     connection = http.client.HTTPConnection("127.0.0.1", guarded.port, timeout=PATIENCE_S)
     for method, path in GUARDED:
-        answer = ask_http(connection, method, path, headers={"accessToken": token})
+        answer = ask_http(connection, method, path, headers={"accessToken": choose_token(guarded, token, method, path)})
         assert answer.status not in (401, 403, 405), (method, path, answer)
     connection.close()
 
@@ -167,7 +172,9 @@ def test_no_response_can_be_interpreted_as_html(guarded: NodeThread, token: str)
     connection = http.client.HTTPConnection("127.0.0.1", guarded.port, timeout=PATIENCE_S)
     for method, path in part(60, GUARDED):
         for query in (everything, named):
-            answer = ask_http(connection, method, path, query, headers={"accessToken": token})
+            answer = ask_http(
+                connection, method, path, query, headers={"accessToken": choose_token(guarded, token, method, path)}
+            )
             assert answer.headers["x-content-type-options"] == "nosniff", (method, path)
             assert "html" not in answer.headers.get("content-type", ""), (method, path)
     connection.close()

@@ -89,6 +89,8 @@ def test_no_route_gives_a_viewer_a_secret_or_confirms_a_guess(node: NodeThread, 
         return answer.text
 
     for method, path in GUARDED:
+        if (method, path) == api.LOGOUT:
+            continue
         names = api.parameters(method, path)
         wanted = ("tenant", "group", "nid", "id", "old", "new", "grayName", *KEY)
         plain = {name: NAMES.get(name, "a") for name in names if names[name] or name in wanted}

@@ -61,7 +61,7 @@ def all_writes(team: Team) -> Iterator[tuple[str, Callable[[User, dict[str, str]
     values |= {"ip": "127.0.0.1", "port": port, "grayRuleExp": "env=test", "grayVersion": "1.0.0"}
     bodies = {"clone": json.dumps([{"cfgId": id, "dataId": "copy"}]).encode(), "import": upload_of({"b": "new"})}
     for (method, path), operations in NODE_ROUTES.operations.items():
-        if method == "GET":
+        if method == "GET" or (method, path) == api.LOGOUT:
             continue
         for operation in (operations.default, *operations.variants):
             if operation.endpoint.access == "administrator":

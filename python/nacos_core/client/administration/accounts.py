@@ -20,6 +20,7 @@ Item = TypeVar("Item")
 Action: TypeAlias = Literal["r", "w", "rw", "v", "u", "o"]
 
 _PATH: Final = "/nacos/v3/auth"
+_NO_RESTRICTIONS: Final = "this server can neither disable users nor limit roles: it is Nacos, or an older version"
 _DAY_MS: Final = 86_400_000
 
 
@@ -68,6 +69,14 @@ class Users:
         for each in await _load(self._remote, "role", _Named, username=name):  # Nacos keeps them for a later namesake
             await self._remote.send("DELETE", f"{_PATH}/role", role=each.role, username=name)
 
+    async def disable(self, name: str) -> None:
+        """Refuse the logins and tokens of a user, and close its connections. One administrator must remain."""
+        await self._remote.lacking(_NO_RESTRICTIONS).send("POST", f"{_PATH}/user/disable", username=name)
+
+    async def enable(self, name: str) -> None:
+        """Accept a disabled user again."""
+        await self._remote.lacking(_NO_RESTRICTIONS).send("POST", f"{_PATH}/user/enable", username=name)
+
     async def set_password(self, name: str, password: str) -> None:
         """Change the password of a user."""
         admin = self._remote.admin
@@ -105,6 +114,12 @@ class Roles:
         if not await _load(self._remote, "role", _Named, role=role, username=user):
             raise NotFound(f"{user} does not have the role {role}")
         await self._remote.send("DELETE", f"{_PATH}/role", role=role, username=user)
+
+    async def limit(self, role: str, *networks: str) -> None:
+        """Let the permissions of a role hold only in these networks, such as ``10.0.0.0/8``. ``any`` ends the limit."""
+        await self._remote.lacking(_NO_RESTRICTIONS).send(
+            "PUT", f"{_PATH}/role/networks", role=role, networks=",".join(networks)
+        )
 
     async def remove(self, role: str) -> None:
         """Take a role from all users, and delete it with its permissions."""
@@ -165,6 +180,8 @@ class BlockingUsers(FoundPart[Users]):
     list = blocking_items(Users.list)
     create = blocking(Users.create)
     remove = blocking(Users.remove)
+    disable = blocking(Users.disable)
+    enable = blocking(Users.enable)
     set_password = blocking(Users.set_password)
 
 
@@ -174,6 +191,7 @@ class BlockingRoles(FoundPart[Roles]):
     list = blocking_items(Roles.list)
     grant = blocking(Roles.grant)
     revoke = blocking(Roles.revoke)
+    limit = blocking(Roles.limit)
     remove = blocking(Roles.remove)
 
 

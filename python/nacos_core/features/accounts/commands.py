@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core.features.accounts.access_tokens import AccessToken
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
+from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts, Administrator, Permission
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey, digest_of, md5
 
@@ -125,6 +126,63 @@ class RemoveUser(_OfUser, frozen=True, tag="user.remove"):
         return None
 
 
+class DisableUser(_OfUser, frozen=True, tag="user.disable"):
+    """Refuse the logins and tokens of a user. Refused for an unknown user, and for the last administrator."""
+
+    need = "nothing"
+    min_version = 5
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].set_disabled(self.user, True)
+        return None
+
+
+class EnableUser(_OfUser, frozen=True, tag="user.enable"):
+    """Accept a disabled user again."""
+
+    need = "nothing"
+    min_version = 5
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].set_disabled(self.user, False)
+        return None
+
+
+class EndSession(_OfUser, frozen=True, tag="session.end"):
+    """Refuse one token of a user."""
+
+    need = "nothing"
+    min_version = 5
+
+    expires_ms: int
+    token_digest: bytes
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[EndedSessions].add(self.user, self.expires_ms, self.token_digest, now_ms)
+        return None
+
+
+class LimitRole(Command, frozen=True, tag="role.limit"):
+    """Let the permissions of a role hold only in some networks. Refused if the role does not exist."""
+
+    need = "reserve"
+    min_version = 5
+
+    role: str
+    networks: str
+    """Separated by commas. Empty: everywhere."""
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("role", name=self.role),)
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].limit(self.role, self.networks)
+        return None
+
+    def describe(self) -> tuple[str, str]:
+        return f"role {self.role}", self.networks or "any"
+
+
 class BindRole(_OfBinding, frozen=True, tag="role.bind"):
     """Assign a role to a user and create the role if necessary. Refused if the user does not exist or has the role."""
 
@@ -242,6 +300,10 @@ COMMANDS: Final = (
     CreateUser,
     SetPassword,
     RemoveUser,
+    DisableUser,
+    EnableUser,
+    EndSession,
+    LimitRole,
     BindRole,
     UnbindRole,
     PermitRole,

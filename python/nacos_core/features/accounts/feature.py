@@ -2,13 +2,17 @@
 
 import logging
 from collections.abc import Iterator
+from functools import cache, partial
 from typing import Final
 
 from nacos_core.features.accounts import commands
-from nacos_core.features.accounts.api import access_tokens, console, login, oidc, roles, users
+from nacos_core.features.accounts.api import access_tokens, console, details, login, oidc, roles, users
 from nacos_core.features.accounts.service import AccountService
+from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
+from nacos_core.features.accounts.tasks.authentication import make_authenticator
+from nacos_core.features.accounts.tasks.last_use import keep_last_uses
 from nacos_core.server.context import Context, Guard
 from nacos_core.server.feature import Basis, Feature, Host
 from nacos_core.server.metrics import Family
@@ -18,17 +22,17 @@ _logger = logging.getLogger(__name__)
 
 
 def _make_authenticator(basis: Basis) -> Guard | None:
-    if not basis.settings.auth:
-        return None
-    from nacos_core.features.accounts.tasks.authentication import make_authenticator
-
-    return make_authenticator(basis, basis.state[Accounts])
+    passwords = basis.keep(login.Passwords(cache(partial(make_authenticator, basis, basis.state[Accounts]))))
+    return passwords.open() if basis.settings.auth else None
 
 
 def _open(host: Host) -> None:
     accounts = host.context.state[Accounts]
     host.context.standing.sources.append(lambda: accounts.tokens.find_troubles(host.wall_clock()))
-    host.keep(AccountService(accounts, host.random_bytes, SerialRunner(host.run_in_thread)))
+    host.keep(
+        AccountService(accounts, host.random_bytes, SerialRunner(host.run_in_thread), host.settings.password_min_length)
+    )
+    host.context.cluster_query.answer(details.TOPIC, partial(details.list_own_uses, host.context))
     host.keep(
         AdministratorPassword(
             host.settings.admin_password,
@@ -44,6 +48,7 @@ def _open(host: Host) -> None:
 async def _start(host: Host) -> None:
     if host.settings.auth:
         await host.context.own(AdministratorPassword).start(host.tasks("administrator", restarts=True))
+        host.keep_running("last use", partial(keep_last_uses, host))
 
 
 def _warn_if_open(context: Context) -> None:
@@ -58,9 +63,9 @@ def _metrics(context: Context) -> Iterator[Family]:
 
 
 FEATURE: Final = Feature(
-    state=[lambda state: Accounts(state.hub)],
+    state=[lambda state: Accounts(state.hub), lambda state: EndedSessions(state.hub)],
     commands=commands.COMMANDS,
-    endpoints=[login, console, users, roles, access_tokens, oidc],
+    endpoints=[login, console, users, roles, access_tokens, details, oidc],
     authenticator=_make_authenticator,
     open=_open,
     start=_start,

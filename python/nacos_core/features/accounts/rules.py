@@ -8,7 +8,9 @@ from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.limits import ACCOUNT_NAME_CHARACTERS_MAX
+from nacos_core.system.networks import ANY, parse_networks
 
+NETWORKS_PER_ROLE_MAX: Final = 100
 PERMISSION_CHARACTERS_MAX: Final = 1024
 """Maximum length of the resource of a permission: namespace, group and name with their separators."""
 
@@ -34,10 +36,12 @@ def check_new_user(name: str) -> None:
         raise AccountRefused(text)
 
 
-def check_password(password: str) -> None:
-    """Raise ``AccountRefused`` for a blank password, or one that is too long to log in with."""
+def check_password(password: str, characters_min: int = 1) -> None:
+    """Raise ``AccountRefused`` for a blank or short password, or one that is too long to log in with."""
     if not password.strip():
         raise AccountRefused("the password is blank")
+    if len(password) < characters_min:
+        raise AccountRefused(f"the password is too short: this server asks for at least {characters_min} characters")
     if len(password) > limits.CREDENTIAL_CHARACTERS_MAX:
         raise AccountRefused(f"the password is too long, over {limits.CREDENTIAL_CHARACTERS_MAX} characters")
 
@@ -82,6 +86,21 @@ def check_permission(resource: str, action: str) -> None:
         check_grant(action, resource)
     except ValueError as error:
         raise AccountRefused(str(error)) from None
+
+
+def read_networks(text: str) -> str:
+    """Return the stored form of a role's networks, which is empty for ``any``. Raise ``AccountRefused``."""
+    if text.strip().lower() == ANY:
+        return ""
+    if text.count(",") >= NETWORKS_PER_ROLE_MAX:
+        raise AccountRefused(f"a role may have at most {NETWORKS_PER_ROLE_MAX} networks")
+    try:
+        networks = parse_networks(text).allowed
+    except ValueError as error:
+        raise AccountRefused(f"networks {str(error)[:200]}") from None
+    if not networks or "%" in text:
+        raise AccountRefused(f"name at least one network, without an interface, or {ANY}")
+    return ",".join(dict.fromkeys(map(str, networks)))
 
 
 def _check_name(parameter: str, name: str) -> None:

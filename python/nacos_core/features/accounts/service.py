@@ -42,7 +42,14 @@ class AccountService:
         run_in_thread: runs password hashing, one call at a time. Each takes some hundred milliseconds and 16 MiB.
     """
 
-    def __init__(self, accounts: Accounts, random_bytes: Callable[[int], bytes], run_in_thread: "ThreadRunner") -> None:
+    def __init__(
+        self,
+        accounts: Accounts,
+        random_bytes: Callable[[int], bytes],
+        run_in_thread: "ThreadRunner",
+        password_characters_min: int = 1,
+    ) -> None:
+        self._password_characters_min = password_characters_min
         self.known = accounts
         """Current accounts."""
         self._random_bytes = random_bytes
@@ -63,7 +70,7 @@ class AccountService:
     async def build_create_user(self, user: str, password: str) -> CreateUser:
         """Build the command that creates a user."""
         rules.check_new_user(user)
-        rules.check_password(password)
+        rules.check_password(password, self._password_characters_min)
         if self.known.password_hash(user) is not None:
             raise AccountRefused(f"user '{user}' already exist!")
         return CreateUser(user, await self._hash(password))
@@ -76,7 +83,7 @@ class AccountService:
 
     async def build_set_password(self, user: str, password: str) -> SetPassword | SetAdministrator:
         """Build the command with which an administrator sets the password of a user."""
-        rules.check_password(password)
+        rules.check_password(password, self._password_characters_min)
         if self.known.is_first_administrator(user):
             return await self._administrator(password, only_if_none=False)
         if self.known.password_hash(user) is None:
@@ -91,7 +98,7 @@ class AccountService:
         Raises:
             Overloaded: a change by this user is in progress. Hashing is expensive, and every user may call this.
         """
-        rules.check_password(password)
+        rules.check_password(password, self._password_characters_min)
         old_password_hash = self.known.password_hash(user)
         if old_password_hash is None:
             raise AccountRefused(f"user {user} not exist!")
@@ -144,7 +151,7 @@ class AccountService:
         return RemoveToken(name)
 
     async def _administrator(self, password: str, *, only_if_none: bool) -> SetAdministrator:
-        rules.check_password(password)
+        rules.check_password(password, self._password_characters_min)
         token_key = self._random_bytes(limits.KEY_BYTES_MIN)
         return SetAdministrator(ADMINISTRATOR, await self._hash(password), token_key, only_if_none)
 

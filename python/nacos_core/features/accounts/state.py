@@ -10,6 +10,7 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
 from nacos_core.features.accounts.external import ExternalUsers
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERMISSIONS
+from nacos_core.system.networks import parse_networks
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -76,10 +77,12 @@ class _User(msgspec.Struct):
 
 
 class _Role(msgspec.Struct):
-    """A role. It exists as long as it has users, permissions or access tokens."""
+    """A role. It exists as long as it has users, permissions, networks or access tokens."""
 
     users: set[str] = msgspec.field(default_factory=set)
     permissions: set[Permission] = msgspec.field(default_factory=set)
+    networks: str = ""
+    """Its permissions hold only there. Empty: everywhere."""
 
 
 class SavedAccounts(msgspec.Struct):
@@ -87,6 +90,8 @@ class SavedAccounts(msgspec.Struct):
 
     administrator: Administrator | None = None
     accounts: AccountsRecord = AccountsRecord()
+    disabled_users: list[str] = []
+    role_networks: dict[str, str] = {}
 
 
 class Accounts:
@@ -102,6 +107,8 @@ class Accounts:
         self.administrator: Administrator | None = None
         self._users: dict[str, _User] = {}
         self._roles: dict[str, _Role] = {}
+        self.disabled: set[str] = set()
+        """Users that cannot log in."""
         self.tokens: Final = AccessTokens(hub)
         """Access tokens. ``add_token`` and ``remove_token`` change them together with their roles."""
         self.external: Final = ExternalUsers(hub)
@@ -124,6 +131,14 @@ class Accounts:
     def permissions(self) -> list[Permission]:
         """Return the permissions of all roles. The role of the administrator needs none."""
         return sorted(each for role in self._roles.values() for each in role.permissions)
+
+    def role_networks(self) -> dict[str, str]:
+        """Return the networks of the roles that are limited."""
+        return {name: role.networks for name, role in sorted(self._roles.items()) if role.networks}
+
+    def has_role(self, role: str) -> bool:
+        """Return whether a role exists."""
+        return role in self._roles
 
     def has_permission(self, permission: Permission) -> bool:
         """Return whether the role has exactly this permission."""
@@ -173,7 +188,7 @@ class Accounts:
         if before is not None and before.password_hash != administrator.password_hash:
             self._hub.access.end_tokens(before.user)
         self._hub.access.end_tokens(None)
-        self._hub.access.set_user(administrator.user, None)
+        self._sync_user(administrator.user)
 
     def create_user(self, user: str, password_hash: str) -> None:
         """Create a user.
@@ -200,9 +215,36 @@ class Accounts:
         self._users[user].password_hash = password_hash
         self._hub.access.end_tokens(user)
 
+    def set_disabled(self, user: str, is_disabled: bool) -> None:
+        """Refuse the logins and tokens of a user and close its connections, or accept them again.
+
+        Raises:
+            CommandRefused: there is no such user, or it is the last administrator.
+        """
+        if self.password_hash(user) is None:
+            raise CommandRefused(f"user '{user}' not found!")
+        if is_disabled:
+            self._check_other_administrator(user)
+            self.disabled.add(user)
+            self._hub.access.disconnect(user)
+        else:
+            self.disabled.discard(user)
+        self._sync_user(user)
+
+    def limit(self, role: str, networks: str) -> None:
+        """Let the permissions of a role hold only in some networks. Raise ``CommandRefused`` for an unknown role."""
+        if role not in self._roles:
+            raise CommandRefused(f"role {role} not found!")
+        self._roles[role].networks = networks
+        self._sync_role(role)
+        self._drop_if_unused(role)
+
     def remove_user(self, user: str) -> None:
-        """Remove a user. Do nothing if there is no such user."""
+        """Remove a user, if it exists. Raise ``CommandRefused`` for the last administrator."""
+        if self.disabled:
+            self._check_other_administrator(user)
         if (removed := self._users.pop(user, None)) is not None:
+            self.disabled.discard(user)
             for role in removed.roles:
                 self._roles[role].users.remove(user)
                 self._drop_if_unused(role)
@@ -233,6 +275,8 @@ class Accounts:
 
         An empty ``user`` removes the role from all users, together with its permissions and access tokens.
         """
+        if self.disabled and role == ADMINISTRATOR_ROLE:
+            self._check_other_administrator(user)
         found = self._roles.get(role, _Role())
         users = {user} & found.users if user else set(found.users)
         found.users -= users
@@ -241,6 +285,7 @@ class Accounts:
             self._sync_user(each)
         if not user:
             found.permissions.clear()
+            found.networks = ""
             self.tokens.remove_role(role)
             self._set_permissions(role, ())
         self._drop_if_unused(role)
@@ -305,7 +350,7 @@ class Accounts:
 
     def save(self) -> SavedAccounts:
         """Return the state for a snapshot."""
-        return SavedAccounts(self.administrator, self.record())
+        return SavedAccounts(self.administrator, self.record(), sorted(self.disabled), self.role_networks())
 
     def restore(self, saved: SavedAccounts) -> None:
         """Replace the state by that of a snapshot."""
@@ -332,6 +377,11 @@ class Accounts:
         for token in saved.accounts.tokens:
             if token.role:
                 self._roles.setdefault(token.role, _Role())
+        for role, networks in saved.role_networks.items():
+            self._roles.setdefault(role, _Role()).networks = networks
+        self.disabled = set(saved.disabled_users)
+        for user in saved.disabled_users:
+            self._hub.access.disconnect(user)
         for role in self._roles:
             self._sync_role(role)
         self.tokens.replace(saved.accounts.tokens)
@@ -347,19 +397,26 @@ class Accounts:
 
     def _drop_if_unused(self, name: str) -> None:
         role = self._roles.get(name)
-        if role is not None and not role.users and not role.permissions and not self.tokens.has_role(name):
+        if role is not None and not (role.users or role.permissions or role.networks or self.tokens.has_role(name)):
             del self._roles[name]
 
+    def _check_other_administrator(self, user: str) -> None:
+        others = (each for each in self.users() if each != user and each not in self.disabled)
+        if self.is_administrator(user) and not any(map(self.is_administrator, others)):
+            remedy = f"first give another user the role {ADMINISTRATOR_ROLE}"
+            raise CommandRefused(f"'{user}' is the last administrator who can log in: {remedy}")
+
     def _sync_user(self, user: str) -> None:
-        roles = self._users[user].effective_roles()
-        self._hub.access.set_user(user, None if ADMINISTRATOR_ROLE in roles else list(roles))
+        roles = None if self.is_administrator(user) else list(self._roles_of(user))
+        self._hub.access.set_user(user, [] if user in self.disabled else roles)
 
     def _sync_role(self, role: str) -> None:
-        self._set_permissions(role, self._roles[role].permissions)
+        self._set_permissions(role, self._roles[role].permissions, self._roles[role].networks)
 
-    def _set_permissions(self, role: str, permissions: Iterable[Permission]) -> None:
+    def _set_permissions(self, role: str, permissions: Iterable[Permission], networks: str = "") -> None:
         own = [(each.action, each.resource) for each in permissions]
-        self._hub.access.set_role(_ORDINARY_READER_ROLE if role == READER_ROLE else role, own)
+        ranges = parse_networks(networks).list_ranges() if networks else None
+        self._hub.access.set_role(_ORDINARY_READER_ROLE if role == READER_ROLE else role, own, ranges)
 
     def _roles_of(self, user: str) -> Set[str]:
         found = self._users.get(user)

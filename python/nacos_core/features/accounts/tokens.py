@@ -46,6 +46,8 @@ class Claims(msgspec.Struct, frozen=True, omit_defaults=True):
     """Digest of the password for which the token was issued. A new password invalidates the token."""
     roles: list[str] | None = None
     """Roles of an external user (features/accounts/external.py); None for stored users."""
+    jti: str = ""
+    """Distinguishes sessions of the same second, so that each can be ended alone."""
 
 
 class Tokens:
@@ -62,13 +64,17 @@ class Tokens:
             raise ValueError("the token key is a published default and therefore no secret")
         self._key = key
 
-    def issue(self, user: str, now_ms: int, password_hash: str = "") -> str:
-        """Return a token for ``user``. It expires after ``TOKEN_TTL_SECONDS``, or when the password hash changes."""
-        return self._issue(Claims(user, now_ms // 1000 + TOKEN_TTL_SECONDS, self._seal(password_hash)))
+    def issue(
+        self, user: str, now_ms: int, password_hash: str = "", *, seconds: int = TOKEN_TTL_SECONDS, id: str = ""
+    ) -> str:
+        """Return a token for ``user``. It expires after ``seconds``, or when the password hash changes."""
+        return self._issue(Claims(user, now_ms // 1000 + seconds, self._seal(password_hash), jti=id))
 
-    def issue_external(self, user: str, now_ms: int, roles: list[str]) -> str:
-        """Return a token for an external user with these roles. Its life is shorter, because it cannot be revoked."""
-        return self._issue(Claims(user, now_ms // 1000 + EXTERNAL_TOKEN_TTL_SECONDS, roles=roles))
+    def issue_external(
+        self, user: str, now_ms: int, roles: list[str], *, seconds: int = EXTERNAL_TOKEN_TTL_SECONDS, id: str = ""
+    ) -> str:
+        """Return a token for an external user. Its life is shorter, because its roles cannot be revoked."""
+        return self._issue(Claims(user, now_ms // 1000 + seconds, roles=roles, jti=id))
 
     def sign_note(self, purpose: str, content: bytes) -> str:
         """Return a signed text that ``read_note`` accepts for the same purpose. It is no token, and not encrypted."""

@@ -1,5 +1,6 @@
 """Endpoint that searches the audit log of all members. Nacos has none."""
 
+from collections.abc import Sequence
 from typing import Final
 
 import msgspec
@@ -44,7 +45,7 @@ class AuditSearch(Parameters):
 
 @endpoint(GET("/nacos/v3/auth/audit/list"), access="reader", response=AuditPage)
 async def search_audit_log(call: Call, asked: AuditSearch) -> AuditPage:
-    """Return changes by authenticated users, the newest first, from all members that respond."""
+    """Return changes by users, logins and refusals, the newest first, from all members that respond."""
     count = min(max(asked.page_size, 1), AUDIT_PAGE_SIZE_MAX)
     query = AuditQuery(asked.before, count + 1, asked.user, asked.action, asked.object)
     question = ClientQuery("clients", (TOPIC, msgspec.json.encode(query).decode()))
@@ -60,13 +61,13 @@ async def _ask_reach(call: Call) -> int | None:
     return None if missing else max(times_ms.values())
 
 
-async def tell_reach(log: AuditLog, query: str) -> list[Row]:
+async def tell_reach(logs: Sequence[AuditLog], query: str) -> list[Row]:
     """Return the time since which the entries of this member are complete."""
-    return [(str(log.reach.lost_ms and log.reach.lost_ms + 1),)]
+    lost_ms = max(log.reach.lost_ms for log in logs)
+    return [(str(lost_ms and lost_ms + 1),)]
 
 
-async def find_own(log: AuditLog, query: str) -> list[Row]:
+async def find_own(logs: Sequence[AuditLog], query: str) -> list[Row]:
     """Return the entries of this member for a search of any member."""
-    return [
-        (msgspec.json.encode(each).decode(),) for each in await log.find(msgspec.json.decode(query, type=AuditQuery))
-    ]
+    asked = msgspec.json.decode(query, type=AuditQuery)
+    return [(msgspec.json.encode(each).decode(),) for log in logs for each in await log.find(asked)]

@@ -4,9 +4,12 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+import trio
+
 from nacos_core.features.audit import api
+from nacos_core.features.audit.attempts import WINDOW_SECONDS
 from nacos_core.features.audit.recorder import Recorder
-from nacos_core.features.audit.tasks import AuditLog
+from nacos_core.features.audit.tasks import AttemptLog, AuditLog
 from nacos_core.replication.commands import Command
 from nacos_core.replication.proposals import Complete, Result
 from nacos_core.replication.state_machine import StateMachine
@@ -19,16 +22,37 @@ from nacos_core.server.writes import PlainWrites, Request, Step, Write
 def _make_recorder(basis: Basis) -> Recorder:
     storage, wall_clock, days = basis.storage, basis.wall_clock, basis.settings.config_history_days
     log = basis.keep(AuditLog(storage=storage, wall_clock=wall_clock, run_in_thread=basis.run_in_thread, days=days))
-    return basis.keep(Recorder(log, basis.state, wall_clock, has_digests=storage.keyring is None))
+    attempts = basis.keep(
+        AttemptLog(
+            storage=storage, wall_clock=wall_clock, run_in_thread=basis.run_in_thread, days=days, name="audit-access"
+        )
+    )
+    return basis.keep(Recorder(log, basis.state, wall_clock, has_digests=storage.keyring is None, attempts=attempts))
 
 
 def _open(host: Host) -> None:
-    log = host.context.own(AuditLog)
-    host.context.cluster_query.answer(api.TOPIC, partial(api.find_own, log))
-    host.context.cluster_query.answer(api.REACH_TOPIC, partial(api.tell_reach, log))
+    log, attempts, recorder = host.context.own(AuditLog), host.context.own(AttemptLog), host.context.own(Recorder)
+    host.context.cluster_query.answer(api.TOPIC, partial(api.find_own, (log, attempts)))
+    host.context.cluster_query.answer(api.REACH_TOPIC, partial(api.tell_reach, (log, attempts)))
     host.context.standing.sources.append(log.troubles)
     host.keep_running("audit log", log.run)
     host.resources.callback(log.close)
+    if host.settings.auth:
+        host.keep_running("audit log", attempts.run)
+        host.keep_running("audit log", partial(_run_windows, recorder))
+        host.resources.callback(attempts.close)
+        host.resources.callback(recorder.end_window)
+
+
+async def _run_windows(recorder: Recorder) -> None:
+    while True:
+        await trio.sleep(WINDOW_SECONDS)
+        recorder.end_window()
+
+
+def _abandon(context: Context) -> None:
+    context.own(AuditLog).abandon()
+    context.own(AttemptLog).abandon()
 
 
 def _steps(host: Host) -> Iterator[Step]:
@@ -72,5 +96,5 @@ FEATURE: Final = Feature(
     open=_open,
     steps=_steps,
     metrics=_metrics,
-    abandon=lambda context: context.own(AuditLog).abandon(),
+    abandon=_abandon,
 )

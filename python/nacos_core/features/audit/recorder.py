@@ -3,6 +3,7 @@
 from typing import TYPE_CHECKING, Protocol
 
 from nacos_core.errors import NacosCoreError, OutcomeUnknown
+from nacos_core.features.audit.attempts import TEXT_CHARACTERS_MAX, AttemptLimits
 from nacos_core.features.audit.entries import AuditEntry
 from nacos_core.features.config.commands import PublishConfig
 
@@ -30,14 +31,22 @@ class Recorder:
     """Implements the server's ``Auditor``.
 
     Args:
+        attempts: takes logins and refusals, so that they cannot push out changes.
         has_digests: False if the stored data is encrypted. The audit log is not, and an MD5 confirms a guessed content.
     """
 
     def __init__(
-        self, entries: Entries, state: "StateMachine", wall_clock: "WallClock", *, has_digests: bool = True
+        self,
+        entries: Entries,
+        state: "StateMachine",
+        wall_clock: "WallClock",
+        *,
+        has_digests: bool = True,
+        attempts: Entries | None = None,
     ) -> None:
         self._has_digests = has_digests
         self._entries = entries
+        self._attempts, self._limits = attempts or entries, AttemptLimits()
         self._state = state
         self._wall_clock = wall_clock
         self.unchanged_count = 0
@@ -109,3 +118,23 @@ class Recorder:
                 unconfirmed=is_unconfirmed,
             )
         )
+
+    def note_attempt(
+        self, request: "HttpRequest | GrpcRequest", action: str, user: str, object: str, detail: str = ""
+    ) -> None:
+        """Record a login or a refusal, unless there are too many."""
+        reported = "" if request.client_ip == request.remote_ip else request.client_ip
+        user, object, detail, reported = (each[:TEXT_CHARACTERS_MAX] for each in (user, object, detail, reported))
+        proven_user = "" if action == "login.failed" else user
+        if self._limits.admit(action, proven_user, request.asker.address, object + detail):
+            self._attempts.add(
+                AuditEntry(self._entries.next_id(), "", user, request.remote_ip, action, object, detail, reported)
+            )
+
+    def end_window(self) -> None:
+        """Record how many attempts got no entry, and count anew."""
+        for (action, user), count in self._limits.skipped.items():
+            self._attempts.add(
+                AuditEntry(self._entries.next_id(), "", user, "", action, "", f"{count} more without an entry")
+            )
+        self._limits = AttemptLimits()

@@ -38,7 +38,6 @@ AUDIT_WAITING_COUNT_MAX: Final = 50_000
 
 
 AUDIT_FILE: Final = "audit.jsonl"
-REACH_FILE: Final = "reach-of-audit.json"
 
 _logger = logging.getLogger(__name__)
 _encode: Final = msgspec.json.Encoder().encode_lines
@@ -55,7 +54,9 @@ class AuditLog:
         wall_clock: "WallClock",
         run_in_thread: "ThreadRunner",
         days: int = limits.HISTORY_DAYS,
+        name: str = "audit",
     ) -> None:
+        self._name, self._reach_file = name, f"reach-of-{name}.json"
         self._days = days
         self._storage = storage
         self._wall_clock = wall_clock
@@ -155,7 +156,7 @@ class AuditLog:
                 lines = b"\n" + lines  # after a crash or a full disk, the last line may be incomplete
         if self._size_bytes and self._size_bytes + len(lines) > AUDIT_FILE_BYTES:
             self._rotate()
-        self._storage.append(AUDIT_FILE, lines)
+        self._storage.append(self._name_file(0), lines)
         self._size_bytes += len(lines)
 
     def _rotate(self) -> None:
@@ -164,16 +165,16 @@ class AuditLog:
         if oldest := self._read(last):
             since_ms = find_start(self._wall_clock(), self._days)
             kept, self.reach = thin((oldest, self._read(last - 1)), AUDIT_FILE_BYTES, since_ms, self.reach)
-            self._storage.replace(REACH_FILE, msgspec.json.encode(self.reach))
-            self._storage.replace(_name(last), kept)
+            self._storage.replace(self._reach_file, msgspec.json.encode(self.reach))
+            self._storage.replace(self._name_file(last), kept)
         for number in reversed(range(last - 1 if oldest else last)):
             with suppress(FileNotFoundError):
-                self._storage.rename(_name(number), _name(number + 1))
+                self._storage.rename(self._name_file(number), self._name_file(number + 1))
         self._size_bytes = 0
 
     def _read_reach(self) -> AuditReach:
         with suppress(OSError, *DECODING_ERRORS):
-            return msgspec.json.decode(self._storage.read(REACH_FILE), type=AuditReach)
+            return msgspec.json.decode(self._storage.read(self._reach_file), type=AuditReach)
         with suppress(OSError, *DECODING_ERRORS):  # earlier versions have deleted whole files
             return AuditReach(_decode(self._read(AUDIT_FILES_COUNT - 1).partition(b"\n")[0]).id // 1000)
         return AuditReach()
@@ -201,9 +202,12 @@ class AuditLog:
                 with suppress(*DECODING_ERRORS):  # an incomplete line
                     yield _decode(line)
 
+    def _name_file(self, number: int) -> str:
+        return f"{self._name}.{number}.jsonl" if number else f"{self._name}.jsonl"
+
     def _read(self, number: int) -> bytes:
         try:
-            return self._storage.read(_name(number))
+            return self._storage.read(self._name_file(number))
         except FileNotFoundError:
             return b""
 
@@ -214,5 +218,5 @@ def _to_lines(entries: list[AuditEntry]) -> bytes:
     return lines if lines.isascii() else escape_json(lines.decode()).encode()
 
 
-def _name(number: int) -> str:
-    return f"audit.{number}.jsonl" if number else AUDIT_FILE
+class AttemptLog(AuditLog):
+    """The files for logins and refusals."""

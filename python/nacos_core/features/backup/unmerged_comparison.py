@@ -4,8 +4,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.consensus.raft.eras import Takeover
+from nacos_core.features.access.state import Enforcement
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.backup.unmerged_list import Grant, Grants, Item, KeptChange, Mark
+from nacos_core.features.backup.unmerged_list import RESTRICTIONS, Grant, Grants, Item, KeptChange, Mark
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.values.state import Values, reference_of
@@ -141,7 +142,7 @@ class Comparison:
 
 
 def list_grants(state: "StateMachine") -> Iterator[Grant]:
-    """Yield all access that a state allows."""
+    """Yield all access that a state allows, and its lasting restrictions."""
     accounts = state[Accounts]
     for user in accounts.users():
         yield Grant("user.remove", f"user {user}")
@@ -152,11 +153,16 @@ def list_grants(state: "StateMachine") -> Iterator[Grant]:
         yield Grant("role.unbind", f"role {role}", f"user {user}")
     for each in accounts.permissions():
         yield Grant("permission.remove", f"role {each.role}", f"{each.action} {each.resource}")
+    yield from (Grant("user.disable", f"user {user}") for user in sorted(accounts.disabled))
+    yield from (Grant("role.limit", f"role {role}", networks) for role, networks in accounts.role_networks().items())
+    yield from (Grant("access.enforce", f"namespace {each}") for each in sorted(state[Enforcement].namespaces))
 
 
 def infer_revocations(state: "StateMachine", former: Grants, known: Sequence[KeptChange]) -> Iterator[KeptChange]:
     """Yield a change for each access that the cluster allows and the former primary did not, unless it is known."""
-    surplus = set(list_grants(state)) - set(former.allowed)
+    present, before = set(list_grants(state)), set(former.allowed)
+    surplus = {each for each in present - before if each.action not in RESTRICTIONS}
+    surplus |= {each for each in before - present if each.action in RESTRICTIONS}
     named = {(each.action, each.object, each.detail) for each in known}
     for each in sorted(surplus):
         is_of_removed_user = each.action == "user.password" and Grant("user.remove", each.object) in surplus

@@ -20,7 +20,9 @@ DAMAGED: Final = "had a damaged data folder, and has kept only the changes that 
 UNREADABLE: Final = "cannot read its list, so only its backup has the changes"
 RELEASED: Final = "has a list of version 0.4.0, which omits values and some other changes"
 
-REVOCATIONS: Final = frozenset(
+RESTRICTIONS: Final = frozenset(("user.disable", "role.limit", "access.enforce", "session.end"))
+"""Revocations that add to the state."""
+REVOCATIONS: Final = RESTRICTIONS | frozenset(
     ("user.remove", "user.password", "administrator.set", "token.remove", "role.unbind", "permission.remove")
 )
 

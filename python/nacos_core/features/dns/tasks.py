@@ -5,11 +5,13 @@ import logging
 import socket
 from collections.abc import Callable
 from contextlib import ExitStack
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import trio
 
 from nacos_core import limits
+from nacos_core.common.names import Key
 from nacos_core.errors import StartError
 from nacos_core.features.dns.limits import DNS_TCP_BYTES_MAX
 from nacos_core.system.hosts import resolve
@@ -78,7 +80,7 @@ class DnsPort:
         self._supervisor = supervisor
         own_address = ipaddress.ip_address(address)
         self._answers = DnsAnswers(
-            lookup=hub.naming.find_dotted,
+            lookup=partial(_find_open, hub),
             draw=hub.naming.sample_instances,
             has_address=hub.naming.has_address,
             own_address=None if own_address.is_unspecified else own_address,
@@ -141,6 +143,14 @@ class DnsPort:
             # An unexpected error must affect only this query, not the node.
             _logger.exception("cannot answer a DNS query")
             return None
+
+
+def _find_open(hub: "Hub", namespace: str, name: str) -> tuple[list[Key], bool]:
+    """Find services outside the enforced namespaces. A query has no login."""
+    keys, is_parent = hub.naming.find_dotted(namespace, name)
+    return [key for key in keys if not hub.access.is_enforced(key[0])], is_parent and not hub.access.is_enforced(
+        namespace
+    )
 
 
 async def _receive(stream: trio.SocketStream, count: int) -> bytes:

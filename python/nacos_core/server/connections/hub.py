@@ -3,8 +3,9 @@
 from typing import TYPE_CHECKING, Final
 
 from nacos_core import _core
-from nacos_core.server.applications import application_routes
+from nacos_core.server.applications import application_routes, has_open_routes
 from nacos_core.server.connections.budgets import set_budgets
+from nacos_core.system.networks import parse_networks
 from nacos_core.system.resources import client_connections_max, memory_bytes_max, unfinished_requests_bytes_max
 
 if TYPE_CHECKING:
@@ -24,12 +25,17 @@ def make_hub(
         digest_key=digest_key,
         abilities=ABILITIES | routes.abilities,
         require_tokens=bool(settings.auth),
-        application_routes=application_routes(settings, routes),
+        application_routes=application_routes(routes) if has_open_routes(settings) else None,
         retired=sorted(compatibility.retired),
         allowed_origins=settings.allowed_origins.split(",") if settings.allowed_origins else (),
         context_path=settings.context_path,
         shows_traffic=shows_traffic,
         threads_count=1 if shows_traffic or settings.port is None else settings.threads,
+    )
+    hub.access.configure(
+        observes=settings.auth == "observe",
+        proxies=parse_networks(settings.trusted_proxies).list_ranges(),
+        hidden_from_console=application_routes(routes) if settings.console_port else (),
     )
     hub.connections.set_limits(connections_count=client_connections_max(), input_bytes=unfinished_requests_bytes_max())
     set_budgets(hub, memory_bytes_max())

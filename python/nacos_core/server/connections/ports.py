@@ -25,11 +25,17 @@ class Listeners(msgspec.Struct):
     http_port: int
     http: list[socket.socket] = msgspec.field(default_factory=list)
     grpc: list[socket.socket] = msgspec.field(default_factory=list)
+    console: list[socket.socket] = msgspec.field(default_factory=list)
     process_id: int = msgspec.field(default_factory=os.getpid)
+
+    def bind_console(self, host: str, port: int | None) -> None:
+        """Add the port of the console, if there is one. Raise ``StartError`` if an address cannot be bound."""
+        if port is not None:
+            self.console.extend(_listen(family, port, "--console-port") for family in resolve(host))
 
     def close(self) -> None:
         """Close the ports, also where another process has inherited the sockets by a fork."""
-        for listener in (*self.http, *self.grpc):
+        for listener in (*self.http, *self.grpc, *self.console):
             close_listener(listener, self.process_id)
 
 
@@ -67,6 +73,8 @@ def make_reactor(hub: Hub, listeners: Listeners) -> Reactor:
         reactor.listen(listener.fileno(), grpc=False)
     for listener in listeners.grpc:
         reactor.listen(listener.fileno(), grpc=True)
+    for listener in listeners.console:
+        reactor.listen(listener.fileno(), grpc=False, console=True)
     return reactor
 
 
@@ -82,9 +90,11 @@ def _bind(families: list[Place], port: int) -> Listeners:
     return listeners
 
 
-def _listen(family: Place, port: int) -> socket.socket:
+def _listen(family: Place, port: int, option: str = "--port") -> socket.socket:
     try:
         return open_listener(family, port, LISTEN_BACKLOG_COUNT)
     except OSError as error:
-        remedy = ". Stop the program that uses it, or choose another --port" if error.errno == errno.EADDRINUSE else ""
+        remedy = (
+            f". Stop the program that uses it, or choose another {option}" if error.errno == errno.EADDRINUSE else ""
+        )
         raise StartError(f"cannot listen on {family[1]} port {port}: {error.strerror}{remedy}") from None

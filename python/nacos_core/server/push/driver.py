@@ -19,7 +19,7 @@ from nacos_core.server.push.udp_pacing import UdpPacing
 from nacos_core.server.push.udp_subscribers import Address, Subscriber, UdpSubscribers
 
 if TYPE_CHECKING:
-    from nacos_core._core import FuzzyWatched, Hub, LongPoll, OutdatedPoll, PushAcknowledged, UdpSubscribed
+    from nacos_core._core import Asker, FuzzyWatched, Hub, LongPoll, OutdatedPoll, PushAcknowledged, UdpSubscribed
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.push.long_poll import WaitingRequest
     from nacos_core.server.push.udp_port import UdpPort
@@ -124,7 +124,7 @@ class Pushes:
             trio.current_time(),
             client_ip=event.client_ip,
             tag=event.tag,
-            user=event.user,
+            asker=event.asker,
         )
         self._has_new_deadlines = True
         if not kept:
@@ -137,7 +137,7 @@ class Pushes:
     def add_udp_subscription(self, event: "UdpSubscribed") -> None:
         """Add the UDP subscription of a 1.x client."""
         key = (event.namespace, event.group, event.service)
-        self._udp.subscribe(key, (event.ip, event.port), event.clusters, trio.current_time(), event.agent, event.user)
+        self._udp.subscribe(key, (event.ip, event.port), event.clusters, trio.current_time(), event.agent, event.asker)
 
     def udp_subscribers(self, key: Key) -> list[Subscriber]:
         """Return the UDP subscribers of a service."""
@@ -358,7 +358,7 @@ class Pushes:
     def _answer_long_polls(self, key: Key) -> None:
         def has_changed(request: "WaitingRequest", md5: str) -> bool:
             is_other = self._hub.configs.md5_for_client(*key, client_ip=request.client_ip, tag=request.tag) != md5
-            return is_other and self._may_read(request.user, "config", key)
+            return is_other and self._may_read(request.asker, "config", key)
 
         for request, listen_key in self._long_polls.take_changed(*key, has_changed):
             self._hub.connections.reply_long_poll(request.connection, request.call, [listen_key])
@@ -382,7 +382,7 @@ class Pushes:
         self._await_acknowledgements(retries.SERVICES, now)
 
     def _push_over_udp(self, key: Key, subscriber: Subscriber, now: float) -> None:
-        if self._udp_port is None or not self._may_read(subscriber.user, "naming", key):
+        if self._udp_port is None or not self._may_read(subscriber.asker, "naming", key):
             return
         if (outdated := self._udp_pacing.hold((key, subscriber))) is not None:
             self._udp.record_ack(subscriber.address, outdated)  # the newer list replaces its retry
@@ -401,9 +401,9 @@ class Pushes:
             self._push_over_udp(*subscription, trio.current_time())
             self._timer.cancel()
 
-    def _may_read(self, user: str | None, kind: str, key: Key) -> bool:
+    def _may_read(self, asker: "Asker | None", kind: str, key: Key) -> bool:
         """Return whether a user may still read a key. The core checks this itself for gRPC connections."""
-        return user is None or self._hub.access.denial_reason(user, "r", kind, *key) is None
+        return asker is None or self._hub.access.decide(asker, "r", kind, key) is None
 
     def _notify_watchers(self, kind: str, key: Key) -> None:
         if self._watchers:

@@ -5,6 +5,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
+from nacos_core._core import Asker
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.server.push.outdated_polls import OutdatedPolls
 from nacos_core.system.deadlines import Deadlines
@@ -31,8 +32,8 @@ class WaitingRequest(msgspec.Struct, eq=False):
     client_ip: str = ""
     tag: str | None = None
     """Address and tag decide which version of a configuration the client gets."""
-    user: str | None = None
-    """User of the request. None: authentication is off."""
+    asker: Asker | None = None
+    """Sender of the request, whose permissions may change."""
 
     def stored_keys(self) -> list[Key]:
         """Return namespace, group and data id of each configuration that it listens to."""
@@ -67,12 +68,12 @@ class LongPolls:
         *,
         client_ip: str = "",
         tag: str | None = None,
-        user: str | None = None,
+        asker: Asker | None = None,
     ) -> bool:
         """Keep a request until something changes. Return False if too many are waiting: answer this one now."""
         if len(self) >= LONG_POLLS_COUNT_MAX:
             return False
-        request = WaitingRequest(connection, call, keys=list(keys), client_ip=client_ip, tag=tag, user=user)
+        request = WaitingRequest(connection, call, keys=list(keys), client_ip=client_ip, tag=tag, asker=asker)
         for key in request.keys:
             store_key = _store_key(key)
             self._by_key.setdefault(store_key, {})[request] = key

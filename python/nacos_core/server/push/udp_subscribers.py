@@ -8,6 +8,7 @@ from typing import Final, TypeAlias
 
 import msgspec
 
+from nacos_core._core import Asker
 from nacos_core.common.names import Key
 from nacos_core.system.deadlines import Deadlines
 
@@ -28,8 +29,8 @@ class Subscriber(msgspec.Struct, frozen=True):
     clusters: str
     agent: str = ""
     """Type and version of the client, as it reports them."""
-    user: str | None = None
-    """User of the subscription. None: authentication is off."""
+    asker: Asker | None = None
+    """Sender of the subscription, whose permissions may change."""
 
 
 class _Sent(msgspec.Struct):
@@ -53,10 +54,10 @@ class UdpSubscribers:
         return self._count
 
     def subscribe(
-        self, key: Key, address: Address, clusters: str, now: float, agent: str = "", user: str | None = None
+        self, key: Key, address: Address, clusters: str, now: float, agent: str = "", asker: Asker | None = None
     ) -> None:
         """Add or renew a subscription. Ignore it if there are too many: the client then relies on polling."""
-        subscriber = Subscriber(address, clusters, agent, user)
+        subscriber = Subscriber(address, clusters, agent, asker)
         if subscriber not in self._by_service.get(key, ()):
             if self._count >= UDP_SUBSCRIPTIONS_COUNT_MAX:
                 return

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.tools.accounts.details import details_flag, load_details, show_list
 from nacos_core.tools.accounts.user import USERS
 from nacos_core.tools.shared.commands import Group, argument, check_choice, flag
 from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
@@ -19,14 +20,19 @@ main: Final = Group("role", "Show and change the roles of users of a running ser
 
 
 @main.command("list")
+@details_flag
 @connected(HASHING_SECONDS)
-def list_roles(out: Printer, client: BlockingClient) -> None:
+def list_roles(out: Printer, client: BlockingClient, details: bool) -> None:
     """List the roles with their users and permissions."""
 
     def row(each: Role) -> tuple[str, ...]:
         return each.role, " ".join(each.users), ", ".join(f"{it.action} {it.resource}" for it in each.permissions)
 
-    out.items(client.roles.list(), ("ROLE", "USERS", "PERMISSIONS"), row)
+    roles, heads = client.roles.list(), ("ROLE", "USERS", "PERMISSIONS")
+    if found := load_details(out, client, details):
+        show_list(out, roles, heads, row, networks=lambda it: found.role_networks.get(it.role, []))
+    else:
+        out.items(roles, heads, row)
 
 
 @main.command("add")
@@ -49,3 +55,13 @@ def remove(out: Printer, client: BlockingClient, role: str, user: str, all_users
     check_choice({"USER": user or None, "--all-users": all_users}, is_required=True)
     client.roles.revoke(role, user) if user else client.roles.remove(role)
     out.result({"removed": role}, f"{user} no longer has the role {role}" if user else f"deleted the role {role}")
+
+
+@main.command("limit")
+@argument("role", shell_complete=ROLES)
+@argument("networks", help="such as 10.0.0.0/8, separated by commas; any ends the limit")
+@connected(HASHING_SECONDS)
+def limit(out: Printer, client: BlockingClient, role: str, networks: str) -> None:
+    """Let the permissions of a role hold only in some networks."""
+    client.roles.limit(role, networks)
+    out.result({"limited": role}, f"the networks of {role} are now: {networks}")

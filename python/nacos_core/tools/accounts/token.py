@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.limits import ACCESS_TOKEN_DAYS_MAX
 from nacos_core.system.clock import system_wall_clock
+from nacos_core.tools.accounts.details import details_flag, load_details, show_list
 from nacos_core.tools.accounts.role import ROLES
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, option
@@ -22,15 +23,20 @@ main: Final = Group("token", "Show, create and remove access tokens for programs
 
 
 @main.command("list")
+@details_flag
 @connected(HASHING_SECONDS)
-def list_tokens(out: Printer, client: BlockingClient) -> None:
+def list_tokens(out: Printer, client: BlockingClient, details: bool) -> None:
     """List the access tokens with their role, creation and end."""
 
     def row(each: ListedToken) -> tuple[str, ...]:
         end = _to_text(each.expires) + (" (expired)" if each.expires <= system_wall_clock() else "")
         return each.name, each.role, _to_text(each.created), end
 
-    out.items(client.tokens.list(), ("NAME", "ROLE", "CREATED", "END"), row)
+    tokens, heads = client.tokens.list(), ("NAME", "ROLE", "CREATED", "END")
+    if found := load_details(out, client, details):
+        show_list(out, tokens, heads, row, lastUse=lambda it: found.token_uses.get(it.name))
+    else:
+        out.items(tokens, heads, row)
 
 
 @main.command("add")

@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING
 
 import click
 
+from nacos_core.client.administration.notes import format_time
+from nacos_core.errors import NacosCoreError
 from nacos_core.tools.shared.commands import command
-from nacos_core.tools.shared.remote import context_option
+from nacos_core.tools.shared.remote import HASHING_SECONDS, context_option
 
 if TYPE_CHECKING:
     from nacos_core.tools.shared.printer import Printer
@@ -16,12 +18,18 @@ if TYPE_CHECKING:
 @command("logout")
 @context_option()
 def main(out: Printer, context: str | None) -> None:
-    """Delete the token of a context."""
+    """End the session of a context, and delete its token."""
     from msgspec.structs import replace
 
     from nacos_core.client import contexts
+    from nacos_core.client.signing_in import sign_out
 
     if not (name := context or contexts.find_chosen()):
         raise click.UsageError("there is no current context: give --context")
-    contexts.save(replace(contexts.load(name), token="", expires_ms=0))
+    saved = contexts.load(name)
+    contexts.save(replace(saved, token="", expires_ms=0))
+    try:
+        sign_out(saved, HASHING_SECONDS)
+    except NacosCoreError as error:
+        out.note(f"the server has not ended the session, so copies work until {format_time(saved.expires_ms)}: {error}")
     out.text(f"The context {name} has no token now.")

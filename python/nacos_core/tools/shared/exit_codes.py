@@ -14,7 +14,8 @@ INTERRUPTED: Final = 130
 
 MEANINGS: Final = {
     DONE: "done; also after an interrupted `watch`, `subscribe` or `naming register`, and after a node was stopped",
-    REFUSED: "refused, not found or failed; `doctor` has found a problem, or `config delivery` a rejection",
+    REFUSED: "refused, not found or failed; `doctor` has found a problem, `config delivery` a rejection, "
+    "or `access report` a client that would be refused",
     USAGE: "invalid arguments or options",
     UNREACHABLE: "no server answers",
     UNKNOWN: "the request was sent, but its outcome is unknown; the answer lacks the part of a member; "

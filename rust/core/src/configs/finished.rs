@@ -92,6 +92,13 @@ impl Configs {
         users
     }
 
+    /// Return the namespace of each value in the current versions of a config.
+    pub fn value_namespaces(&self, key: KeyParts<'_>) -> impl Iterator<Item = &str> {
+        let templates = self.find(key).into_iter().flat_map(|id| self.entries[id].templates());
+        let references = templates.flat_map(|template| &template.finished.references);
+        references.filter_map(|reference| Some(reference.split_once('/')?.0))
+    }
+
     /// Return the number of templates that refer to each value.
     pub fn count_users(&self) -> BTreeMap<&str, usize> {
         let mut counts = BTreeMap::new();
@@ -102,17 +109,19 @@ impl Configs {
     }
 
     fn templates(&self) -> impl Iterator<Item = FilledTemplate<'_>> {
-        self.entries.iter().flat_map(|(_, entry)| {
-            let releases = entry.grays().iter().map(|gray| (&*gray.spec.name, &gray.finished));
-            let versions = std::iter::once(("", &entry.finished)).chain(releases);
-            versions.filter_map(|(release, finished)| {
-                Some(FilledTemplate { key: &entry.key, release, finished: finished.as_deref()? })
-            })
-        })
+        self.entries.iter().flat_map(|(_, entry)| entry.templates())
     }
 }
 
 impl Entry {
+    fn templates(&self) -> impl Iterator<Item = FilledTemplate<'_>> {
+        let releases = self.grays().iter().map(|gray| (&*gray.spec.name, &gray.finished));
+        let versions = std::iter::once(("", &self.finished)).chain(releases);
+        versions.filter_map(|(release, finished)| {
+            Some(FilledTemplate { key: &self.key, release, finished: finished.as_deref()? })
+        })
+    }
+
     /// Return a version that is a template, with the place of its finished content.
     fn find_template(&mut self, release: &str) -> Option<(&StoredConfig, &mut Option<Arc<Finished>>)> {
         let (version, slot) = if release.is_empty() {

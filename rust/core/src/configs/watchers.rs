@@ -56,6 +56,11 @@ impl Configs {
         self.watches.has(connection, pattern)
     }
 
+    /// Return the patterns that a connection watches.
+    pub(crate) fn watched(&self, connection: u64) -> impl Iterator<Item = KeyParts<'_>> {
+        self.watches.watched(connection)
+    }
+
     /// Return the connections that watch a config, in ascending order.
     pub fn watchers(&self, key: KeyParts<'_>) -> Vec<u64> {
         if self.watches.is_empty() { Vec::new() } else { self.watches.watchers(key).into_iter().collect() }

@@ -13,7 +13,7 @@ fn burst_of_connections_is_accepted_without_further_events() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     rustix::net::listen(&listener, 1024).expect("a longer queue");
     let address = listener.local_addr().expect("an address");
-    reactor.listen(listener, false).expect("a listener");
+    reactor.listen(listener, crate::serve::Port::Main).expect("a listener");
     let streams: Vec<_> = (0..200).map(|_| TcpStream::connect(address).expect("a connection")).collect();
     while hubs.connection_count() < streams.len() {
         assert!(is_readable_within(reactor.fd().expect("a descriptor"), 20), "connections are left");

@@ -33,7 +33,7 @@ use slab::Slab;
 
 use crate::limits;
 use crate::platform::{self, Descriptor};
-use crate::serve::{ConnectionId, Hub, Owner};
+use crate::serve::{ConnectionId, Hub, Owner, Port};
 use poller::Poller;
 use socket::{Read, Socket};
 use watcher::Watcher;
@@ -100,13 +100,13 @@ struct Ready {
 struct Accepted {
     stream: TcpStream,
     remote: SocketAddr,
-    grpc_only: bool,
+    port: Port,
 }
 
 #[derive(Debug)]
 struct Listener {
     socket: TcpListener,
-    grpc_only: bool,
+    port: Port,
     /// Whether there may be connections to accept.
     is_ready: bool,
 }
@@ -153,12 +153,12 @@ impl Reactor {
     }
 
     /// Accept connections from a bound, listening socket.
-    pub fn listen(&mut self, socket: StdListener, grpc_only: bool) -> io::Result<()> {
+    pub fn listen(&mut self, socket: StdListener, port: Port) -> io::Result<()> {
         socket.set_nonblocking(true)?;
         let mut socket = TcpListener::from_std(socket);
         let token = Token(LISTENER_TOKENS + self.listeners.len());
         self.registry.register(&mut socket, token, Interest::READABLE)?;
-        self.listeners.push(Listener { socket, grpc_only, is_ready: true });
+        self.listeners.push(Listener { socket, port, is_ready: true });
         Ok(())
     }
 
@@ -273,7 +273,7 @@ impl Reactor {
                     Ok((stream, remote)) => {
                         has_more |= count == ACCEPTS_PER_TURN;
                         let _ = stream.set_nodelay(true);
-                        let accepted = Accepted { stream, remote, grpc_only: self.listeners[position].grpc_only };
+                        let accepted = Accepted { stream, remote, port: self.listeners[position].port };
                         match &self.threads {
                             Some(threads) => threads.add(accepted),
                             None => self.add(hub, accepted, now_ms),
@@ -295,13 +295,13 @@ impl Reactor {
     }
 
     fn add(&mut self, hub: &mut Hub, accepted: Accepted, now_ms: u64) {
-        let Accepted { mut stream, remote, grpc_only } = accepted;
+        let Accepted { mut stream, remote, port } = accepted;
         self.added_count += 1;
         let entry = self.sockets.vacant_entry();
         let key = entry.key();
         // Report IPv4 clients on a dual-stack socket with their IPv4 address.
         let ip = remote.ip().to_canonical().to_string();
-        let Some(id) = hub.open(Owner::Reactor(key), (&ip, remote.port()), grpc_only, now_ms) else {
+        let Some(id) = hub.open(Owner::Reactor(key), (&ip, remote.port()), port, now_ms) else {
             // Try once to send the reason. For gRPC clients this is the same as a closed connection.
             let _ = stream.write(TOO_MANY_CONNECTIONS);
             return;

@@ -18,7 +18,7 @@ use crate::grpc::payload;
 use crate::grpc::tests::caller::Caller;
 use crate::limits;
 use crate::registry::Registry;
-use crate::serve::{Budgets, ConnectionId, Event, Hub, HubSettings, Owner};
+use crate::serve::{Budgets, ConnectionId, Event, Hub, HubSettings, Owner, Port};
 
 const SCHEDULES_COUNT: usize = 2_000;
 const KEY: KeyParts<'_> = ("public", "G", "a");
@@ -63,7 +63,7 @@ fn explore_with(settings: HubSettings, test: fn(&Arc<Hubs>, &mut Reactor)) {
 fn serve(hubs: &Arc<Hubs>, number: usize, requests: &'static [&str]) -> thread::JoinHandle<ConnectionId> {
     let hubs = Arc::clone(hubs);
     thread::spawn(move || {
-        let id = hubs.with_own_hub(number, |hub| hub.open(Owner::Reactor(0), ("10.0.0.9", 1), false, NOW_MS));
+        let id = hubs.with_own_hub(number, |hub| hub.open(Owner::Reactor(0), ("10.0.0.9", 1), Port::Main, NOW_MS));
         let id = id.expect("room");
         for line in requests {
             let request = format!("{line} HTTP/1.1\r\nHost: h\r\nLong-Pulling-Timeout: 30000\r\n\r\n");
@@ -269,7 +269,7 @@ fn revoked_token_never_allows_pushes_again() {
         client.call(&payload::encode_request("ServiceListRequest", [("accessToken", "token")], b"{}"));
         let (request, own) = (client.take_output(), Arc::clone(hubs));
         let thread = thread::spawn(move || {
-            let id = own.with_own_hub(1, |hub| hub.open(Owner::Reactor(0), ("10.0.0.9", 1), true, NOW_MS));
+            let id = own.with_own_hub(1, |hub| hub.open(Owner::Reactor(0), ("10.0.0.9", 1), Port::Grpc, NOW_MS));
             for bytes in [setup, request] {
                 own.with_own_hub(1, |hub| hub.feed(id.expect("room"), &bytes, NOW_MS));
             }

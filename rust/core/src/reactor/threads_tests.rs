@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::threads::PAUSE_FOR_CALLER;
 use super::{Accepted, Hubs, Reactor};
-use crate::serve::{ConnectionId, Event, HubSettings};
+use crate::serve::{ConnectionId, Event, HubSettings, Port};
 
 const CLIENTS_COUNT: usize = 12;
 const REQUESTS_COUNT: usize = 300;
@@ -17,7 +17,7 @@ pub(crate) const NOW_MS: u64 = 1_000_000;
 /// The reactor panics when it reads this.
 pub(super) const PANIC: &[u8] = b"panic";
 
-pub(super) fn settings() -> HubSettings {
+pub(crate) fn settings() -> HubSettings {
     HubSettings {
         digest_key: [7; 16],
         abilities: "{}".to_owned(),
@@ -40,7 +40,7 @@ pub(crate) fn started(threads_count: usize) -> (Arc<Hubs>, Reactor, SocketAddr) 
     hubs.start(&mut reactor).expect("threads");
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("an address");
-    reactor.listen(listener, false).expect("a listener");
+    reactor.listen(listener, Port::Main).expect("a listener");
     (hubs, reactor, address)
 }
 
@@ -114,7 +114,7 @@ fn new_connection_does_not_get_the_events_of_a_closed_one() {
         let client = TcpStream::connect(listener.local_addr().expect("an address")).expect("a connection");
         let (stream, remote) = listener.accept().expect("a connection");
         stream.set_nonblocking(true).expect("a socket");
-        (client, Accepted { stream: mio::net::TcpStream::from_std(stream), remote, grpc_only: false })
+        (client, Accepted { stream: mio::net::TcpStream::from_std(stream), remote, port: Port::Main })
     };
     let hub = &mut hubs.lock();
     let (client, first) = connect();

@@ -247,6 +247,11 @@ impl<Position> Watches<Position> {
         }
     }
 
+    /// Return the patterns that a connection watches.
+    pub(crate) fn watched(&self, connection: u64) -> impl Iterator<Item = KeyParts<'_>> {
+        self.by_connection.get(&connection).into_iter().flatten().map(|text| self.by_text[text].pattern.as_parts())
+    }
+
     /// Return whether a connection watches a pattern.
     pub(crate) fn has(&self, connection: u64, text: &str) -> bool {
         self.by_connection.get(&connection).is_some_and(|texts| texts.contains(text))

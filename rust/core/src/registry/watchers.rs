@@ -60,6 +60,11 @@ impl Registry {
         self.watchers.watches.has(connection, pattern)
     }
 
+    /// Return the patterns that a connection watches.
+    pub(crate) fn watched(&self, connection: u64) -> impl Iterator<Item = KeyParts<'_>> {
+        self.watchers.watches.watched(connection)
+    }
+
     /// Return the connections that watch a service, sorted.
     pub fn watchers(&self, key: KeyParts<'_>) -> Vec<u64> {
         self.watchers.watches.watchers(key).into_iter().collect()

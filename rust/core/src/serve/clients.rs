@@ -18,6 +18,11 @@ use serde::Serialize;
 
 const APP_UNKNOWN: &str = "unknown";
 
+/// Return whether a text names an application, and is no placeholder of an official client.
+pub(super) fn is_app_name(text: &str) -> bool {
+    ![APP_UNKNOWN, "-", ""].contains(&text)
+}
+
 /// The client of a gRPC connection: the data of its setup request, and its address.
 #[derive(Debug)]
 pub struct Client {
@@ -33,6 +38,8 @@ pub struct Client {
     pub version: Box<str>,
     /// Blank if the client did not send it.
     pub(super) app: Box<str>,
+    /// The application that its requests name. Some clients send none with their setup.
+    pub(super) request_app: OnceLock<Box<str>>,
     /// Labels from the setup request, for label rules of gray releases.
     pub(super) labels: Arc<Labels>,
     /// Time of its last message.
@@ -60,7 +67,7 @@ impl Client {
 
     /// Return the application name, unless the client has sent none or the placeholder of an official client.
     pub(super) fn named_app(&self) -> Option<&str> {
-        Some(self.app()).filter(|app| ![APP_UNKNOWN, "-"].contains(app))
+        Some(self.app()).filter(|app| is_app_name(app))
     }
 
     /// Return whether this is a command of an operator, whose reads of a list are no sign of a caller.
@@ -153,6 +160,10 @@ impl Clients {
         if let Some(client) = self.all.remove(&connection) {
             self.by_id.remove(&(hash_id(&client.connection_id), connection));
         }
+    }
+
+    pub fn get(&self, connection: ConnectionId) -> Option<&Client> {
+        self.all.get(&connection).map(|client| &**client)
     }
 
     fn find(&self, client_id: &str) -> Option<&Client> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{CallId, ConnectionId, Pairs};
+use super::{Asker, CallId, ConnectionId, Pairs};
 use crate::registry::ResourceKey;
 
 /// An event for Python. Requests carry the numbers of connection and call, which the response needs.
@@ -71,6 +71,7 @@ pub struct HttpRequest {
     pub user: Option<String>,
     /// The missing permission, if the core has denied the request.
     pub denied: Option<String>,
+    pub asker: Asker,
 }
 
 /// A unary gRPC request that the core does not answer itself.
@@ -90,6 +91,7 @@ pub struct GrpcRequest {
     pub authorized: bool,
     pub user: Option<String>,
     pub denied: Option<String>,
+    pub asker: Asker,
 }
 
 /// A plain publication with the command that the core has built for it.
@@ -221,8 +223,7 @@ pub struct LongPoll {
     pub client_ip: String,
     /// The client's tag.
     pub tag: Option<String>,
-    /// The user. `None` if authentication is off.
-    pub user: Option<String>,
+    pub asker: Asker,
     /// Each key with the md5 of the client's version.
     pub keys: Vec<(ListenKey, String)>,
     pub hang_ms: u64,
@@ -243,8 +244,7 @@ pub struct UdpSubscribed {
     pub ip: String,
     pub port: u16,
     pub agent: String,
-    /// The user. `None` if authentication is off.
-    pub user: Option<String>,
+    pub asker: Asker,
     pub namespace: String,
     pub group: String,
     pub service: String,

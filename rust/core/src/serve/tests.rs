@@ -28,7 +28,7 @@ fn hub_without(retired: Vec<(String, String)>, require_tokens: bool) -> Hub {
 }
 
 pub(super) fn open(hub: &mut Hub) -> ConnectionId {
-    hub.open(Owner::Streams, ("10.0.0.9", 40_000), false, 1_000).expect("room")
+    hub.open(Owner::Streams, ("10.0.0.9", 40_000), Port::Main, 1_000).expect("room")
 }
 
 pub(super) fn text(hub: &mut Hub, id: ConnectionId) -> String {
@@ -230,7 +230,7 @@ fn request_without_valid_token_is_delegated() {
     let [Event::Http(request)] = events.as_slice() else { panic!("{events:?}") };
     assert!(!request.authorized);
     hub.set_user("ann", None);
-    hub.proceed(id, request.call, "ann", 2_000);
+    hub.proceed(id, request.call, "ann", false, 2_000);
     assert_eq!(status(&text(&mut hub, id)), "200");
     hub.allow_token("good", "ann", 5_000);
     assert_eq!(status(&exchange(&mut hub, id, &get(&format!("{path}&accessToken=good")))), "200");
@@ -243,7 +243,7 @@ fn request_without_valid_token_is_delegated() {
 fn denied_request_is_delegated_with_the_reason() {
     let mut hub = hub(true);
     hub.configs_mut().put(("dev", "g", "a"), Config::default());
-    hub.set_role("reader", vec![Grant::read("r", "dev:*:*").expect("a grant")]);
+    hub.access_mut().set_role("reader", vec![Grant::read("r", "dev:*:*").expect("a grant")], None);
     hub.set_user("ann", Some(&["reader".into()]));
     hub.allow_token("token", "ann", 5_000);
     let answered = [
@@ -295,6 +295,7 @@ fn error_before_set_up(kind: &str) -> String {
         last_active_ms: Default::default(),
         first_service: std::sync::OnceLock::new(),
         dubbo_application: std::sync::OnceLock::new(),
+        request_app: std::sync::OnceLock::new(),
     };
     let message = crate::grpc::payload::encode(kind, b"{}");
     let outcome = grpc::route(&mut hub.state, &client, 1, &message, Some(Sender::Trusted));
@@ -311,7 +312,7 @@ fn health_check_before_setup_fails_with_code_500() {
 #[test]
 fn http_on_the_grpc_port_gets_400() {
     let mut hub = hub(false);
-    let id = hub.open(Owner::Streams, ("10.0.0.9", 40_000), true, 1_000).expect("room");
+    let id = hub.open(Owner::Streams, ("10.0.0.9", 40_000), Port::Grpc, 1_000).expect("room");
     let response = exchange(&mut hub, id, &get("/"));
     assert_eq!(status(&response), "400");
     assert_eq!(body(&response).len(), 86, "equals Content-Length");
@@ -402,7 +403,7 @@ proptest! {
     #[test]
     fn random_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..2000), grpc in any::<bool>()) {
         let mut hub = hub(false);
-        let id = hub.open(Owner::Streams, ("10.0.0.9", 1), grpc, 0).expect("room");
+        let id = hub.open(Owner::Streams, ("10.0.0.9", 1), if grpc { Port::Grpc } else { Port::Main }, 0).expect("room");
         let preface: &[u8] = if grpc { b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" } else { b"" };
         hub.feed(id, preface, 1);
         for piece in bytes.chunks(97) {

@@ -1,25 +1,33 @@
-"""Endpoints to log in (protocol/http.md section 4). Unknown users and wrong passwords get the same response."""
+"""Endpoints to log in and out (protocol/http.md section 4). Unknown users and wrong passwords get one response."""
 
+from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core._core import PLACEHOLDER_TOKEN
+from nacos_core.features.accounts.api.parameters import apply
 from nacos_core.features.accounts.identity import ADMINISTRATOR, read_login
-from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, UNCHECKED_TTL_SECONDS
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.server import responses
 from nacos_core.server.authorization import refuse_busy
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.endpoint import CLIENT, POST, endpoint
 from nacos_core.server.parameters import Input, Parameters, optional_text
-from nacos_core.server.responses import Reply
+from nacos_core.server.responses import Reply, RestResult, rest_result
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.tasks.authentication import Authenticator
 
-TOKEN_WITHOUT_AUTHENTICATION: Final = "AUTH_DISABLED"
 _WRONG: Final = "User not found! Please check user exist or password is right!"
+
+
+class Passwords(msgspec.Struct):
+    """The checks of passwords. A node without authentication creates them for the first login of a stored user."""
+
+    open: Callable[[], "Authenticator"]
 
 
 class Token(msgspec.Struct, rename="camel"):
@@ -54,37 +62,63 @@ def log_in(call: Call, asked: Login) -> Reply | Deferred:
     return _log_in(call, asked, Reply(403, responses.JSON, responses.failure(responses.ACCESS_DENIED, _WRONG)))
 
 
+@endpoint(POST("/nacos/v3/auth/user/logout"), access="identity", response=str)
+async def log_out(call: Call) -> RestResult[str]:
+    """End the session of this request on all members."""
+    if call.context.authenticator is None:
+        return rest_result("logout ok!")
+    return await apply(call, call.context.own(Passwords).open().build_end_session(call.request), "logout ok!")
+
+
 def _log_in(call: Call, asked: Login, refusal: Reply) -> Reply | Deferred:
-    context = call.context
-    if context.authenticator is None:
-        # Clients that are configured with a user log in first, whether authentication is on or off.
-        return _welcome(call, asked.user or ADMINISTRATOR, TOKEN_WITHOUT_AUTHENTICATION)
-    login = read_login(asked.user, asked.password)
+    """Answer a login. A right password gets a real token in every mode, so that it holds in the next one."""
+    context, accounts, name = call.context, call.context.state[Accounts], asked.user or ADMINISTRATOR
+    is_off, observes = context.authenticator is None, context.settings.auth == "observe"
+    unchecked = partial(_reply, Token(PLACEHOLDER_TOKEN, UNCHECKED_TTL_SECONDS, is_off, name))
+
+    def refuse() -> Reply:
+        reason = "the user is disabled" if name in accounts.disabled else "unknown user or wrong password"
+        context.note_login(call.request, asked.user or "", reason)
+        # Some official clients give up after a failed login. They use version 1, and people do not.
+        return unchecked() if is_off or (observes and call.version == 1) else refusal
+
+    login, now_ms = read_login(asked.user, asked.password), context.wall_clock()
     if login is None:
-        return refusal
-    now_ms = context.wall_clock()
-    access_token = context.state[Accounts].tokens.find(login.password)
+        return refuse()
+    access_token = accounts.tokens.find(login.password)
     if access_token is not None and not access_token.is_expired(now_ms):
         # Clients that can only log in with a password use the token as their password.
-        ttl_seconds = min(TOKEN_TTL_SECONDS, (access_token.expires_ms - now_ms) // 1000)
-        return _welcome(call, access_token.user, login.password, ttl_seconds)
-    cast("Authenticator", context.authenticator).login(
+        return _welcome(call, access_token.user, login.password, (access_token.expires_ms - now_ms) // 1000)
+    if accounts.administrator is None and (is_off or (observes and context.is_serving())):
+        return unchecked()
+    if is_off and accounts.password_hash(name) is None:
+        return unchecked()
+
+    def welcome(user: str, token: str) -> None:
+        is_external = user != login.user  # users of a directory have another name than the one they log in with
+        call.answer(
+            _welcome(call, user, token, EXTERNAL_TOKEN_TTL_SECONDS if is_external else context.settings.session_seconds)
+        )
+
+    context.own(Passwords).open().login(
         login,
         call.request.remote_ip,
-        welcome=lambda user, token: call.answer(_welcome(call, user, token, _ttl_seconds(user, login.user))),
-        refuse=lambda: call.answer(refusal),
-        busy=partial(refuse_busy, context, call.request),
+        welcome=welcome,
+        refuse=lambda: call.answer(refuse()),
+        busy=lambda seconds: call.answer(unchecked()) if is_off else refuse_busy(context, call.request, seconds),
     )
     return DEFERRED
 
 
-def _ttl_seconds(user: str, named: str) -> int:
-    """Return the life of a token. Users of a directory have another name than the one they log in with."""
-    return TOKEN_TTL_SECONDS if user == named else EXTERNAL_TOKEN_TTL_SECONDS
-
-
-def _welcome(call: Call, user: str, token: str, ttl_seconds: int = TOKEN_TTL_SECONDS) -> Reply:
+def _welcome(call: Call, user: str, token: str, ttl_seconds: int) -> Reply:
     context = call.context
+    context.note_login(call.request, user)
+    context.hub.access.note_use(user, context.wall_clock())
+    # The first start with authentication may change the key of the tokens.
+    seconds_max = UNCHECKED_TTL_SECONDS if context.authenticator is None else context.settings.session_seconds
     is_administrator = context.authenticator is None or context.state[Accounts].is_administrator(user)
-    body = responses.to_json(Token(token, ttl_seconds, is_administrator, user))
-    return Reply(200, (*responses.JSON, ("Authorization", f"Bearer {token}")), body)
+    return _reply(Token(token, min(ttl_seconds, seconds_max), is_administrator, user))
+
+
+def _reply(token: Token) -> Reply:
+    return Reply(200, (*responses.JSON, ("Authorization", f"Bearer {token.access_token}")), responses.to_json(token))

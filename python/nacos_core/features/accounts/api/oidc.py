@@ -16,7 +16,8 @@ from urllib.parse import urlsplit
 import msgspec
 
 from nacos_core.features.accounts.api.login import Token
-from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, OIDC_ERROR_CHARACTERS
+from nacos_core.features.accounts.external import OIDC
+from nacos_core.features.accounts.limits import OIDC_ERROR_CHARACTERS
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.oidc import NoRole, Provider, SignInFailed
 from nacos_core.server import responses
@@ -121,11 +122,14 @@ async def finish_sign_in(call: Call, asked: FinishedSignIn) -> Reply:
         user, roles = await provider.redeem(asked.code, attempt.nonce, attempt.verifier, callback, now_ms)
     except SignInFailed as error:
         _logger.warning("refused a sign-in from %s: %s", call.request.remote_ip, error)
+        call.context.note_login(call.request, OIDC, str(error))
         return _redirect(f"{attempt.page}#sign-in-failed", gone)
     except NoRole as error:
         _logger.warning("refused a sign-in from %s: %s", call.request.remote_ip, error)
+        call.context.note_login(call.request, OIDC, str(error))
         return _redirect(f"{attempt.page}#no-access", gone)
     token = authenticator.issue_external(user, roles)
+    call.context.note_login(call.request, user)
     result = authenticator.sign(_RESULT, msgspec.json.encode((user, token, now_ms + OIDC_RESULT_SECONDS * 1000)))
     kept = _cookie(call, _RESULT, result, OIDC_RESULT_SECONDS, "Strict")
     return _redirect(f"{attempt.page}#signed-in", gone, kept)
@@ -144,7 +148,7 @@ def take_token(call: Call, asked: SignedIn) -> Reply:
     if until_ms <= call.context.wall_clock():
         raise RequestError(403, responses.ACCESS_DENIED, "there is no finished sign-in: start again")
     is_administrator = call.context.state[Accounts].is_administrator(user)
-    body = responses.to_json(Token(token, EXTERNAL_TOKEN_TTL_SECONDS, is_administrator, user))
+    body = responses.to_json(Token(token, authenticator.external_seconds, is_administrator, user))
     return Reply(200, (*responses.JSON, _cookie(call, _RESULT, "", 0, "Strict")), body)
 
 

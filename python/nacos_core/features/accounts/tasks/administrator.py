@@ -1,6 +1,7 @@
 """Sets the administrator's password: the configured one, or a random one at the first start."""
 
 import base64
+import logging
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
@@ -9,7 +10,7 @@ import trio
 
 from nacos_core import limits
 from nacos_core.errors import NotReady, OutcomeUnknown
-from nacos_core.features.accounts.commands import SetAdministrator
+from nacos_core.features.accounts.commands import EnableUser, SetAdministrator
 from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password, verify_password
 
@@ -24,6 +25,8 @@ ADMINISTRATOR_INTERVAL_SECONDS: Final = 0.2
 """Interval at which a member checks whether it leads and has to set the administrator's password."""
 ADMINISTRATOR_WAIT_SECONDS: Final = 20.0
 """How long a starting member waits for the first password. A leader without authentication never sets one."""
+
+_logger = logging.getLogger(__name__)
 
 
 class AdministratorPassword:
@@ -83,5 +86,8 @@ class AdministratorPassword:
         password = base64.urlsafe_b64encode(self._random_bytes(18)).decode() if given is None else given
         password_hash = await self._run_in_thread(hash_password, password, self._random_bytes(SALT_BYTES))
         token_key = self._random_bytes(limits.KEY_BYTES_MIN)
+        if ADMINISTRATOR in self._accounts.disabled:  # the way back in, if the other administrators are lost
+            await self._proposer.apply(EnableUser(ADMINISTRATOR))
+            _logger.warning("enabled the user %s again, because NACOS_CORE_ADMIN_PASSWORD has changed", ADMINISTRATOR)
         await self._proposer.apply(SetAdministrator(ADMINISTRATOR, password_hash, token_key))
         return password if given is None else None

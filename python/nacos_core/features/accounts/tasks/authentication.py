@@ -2,6 +2,7 @@
 
 import base64
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from math import ceil
@@ -11,9 +12,13 @@ import trio
 
 from nacos_core import _core, limits
 from nacos_core.errors import NotReady
+from nacos_core.features.accounts.access_tokens import digest_of
 from nacos_core.features.accounts.attempts import Attempt, CheckedPasswords, FailedLogins, LoginBacklog, LoginQueue
+from nacos_core.features.accounts.commands import EndSession
 from nacos_core.features.accounts.identity import Identity, Password, Token, read_identity
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.rules import AccountRefused
+from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
 from nacos_core.features.accounts.tasks.logins import Logins
 from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
@@ -38,6 +43,8 @@ if TYPE_CHECKING:
 
 
 LOGIN_RETRY_SECONDS: Final = 1
+FIRST_USES_COUNT_MAX: Final = 10_000
+_SESSION_ID_CHARACTERS: Final = 12
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +84,15 @@ class Authenticator:
         random_bytes: "RandomBytes",
         provider: "Provider | None" = None,
         directory: "Directory | None" = None,
+        ended: EndedSessions | None = None,
+        session_seconds: int = limits.SESSION_SECONDS,
     ) -> None:
+        self._ended = ended or EndedSessions(hub)
+        self._session_seconds = session_seconds
+        self.external_seconds = min(session_seconds, EXTERNAL_TOKEN_TTL_SECONDS)
+        """The life of a session of an external user."""
+        self.first_uses: dict[tuple[str, str, str], int] = {}
+        """See ``Guard``."""
         self._hub = hub
         self._tokens = tokens
         self._checked_passwords = checked_passwords
@@ -110,7 +125,30 @@ class Authenticator:
         busy: Callable[[int], None],
     ) -> None:
         """Hand the request back to the core with its user, now or once the password is checked, or refuse it."""
-        identity = _identity(request, parameters)
+        self._identify(request, _identity(request, parameters), partial(self._proceed, request), refuse, busy)
+
+    def admit_open(self, request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> None:
+        """See ``Guard``."""
+        proceed = partial(self._proceed, request, is_open=True)
+        self._identify(request, _identity(request, parameters), proceed, lambda _: proceed(""), lambda _: proceed(""))
+
+    def build_end_session(self, request: "HttpRequest") -> EndSession:
+        """Build the command that ends the session of a request. Raise ``AccountRefused`` if it has none."""
+        identity, tokens = _identity(request, request.parameters), self._tokens()
+        if isinstance(identity, Token) and tokens is not None:
+            with suppress(TokenRefused):
+                claims = tokens.check(identity.text, self._wall_clock())
+                return EndSession(claims.sub, claims.exp * 1000, digest_of(identity.text))
+        raise AccountRefused("the request has no token of a login; `nacos-core token remove` ends an access token")
+
+    def _identify(
+        self,
+        request: "HttpRequest | GrpcRequest",
+        identity: Identity,
+        proceed: Callable[[str], None],
+        refuse: Callable[[str], None],
+        busy: Callable[[int], None],
+    ) -> None:
         access_token = self._find_access_token(identity)
         if access_token is not None:
             self.accounts.tokens.note_use(access_token, self._wall_clock())
@@ -119,7 +157,7 @@ class Authenticator:
                 return
             if isinstance(identity, Token):  # the core knows no passwords
                 self._hub.access.allow_token(identity.text, access_token.user, access_token.expires_ms)
-            self._proceed(request, access_token.user)
+            proceed(access_token.user)
             return
         match identity:
             case Token(text):
@@ -132,22 +170,25 @@ class Authenticator:
                 except TokenRefused as refusal:
                     refuse(str(refusal))
                     return
+                if self._ended.has(claims.sub, claims.exp * 1000, digest_of(text)):
+                    refuse(TOKEN_EXPIRED)
+                    return
                 if claims.roles is not None:
                     if not self.accounts.external.admit(claims.sub, claims.roles, claims.exp * 1000):
                         refuse(TOKEN_EXPIRED)
                         return
                 else:
                     sealed_by = self._sealed_by(claims.sub)
-                    if sealed_by is None or not tokens.is_of(claims, sealed_by):
+                    if sealed_by is None or claims.sub in self.accounts.disabled or not tokens.is_of(claims, sealed_by):
                         refuse(UNKNOWN_USER)
                         return
                 self._hub.access.allow_token(text, claims.sub, claims.exp * 1000)
-                self._proceed(request, claims.sub)
+                proceed(claims.sub)
             case Password():
                 self._check(
                     identity,
                     request.remote_ip,
-                    right=partial(self._proceed, request),
+                    right=proceed,
                     wrong=partial(refuse, UNKNOWN_USER),
                     busy=busy,
                 )
@@ -169,7 +210,8 @@ class Authenticator:
             tokens = self._tokens()
             assert tokens is not None, "passwords are only checked once the administrator is known"
             if user == login.user:
-                welcome(user, tokens.issue(user, self._wall_clock(), self._sealed_by(user) or ""))
+                sealed_by, id = self._sealed_by(user) or "", self.random_text()[:_SESSION_ID_CHARACTERS]
+                welcome(user, tokens.issue(user, self._wall_clock(), sealed_by, seconds=self._session_seconds, id=id))
             else:
                 welcome(user, self.issue_external(user, sorted(self.accounts.external.roles_of(user))))
 
@@ -179,8 +221,9 @@ class Authenticator:
         """Return a token for a user of the provider or the directory."""
         tokens, now_ms = self._tokens(), self._wall_clock()
         assert tokens is not None, "nobody can sign in before the administrator is known"
-        self.accounts.external.admit(user, roles, now_ms + EXTERNAL_TOKEN_TTL_SECONDS * 1000)
-        return tokens.issue_external(user, now_ms, roles)
+        self.accounts.external.admit(user, roles, now_ms + self.external_seconds * 1000)
+        id = self.random_text()[:_SESSION_ID_CHARACTERS]
+        return tokens.issue_external(user, now_ms, roles, seconds=self.external_seconds, id=id)
 
     def random_text(self) -> str:
         """Return a text that nobody can guess."""
@@ -286,12 +329,12 @@ class Authenticator:
             self._answer(waiters, None)
             return
         user, roles = result
-        self.accounts.external.admit(user, roles, self._wall_clock() + EXTERNAL_TOKEN_TTL_SECONDS * 1000)
+        self.accounts.external.admit(user, roles, self._wall_clock() + self.external_seconds * 1000)
         self._answer(waiters, user)
 
     def _answer(self, waiters: list[_Waiter], user: str | None) -> None:
         for waiter in waiters:
-            if user is None:
+            if user is None or user in self.accounts.disabled:
                 waiter.wrong()
             else:
                 waiter.right(user)
@@ -311,8 +354,11 @@ class Authenticator:
         """
         return "" if self.accounts.is_first_administrator(user) else self.accounts.password_hash(user)
 
-    def _proceed(self, request: "HttpRequest | GrpcRequest", user: str) -> None:
-        self._hub.connections.proceed(request.connection, request.call, user, self._wall_clock())
+    def _proceed(self, request: "HttpRequest | GrpcRequest", user: str, *, is_open: bool = False) -> None:
+        asker, now_ms = request.asker, self._wall_clock()
+        if user and asker.application and len(self.first_uses) < FIRST_USES_COUNT_MAX:
+            self.first_uses.setdefault((asker.application, asker.address, user), now_ms)
+        self._hub.connections.proceed(request.connection, request.call, user, now_ms, is_open=is_open)
 
 
 def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> Identity:
@@ -354,4 +400,6 @@ def make_authenticator(basis: "Basis", accounts: "Accounts") -> Authenticator:
         random_bytes=basis.random_bytes,
         provider=provider,
         directory=directory,
+        ended=basis.state[EndedSessions],
+        session_seconds=settings.session_seconds,
     )

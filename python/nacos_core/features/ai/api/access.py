@@ -2,10 +2,12 @@
 
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CasMismatch, Denied, NacosCoreError, Overloaded
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.kind import Actor, Kind
@@ -13,8 +15,9 @@ from nacos_core.features.ai.rules import Reason, Refused, Unreadable
 from nacos_core.features.ai.state import Files, Resource, Version
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key
-from nacos_core.server.applications import needs_no_login
-from nacos_core.server.authorization import ANY, Action, check, check_whole, config_reader, is_administrator
+from nacos_core.server.applications import note_need
+from nacos_core.server.authorization import ANY, Action, check, config_reader, is_administrator, may
+from nacos_core.server.authorization import Kind as PermissionKind
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.context import Context, Request
 from nacos_core.server.response_styles import EXPECTED_ERRORS
@@ -34,19 +37,20 @@ Edit: TypeAlias = Callable[[Resource, Actor], Resource | None]
 
 def check_permission(context: Context, request: Request, action: Action, kind: str, namespace: str, name: str) -> None:
     """Raise ``Denied`` unless the user has the permission for a resource; for all of a kind if the name is empty."""
-    check_key(namespace, "", "")
-    if kind == "mcp":  # a server is stored in configurations, and refers to any service of its namespace
-        check_whole(context, request, action, namespace)
-    else:
-        check(context, request, action, "config", (namespace, f"ai-{kind}", name or ANY))
+    for each in _list_resources(kind, namespace, name):
+        check(context, request, action, *each)
 
 
 def has_permission(context: Context, request: Request, action: Action, kind: str, namespace: str, name: str) -> bool:
     """Return whether ``check_permission`` would pass."""
-    with suppress(Denied):
-        check_permission(context, request, action, kind, namespace, name)
-        return True
-    return False
+    return all(may(context, request, action, *each) for each in _list_resources(kind, namespace, name))
+
+
+def _list_resources(kind: str, namespace: str, name: str) -> list[tuple[PermissionKind, Key]]:
+    check_key(namespace, "", "")
+    if kind == "mcp":  # a server is stored in configurations, and refers to any service of its namespace
+        return [("config", (namespace, ANY, ANY)), ("naming", (namespace, ANY, ANY))]
+    return [("config", (namespace, f"ai-{kind}", name or ANY))]
 
 
 class Target:
@@ -63,9 +67,23 @@ class Target:
         self.context, self.request = context, request
         self.kind, self.namespace, self.name = kind, namespace, name
         user, guard = request.user or "", context.authenticator
-        is_all = needs_no_login(context, request) or is_administrator(context, request)
+        is_all = guard is None or is_administrator(context, request)
         reads_all = is_all or (guard is not None and guard.accounts.may_read_all(user))
         self.actor = Actor(user, request.client_ip, context.wall_clock(), is_all, reads_all)
+        if request.asker.is_open and not context.hub.access.is_enforced(namespace):
+            self._note_missing_grant(action)
+            self.actor = msgspec.structs.replace(self.actor, is_administrator=True, reads_all=True)
+
+    def _note_missing_grant(self, action: Action) -> None:
+        if self.actor.user and (found := self.load()) is not None:
+            may_act = partial(lifecycle.may_write, self.kind) if action == "w" else lifecycle.may_read
+            if not may_act(found, self.actor):
+                note_need(
+                    self.context,
+                    self.request,
+                    f"a grant of the owner of the {self.kind.title} {found.name}",
+                    self.namespace,
+                )
 
     def load(self) -> Resource | None:
         """Return the resource, even if the user must not see it."""

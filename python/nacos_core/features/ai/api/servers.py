@@ -44,8 +44,8 @@ class Server(Target):
         self, context: Context, request: Request, action: Action, namespace: str, name: str, id: str = ""
     ) -> None:
         check_name(name)
-        super().__init__(context, request, action, MCP, namespace, name)
         self.id = id
+        super().__init__(context, request, action, MCP, namespace, name)
 
     def load(self) -> Resource | None:
         return MCP.find_id(self.context.state, self.namespace, self.id) if self.id else super().load()

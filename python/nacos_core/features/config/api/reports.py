@@ -13,7 +13,7 @@ from nacos_core.features.config.api.reasons import ReasonFilter
 from nacos_core.features.config.reports import BATCH_COUNT_MAX, REASON_CHARACTERS_MAX, ClientReport, Outcome
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.tasks.reports import ReportService
-from nacos_core.server.authorization import ANY, check, may
+from nacos_core.server.authorization import ANY, check, passes
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
@@ -89,7 +89,7 @@ def report_versions(call: GrpcCall, asked: ReportedVersions) -> None:
         check_key(*key)
         md5, reason = _read_md5(each.md5 or _ABSENT), each.reason if outcome == "rejected" else ""
         checked.append((key, ClientReport(client, ip, md5, outcome, now_ms, reason, application, True, name)))
-    permitted = [(key, report) for key, report in checked if may(context, request, "r", "config", key)]
+    permitted = [(key, report) for key, report in checked if passes(context, request, "r", "config", key)]
     if not permitted:
         check(context, request, "r", "config", checked[0][0] if checked else (namespace_of(asked.tenant), ANY, ANY))
     reasons = ReasonFilter(context, request, namespace_of(asked.tenant))

@@ -141,8 +141,10 @@ def _rights(call: Call, namespace: str, kind: Kind) -> Rights:
     context, user = call.context, call.request.user or ""
     if context.authenticator is None or context.state[Accounts].is_administrator(user):
         return "rw"
-    allowed = [each for each in _ACTIONS if context.hub.access.has_permission_in(user, namespace, (each, kind))]
-    if "r" not in allowed and context.hub.access.has_permission_in(user, namespace, ("v", kind)):
+    allowed = [
+        each for each in _ACTIONS if context.hub.access.has_permission_in(call.request.asker, namespace, (each, kind))
+    ]
+    if "r" not in allowed and context.hub.access.has_permission_in(call.request.asker, namespace, ("v", kind)):
         allowed.append("v")
     return "".join(allowed)  # type: ignore[return-value]
 

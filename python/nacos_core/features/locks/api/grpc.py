@@ -10,7 +10,7 @@ from nacos_core.errors import NacosCoreError, OutcomeUnknown
 from nacos_core.features.locks import rules
 from nacos_core.features.locks.acquisitions import NOT_KNOWN, Acquisitions
 from nacos_core.features.locks.commands import AcquireLock, CancelWait, ClaimLock, ReleaseLock, RenewLock, UnclaimLock
-from nacos_core.features.locks.model import MUTEX, Claimant, LockResult, Name, owner_name
+from nacos_core.features.locks.model import MUTEX, Claimant, ClaimedLock, LockResult, Name, owner_name
 from nacos_core.features.locks.state import NOT_ACQUIRED, Locks
 from nacos_core.features.locks.tasks import Claimants, Outages, is_outage
 from nacos_core.replication.versions import MembersTooOld
@@ -58,7 +58,9 @@ class _Operation:
         self._acquisitions = call.context.own(Acquisitions)
         self._outages = call.context.own(Outages)
         self._propose = partial(self._outages.guard, partial(call.context.writes.propose_as, "client"))
-        self._acquired = call.request.connection, (call.request.user, self._key)
+        self._user = None if call.request.asker.is_open else call.request.user
+        """The user, if it may touch only its own acquisitions."""
+        self._acquired = call.request.connection, (self._user, self._key)
         self._is_of_old_client = self._kind == MUTEX and lock.wait_time is None
 
     def acquire(self) -> None:
@@ -151,16 +153,14 @@ class _Operation:
         """Release one acquisition. A connection that never had one, as after reconnecting, releases any of its user."""
         if token == NOT_KNOWN:
             self._answer(False)
-        elif (
-            token is not None or self._call.request.user is None or is_administrator(self._context, self._call.request)
-        ):
+        elif token is not None or self._user is None or is_administrator(self._context, self._call.request):
             self._call.propose(ReleaseLock(self._key, token or 0), self._show)
         else:
             self._check_user(0, self._release_mutex)
 
     def _check_user(self, token: int, found: Callable[[int], None]) -> None:
         """Call back with ``token``, or for 0 with the holder's; with ``NOT_KNOWN`` if it is not this user's."""
-        user = self._call.request.user
+        user = self._user
         if user is None:
             found(token)
             return
@@ -179,7 +179,16 @@ class _Operation:
     def _claimant(self) -> Claimant:
         request = self._call.request
         link = self._context.own(Claimants).link(request.connection)
-        return rules.claimant_of(self._name, self._lock.owner, request.user or "", request.client_ip, link)
+        user, held = request.user or "", self._context.state[Locks].holder(self._key, 0, self._kind)
+        # A holder keeps its lock while the members change their mode of authentication.
+        if (
+            isinstance(held, ClaimedLock)
+            and self._lock.owner
+            and held.claimant.name == self._lock.owner
+            and "" in (user, held.claimant.user)
+        ):
+            user = held.claimant.user
+        return rules.claimant_of(self._name, self._lock.owner, user, request.client_ip, link)
 
     def _request_id(self) -> str:
         return rules.request_id(self._call.request_id)

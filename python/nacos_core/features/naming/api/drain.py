@@ -21,7 +21,7 @@ from nacos_core.features.naming.tasks.drain_coordinator import Drain
 from nacos_core.features.naming.tasks.drain_member import drains_of
 from nacos_core.features.naming.tasks.history import SERVICES_AT
 from nacos_core.results.naming import DrainReport
-from nacos_core.server.authorization import ANY, REFUSED, may
+from nacos_core.server.authorization import ANY, REFUSED, passes
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
@@ -123,7 +123,7 @@ async def _prepare_all(call: Call, asked: DrainedAddress) -> list[Drain]:
         return [Drain(call, asked.scope, asked.ip, asked.port)]
     parts, _ = await ask_parts(call.context, SERVICES_AT, (asked.ip, asked.port), list[Key])
     wanted = sorted({key for part in parts.values() for key in part if _is_within(key, asked.scope)})
-    if not (services := [key for key in wanted if may(call.context, call.request, "w", "naming", key)]):
+    if not (services := [key for key in wanted if passes(call.context, call.request, "w", "naming", key)]):
         check_services(call, asked.scope[0] or ANY, asked.scope[1] or ANY)  # others must not learn whether it exists
         place = f" of {'/'.join(filter(None, asked.scope))}" if any(asked.scope) else ""
         raise RequestError(404, NOT_FOUND, f"{asked.ip}:{asked.port} is not registered in any service{place}")

@@ -10,6 +10,7 @@ from nacos_core import limits
 from nacos_core.features.naming.api.parameters import may_read_services, whole_number
 from nacos_core.features.naming.commands import SetSwitch
 from nacos_core.features.naming.switches import SUPPORTED, ClusterSwitches, with_switch
+from nacos_core.server.applications import has_open_routes
 from nacos_core.server.authorization import refuse_busy
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.context import Context
@@ -77,6 +78,9 @@ def get_open_metrics(call: Call, asked: OpenMetrics) -> dict[str, object] | Defe
     if asked.only_status or request.authorized or context.authenticator is None:
         return _read_metrics(context, with_counts=not asked.only_status and may_read_services(call))
     # The route needs no login, so the credentials have not been checked. If they are right, the request comes again.
+    if has_open_routes(context.settings):
+        context.authenticator.admit_open(request, request.parameters)
+        return DEFERRED
     context.authenticator.admit(
         request,
         parameters=request.parameters,

@@ -24,6 +24,16 @@ const HTTP2_PREFACE_START: &[u8] = b"PRI ";
 const OVER_INPUT_LIMIT: Refusal =
     Refusal { status: 503, message: "the server has reached its limit for unanswered input, please try again later" };
 
+/// The port at which a connection has arrived.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Port {
+    /// HTTP/1.1 and gRPC.
+    Main,
+    Grpc,
+    /// HTTP/1.1 without the routes of applications.
+    Console,
+}
+
 /// The driver that writes a connection's output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Owner {
@@ -51,6 +61,7 @@ pub(crate) struct Connection {
     pub load: Load,
     remote_ip: Box<str>,
     remote_port: u16,
+    port: Port,
     engine: Engine,
     /// Set if the client speaks TLS: encrypts the output of the engine.
     pub(crate) tls: Option<Box<Session>>,
@@ -60,7 +71,6 @@ pub(crate) struct Connection {
 enum Engine {
     /// Too few bytes to detect the protocol.
     Unknown {
-        grpc_only: bool,
         first: Vec<u8>,
         output: Vec<u8>,
     },
@@ -106,13 +116,7 @@ impl Engine {
 }
 
 impl Connection {
-    pub fn new(
-        id: ConnectionId,
-        owner: Owner,
-        (remote_ip, remote_port): (&str, u16),
-        grpc_only: bool,
-        now_ms: u64,
-    ) -> Self {
+    pub fn new(id: ConnectionId, owner: Owner, (remote_ip, remote_port): (&str, u16), port: Port, now_ms: u64) -> Self {
         Self {
             id,
             owner,
@@ -126,7 +130,8 @@ impl Connection {
             load: Load::default(),
             remote_ip: remote_ip.into(),
             remote_port,
-            engine: Engine::Unknown { grpc_only, first: Vec::new(), output: Vec::new() },
+            port,
+            engine: Engine::Unknown { first: Vec::new(), output: Vec::new() },
             tls: None,
         }
     }
@@ -180,11 +185,11 @@ impl Connection {
 
     /// Detect from the first bytes whether the client speaks HTTP/1.1 or HTTP/2 with prior knowledge.
     fn detect_protocol(&mut self, bytes: &[u8], state: &mut State) {
-        let Engine::Unknown { grpc_only, first, output } = &mut self.engine else { return };
+        let Engine::Unknown { first, output } = &mut self.engine else { return };
         first.extend_from_slice(bytes);
         let compared = first.len().min(HTTP2_PREFACE_START.len());
-        let first = if first[..compared] != HTTP2_PREFACE_START[..compared] {
-            if *grpc_only {
+        let first = if self.port == Port::Console || first[..compared] != HTTP2_PREFACE_START[..compared] {
+            if self.port == Port::Grpc {
                 output.extend_from_slice(
                     b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain;charset=UTF-8\r\nConnection: close\r\n\
                       Content-Length: 86\r\n\r\nThis port speaks gRPC (HTTP/2 with prior knowledge). HTTP is on the \
@@ -225,8 +230,14 @@ impl Connection {
                     inner.call = inner.call.wrapping_add(1);
                     inner.engine.close_after_response(!state.stores.keeps_alive);
                     let context = if state.shows_traffic { RoutingContext::Unseen } else { RoutingContext::New };
-                    let outcome =
-                        http::route(state, self.id, inner.call, &self.remote_ip, &inner.engine.request(), context);
+                    let outcome = http::route(
+                        state,
+                        self.id,
+                        inner.call,
+                        (&self.remote_ip, self.port),
+                        &inner.engine.request(),
+                        context,
+                    );
                     inner.take(outcome, state);
                 }
             }
@@ -424,7 +435,7 @@ impl Connection {
             return;
         }
         inner.waits_for = WaitsFor::Nothing;
-        let outcome = http::route(state, self.id, call, &self.remote_ip, &inner.engine.request(), context);
+        let outcome = http::route(state, self.id, call, (&self.remote_ip, self.port), &inner.engine.request(), context);
         inner.take(outcome, state);
         self.drive_http(state);
     }

@@ -59,6 +59,7 @@ impl GrpcConnection {
                 last_active_ms: AtomicU64::new(now_ms),
                 first_service: OnceLock::new(),
                 dubbo_application: OnceLock::new(),
+                request_app: OnceLock::new(),
             }),
             stream: None,
             pending: HashMap::new(),
@@ -215,6 +216,7 @@ impl GrpcConnection {
             last_active_ms: AtomicU64::new(state.now_ms),
             first_service: OnceLock::new(),
             dubbo_application: OnceLock::new(),
+            request_app: OnceLock::new(),
         });
         state.stores.write().clients.add(Arc::clone(&self.client));
         state.events.push(Event::ConnectionReady(ConnectionReady {

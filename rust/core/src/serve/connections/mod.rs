@@ -22,7 +22,7 @@ use super::{ConnectionId, Event, HUB_SHIFT, Hub, LOCAL_SLOT, Requests, State};
 use crate::limits;
 use crate::registry::Publisher;
 use crate::registry::history::{Actor, Reason};
-use connection::{Connection, Owner};
+use connection::{Connection, Owner, Port};
 
 /// Enough for the connections that a reactor answers or pushes to before it writes.
 const SPARE_BUFFERS_COUNT_MAX: usize = 32;
@@ -35,7 +35,7 @@ impl Hub {
     }
 
     /// Register a new connection. Return `None` if the connection limit is reached.
-    pub fn open(&mut self, owner: Owner, remote: (&str, u16), grpc_only: bool, now_ms: u64) -> Option<ConnectionId> {
+    pub fn open(&mut self, owner: Owner, remote: (&str, u16), port: Port, now_ms: u64) -> Option<ConnectionId> {
         if !self.totals.open(self.connections_count_max) {
             return None;
         }
@@ -43,7 +43,7 @@ impl Hub {
         let generation = self.next_generation();
         let entry = self.connections.vacant_entry();
         let id = generation << 32 | u64::from(self.number << HUB_SHIFT) | entry.key() as u64;
-        entry.insert(Connection::new(id, owner, remote, grpc_only, now_ms));
+        entry.insert(Connection::new(id, owner, remote, port, now_ms));
         Some(id)
     }
 

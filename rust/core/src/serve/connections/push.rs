@@ -257,7 +257,7 @@ fn variant<'a>(state: &'a State, receiver: &Receiver) -> Option<&'a str> {
         Kind::Naming => stores.registry.subscription_at(receiver.place, id, &receiver.key),
         Kind::Config | Kind::Value => stores.configs.listener_tenant(id, key),
     };
-    variant.filter(|_| stores.access.may_notify(id, Resource { kind: receiver.kind, key }))
+    variant.filter(|_| stores.may_notify(id, Resource { kind: receiver.kind, key }))
 }
 
 /// Begin the JSON of a push. The Rust client requires the `headers` key (protocol/grpc.md section 1.2).

@@ -2,13 +2,27 @@
 //! against this state. Python issues the tokens and manages the permissions.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use foldhash::fast::RandomState;
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
+use parking_lot::Mutex;
 
-use super::{Action, Denied, Grant, Kind, Resource, Role, Sender, User};
+use super::networks::Networks;
+use super::refusals::Refusals;
+use super::{Grant, Role, Sender, User};
 use crate::serve::routing::route_set::RouteSet;
 use crate::serve::{CallId, ConnectionId, Hub};
+
+/// The token of a login that was not checked. It stands for no user.
+pub const PLACEHOLDER_TOKEN: &str = "AUTH_DISABLED";
+
+/// The credentials in a request.
+pub trait Credentials {
+    fn token(&self) -> Option<&str>;
+    /// Return whether it may have others, which only Python can check.
+    fn has_others(&self) -> bool;
+}
 
 #[derive(Debug)]
 struct Token {
@@ -22,6 +36,15 @@ pub struct Access {
     required: bool,
     /// The HTTP routes of applications, if applications need no token.
     application_routes: Option<RouteSet>,
+    /// Whether the requests of applications are checked, although they need no token.
+    pub observes: bool,
+    /// The namespaces in which they need one all the same.
+    pub enforced: HashSet<String, RandomState>,
+    /// The proxies that are trusted to report the address of a client.
+    pub proxies: Networks,
+    /// The routes that the port of the console does not serve.
+    pub(crate) hidden_from_console: RouteSet,
+    pub(super) refusals: Mutex<Refusals>,
     users: HashMap<Box<str>, Arc<User>, RandomState>,
     /// Roles with at least one permission.
     roles: HashMap<Box<str>, Arc<Role>, RandomState>,
@@ -35,21 +58,27 @@ impl Access {
         Self { required, application_routes, ..Self::default() }
     }
 
-    /// Return whether gRPC clients need a token.
-    fn is_required_over_grpc(&self) -> bool {
-        self.required && self.application_routes.is_none()
+    /// Return whether applications need no token, although people do.
+    pub(super) fn has_open_routes(&self) -> bool {
+        self.application_routes.is_some()
+    }
+
+    /// Set the routes that the port of the console does not serve.
+    pub fn hide_from_console(&mut self, routes: Vec<(String, String)>) {
+        self.hidden_from_console = RouteSet::new(routes);
     }
 
     /// Set the roles of a user. `None` means full access. The change applies to the next request.
     pub fn set_user(&mut self, name: &str, roles: Option<&[String]>) {
-        let role = |name: &String| self.roles.get(&**name).cloned().unwrap_or_else(|| role(name, Vec::new()));
+        let role = |name: &String| self.roles.get(&**name).cloned().unwrap_or_else(|| role(name, Vec::new(), None));
         let roles = roles.map(|names| names.iter().map(role).collect());
-        self.users.insert(name.into(), Arc::new(User { name: name.into(), roles }));
+        let last_use_ms = self.users.get(name).map(|user| Arc::clone(&user.last_use_ms)).unwrap_or_default();
+        self.users.insert(name.into(), Arc::new(User { name: name.into(), roles, last_use_ms }));
     }
 
     /// Set the permissions of a role. They apply at once to all users with this role.
-    pub fn set_role(&mut self, name: &str, grants: Vec<Grant>) {
-        let role = role(name, grants);
+    pub fn set_role(&mut self, name: &str, grants: Vec<Grant>, networks: Option<Networks>) {
+        let role = role(name, grants, networks);
         for user in self.users.values_mut() {
             let mut roles = user.roles.iter().flatten();
             if let Some(at) = roles.position(|each| each.name == role.name) {
@@ -76,6 +105,11 @@ impl Access {
         self.connection_users.retain(|_, speaker| user.is_none_or(|user| **speaker != *user));
     }
 
+    /// Let Python check the tokens of a user again. Pushes continue.
+    pub fn forget_tokens(&mut self, user: &str) {
+        self.tokens.retain(|_, token| *token.user != *user);
+    }
+
     /// Accept `token` for `user` until `until_ms`. If the token limit is reached, remove the expired tokens first, then
     /// all others.
     pub fn allow(&mut self, token: &str, user: &str, until_ms: u64, now_ms: u64) {
@@ -88,27 +122,64 @@ impl Access {
         self.tokens.insert(token.into(), Token { user: user.into(), until_ms });
     }
 
-    /// Return the sender of an HTTP request. `token` reads the token from the request.
-    pub fn http_sender<'a>(
-        &self,
-        (method, path): (&str, &str),
-        token: impl FnOnce() -> Option<&'a str>,
-        now_ms: u64,
-    ) -> Sender {
-        if !self.required || self.application_routes.as_ref().is_some_and(|routes| routes.has(method, path)) {
+    /// Return the sender of an HTTP request.
+    pub fn http_sender(&self, (method, path): (&str, &str), credentials: &impl Credentials, now_ms: u64) -> Sender {
+        self.identify(
+            self.application_routes.as_ref().is_some_and(|routes| routes.has(method, path)),
+            credentials,
+            now_ms,
+        )
+    }
+
+    /// Return the sender of a gRPC request.
+    pub fn grpc_sender(&self, credentials: &impl Credentials, now_ms: u64) -> Sender {
+        self.identify(self.has_open_routes(), credentials, now_ms)
+    }
+
+    fn identify(&self, is_open: bool, credentials: &impl Credentials, now_ms: u64) -> Sender {
+        if !self.required {
             return Sender::Trusted;
         }
-        self.owner_of(token(), now_ms)
+        if is_open && !self.observes && self.enforced.is_empty() {
+            return Sender::Application(None);
+        }
+        let text = credentials.token().filter(|text| !text.is_empty());
+        match text.and_then(|text| self.tokens.get(text)).filter(|token| token.until_ms > now_ms) {
+            Some(token) => self.admit(&token.user, is_open, now_ms),
+            None if is_open && text.map_or_else(|| !credentials.has_others(), |text| text == PLACEHOLDER_TOKEN) => {
+                Sender::Application(None)
+            }
+            None => Sender::Unknown,
+        }
     }
 
-    /// Return the sender of a gRPC request. `token` reads the token from the request.
-    pub fn grpc_sender<'a>(&self, token: impl FnOnce() -> Option<&'a str>, now_ms: u64) -> Sender {
-        if self.is_required_over_grpc() { self.owner_of(token(), now_ms) } else { Sender::Trusted }
+    /// Return the sender of a request of an authenticated user, and note that use.
+    fn admit(&self, name: &str, is_open: bool, now_ms: u64) -> Sender {
+        let user = self.users.get(name).inspect(|user| user.note_use(now_ms)).cloned();
+        if is_open { Sender::Application(user) } else { user.map_or(Sender::Unknown, Sender::User) }
     }
 
-    fn owner_of(&self, token: Option<&str>, now_ms: u64) -> Sender {
-        let token = token.and_then(|token| self.tokens.get(token)).filter(|token| token.until_ms > now_ms);
-        token.map_or(Sender::Unknown, |token| self.user(&token.user))
+    /// Return a sender with the permissions that it has now.
+    pub(super) fn renew(&self, sender: &Sender) -> Sender {
+        match sender {
+            Sender::User(user) => self.user(&user.name),
+            Sender::Application(Some(user)) => Sender::Application(self.users.get(&user.name).cloned()),
+            other => other.clone(),
+        }
+    }
+
+    /// Note a use of a user, unless a later one is known.
+    pub fn note_use(&self, name: &str, time_ms: u64) {
+        if let Some(user) = self.users.get(name) {
+            user.last_use_ms.fetch_max(time_ms, Ordering::Relaxed);
+        }
+    }
+
+    /// Return the last use of each user that has one. An open connection is a use.
+    pub fn last_uses(&self, now_ms: u64) -> impl Iterator<Item = (&str, u64)> {
+        self.connection_users.values().for_each(|name| self.note_use(name, now_ms));
+        let uses = self.users.values().map(|user| (&*user.name, user.last_use_ms.load(Ordering::Relaxed)));
+        uses.filter(|(_, time_ms)| *time_ms > 0)
     }
 
     /// Return the sender for an authenticated user name; `Unknown` if there is no such user.
@@ -141,31 +212,27 @@ impl Access {
         connections
     }
 
-    /// Return whether a connection may be notified about a resource. Permissions may have changed since it subscribed.
-    pub fn may_notify(&self, connection: ConnectionId, resource: Resource<'_>) -> bool {
-        !self.is_required_over_grpc()
-            || self
-                .connection_users
-                .get(&connection)
-                .is_some_and(|user| self.check(user, Action::Read, resource).is_ok())
-    }
-
-    /// # Errors
-    /// The user lacks the permission; the error names it.
-    pub fn check(&self, user: &str, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
-        self.user(user).check(action, resource)
+    /// Return the sender whose permissions decide on the pushes to a connection.
+    pub(super) fn connection_sender(&self, connection: ConnectionId) -> Sender {
+        if !self.required {
+            return Sender::Trusted;
+        }
+        self.connection_users.get(&connection).map_or(Sender::Unknown, |name| self.user(name))
     }
 }
 
 impl Hub {
+    pub fn access(&self) -> &Access {
+        &self.state.stores.access
+    }
+
+    pub fn access_mut(&mut self) -> &mut Access {
+        &mut self.state.stores.write().access
+    }
+
     /// Set the roles of a user. `None` means full access. The change applies to the next request.
     pub fn set_user(&mut self, name: &str, roles: Option<&[String]>) {
         self.state.stores.write().access.set_user(name, roles);
-    }
-
-    /// Set the permissions of a role. They apply at once to all users with this role.
-    pub fn set_role(&mut self, name: &str, grants: Vec<Grant>) {
-        self.state.stores.write().access.set_role(name, grants);
     }
 
     /// Return the connections of a user to all hubs, in ascending order.
@@ -189,22 +256,10 @@ impl Hub {
         self.state.stores.write().access.allow(token, user, until_ms, self.state.now_ms);
     }
 
-    /// Check whether a user may perform an action on a resource.
-    ///
-    /// # Errors
-    /// The user lacks the permission; the error names it.
-    pub fn check_right(&self, user: &str, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
-        self.state.stores.access.check(user, action, resource)
-    }
-
-    /// Return whether a user has any permission in a namespace. `only`: for this action on this kind of resources.
-    pub fn has_rights_in(&self, user: &str, namespace: &str, only: Option<(Action, Kind)>) -> bool {
-        self.state.stores.access.user(user).has_rights_in(namespace, only)
-    }
-
-    /// Resume a delegated request of an unknown sender after Python has authenticated `user`.
-    pub fn proceed(&mut self, id: ConnectionId, call: CallId, user: &str, now_ms: u64) {
-        let sender = self.state.stores.access.user(user);
+    /// Resume a delegated request of an unknown sender after Python has authenticated `user`. If its route `is_open`,
+    /// an empty name lets it go on without a user.
+    pub fn proceed(&mut self, id: ConnectionId, call: CallId, user: &str, is_open: bool, now_ms: u64) {
+        let sender = self.state.stores.access.admit(user, is_open, now_ms);
         self.proceed_from(id, call, Some(sender), now_ms);
     }
 
@@ -215,8 +270,8 @@ impl Hub {
     }
 }
 
-fn role(name: &str, grants: Vec<Grant>) -> Arc<Role> {
-    Arc::new(Role { name: name.into(), grants })
+fn role(name: &str, grants: Vec<Grant>, networks: Option<Networks>) -> Arc<Role> {
+    Arc::new(Role { name: name.into(), grants, networks })
 }
 
 /// Return the token of an `Authorization` header. The scheme is case-insensitive (RFC 9110 section 11.1).
@@ -228,7 +283,24 @@ pub fn bearer(authorization: &str) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::serve::rights::Kind;
+    use crate::reactor::threads_tests::settings;
+    use crate::serve::HubSettings;
+    use crate::serve::rights::{Action, Kind, Resource};
+    use crate::serve::stores::Stores;
+
+    impl Credentials for Option<&str> {
+        fn token(&self) -> Option<&str> {
+            *self
+        }
+
+        fn has_others(&self) -> bool {
+            false
+        }
+    }
+
+    fn may_read(sender: &Sender) -> bool {
+        sender.may(Action::Read, CONFIG, |_| true)
+    }
 
     const CONFIG: Resource<'_> = Resource { kind: Kind::Config, key: ("dev", "g", "a") };
 
@@ -241,56 +313,57 @@ mod tests {
         let mut access = Access::new(true, None);
         access.set_user("ann", None);
         access.allow("good", "ann", 100, 0);
-        let name = |token, now_ms| access.grpc_sender(|| token, now_ms).name().map(str::to_owned);
+        let name = |token, now_ms| access.grpc_sender(&token, now_ms).name().map(str::to_owned);
         assert_eq!(name(Some("good"), 99).as_deref(), Some("ann"));
         assert_eq!(name(Some("good"), 100), None);
         assert_eq!(name(Some("other"), 0), None);
         assert_eq!(name(None, 0), None);
-        assert!(matches!(Access::new(false, None).grpc_sender(|| None, 0), Sender::Trusted));
+        assert!(matches!(Access::new(false, None).grpc_sender(&None, 0), Sender::Trusted));
     }
 
     #[test]
     fn application_routes_and_grpc_need_no_token_if_given() {
         let routes = RouteSet::new(vec![("GET".to_owned(), "/client".to_owned())]);
         let access = Access::new(true, Some(routes));
-        let sender = |method, path| access.http_sender((method, path), || None, 0);
-        assert!(matches!(sender("GET", "/client"), Sender::Trusted));
+        let sender = |method, path| access.http_sender((method, path), &None, 0);
+        assert!(matches!(sender("GET", "/client"), Sender::Application(None)));
         assert!(matches!(sender("POST", "/client"), Sender::Unknown));
         assert!(matches!(sender("GET", "/admin"), Sender::Unknown));
-        assert!(matches!(access.grpc_sender(|| None, 0), Sender::Trusted));
-        assert!(access.may_notify(7, CONFIG));
+        assert!(matches!(access.grpc_sender(&None, 0), Sender::Application(None)));
+        let settings = HubSettings { require_tokens: true, application_routes: Some(Vec::new()), ..settings() };
+        assert!(Stores::new(&settings).may_notify(7, CONFIG));
     }
 
     #[test]
     fn permission_changes_apply_to_tokens_and_listeners() {
         let mut access = Access::new(true, None);
         access.allow("token", "ann", 100, 0);
-        assert!(matches!(access.grpc_sender(|| Some("token"), 0), Sender::Unknown), "unknown user");
+        assert!(matches!(access.grpc_sender(&Some("token"), 0), Sender::Unknown), "unknown user");
         access.set_user("ann", Some(&["others".into(), "dev".into()]));
-        access.set_role("dev", reads("dev:*:*"));
-        let sender = access.grpc_sender(|| Some("token"), 0);
-        assert!(sender.check(Action::Read, CONFIG).is_ok());
+        access.set_role("dev", reads("dev:*:*"), None);
+        let sender = access.grpc_sender(&Some("token"), 0);
+        assert!(may_read(&sender));
         access.set_connection_user(7, &sender);
-        assert!(access.may_notify(7, CONFIG) && !access.may_notify(8, CONFIG));
-        access.set_role("dev", reads("test:*:*"));
-        assert!(access.grpc_sender(|| Some("token"), 0).check(Action::Read, CONFIG).is_err());
-        assert!(!access.may_notify(7, CONFIG));
-        access.set_role("dev", reads("dev:*:*"));
+        assert!(may_read(&access.connection_sender(7)) && !may_read(&access.connection_sender(8)));
+        access.set_role("dev", reads("test:*:*"), None);
+        assert!(!may_read(&access.grpc_sender(&Some("token"), 0)));
+        assert!(!may_read(&access.connection_sender(7)));
+        access.set_role("dev", reads("dev:*:*"), None);
         access.set_user("ann", Some(&["dev".into()]));
-        assert!(access.may_notify(7, CONFIG));
-        access.set_role("dev", Vec::new());
-        assert!(!access.may_notify(7, CONFIG));
+        assert!(may_read(&access.connection_sender(7)));
+        access.set_role("dev", Vec::new(), None);
+        assert!(!may_read(&access.connection_sender(7)));
         access.set_user("ann", None);
-        assert!(access.may_notify(7, CONFIG));
+        assert!(may_read(&access.connection_sender(7)));
         access.end_tokens(Some("ann"));
-        assert!(matches!(access.grpc_sender(|| Some("token"), 0), Sender::Unknown));
-        assert!(!access.may_notify(7, CONFIG));
+        assert!(matches!(access.grpc_sender(&Some("token"), 0), Sender::Unknown));
+        assert!(!may_read(&access.connection_sender(7)));
         access.set_connection_user(7, &access.user("ann"));
         access.end_tokens(None);
-        assert!(access.may_notify(7, CONFIG), "pushes continue after revoking all tokens");
+        assert!(may_read(&access.connection_sender(7)), "pushes continue after revoking all tokens");
         access.remove_user("ann");
         access.set_user("ann", None);
-        assert!(!access.may_notify(7, CONFIG), "a new user with the same name");
+        assert!(!may_read(&access.connection_sender(7)), "a new user with the same name");
     }
 
     #[test]

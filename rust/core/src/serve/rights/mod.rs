@@ -2,14 +2,19 @@
 //! grants; only this module evaluates them.
 
 pub(super) mod access;
+pub(super) mod decisions;
+pub(super) mod networks;
 pub(super) mod origins;
+pub(super) mod refusals;
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::configs::Pattern;
 use crate::registry::KeyParts;
 use crate::serve::routing::input::DEFAULT_NAMESPACE;
+use networks::Networks;
 
 /// Wildcard for any text within a part of a pattern.
 pub const ANY: &str = "*";
@@ -170,6 +175,8 @@ fn read_name(text: &str) -> Option<(Option<Kind>, &str)> {
 pub struct Role {
     pub name: Box<str>,
     pub grants: Vec<Grant>,
+    /// The addresses from which it holds. `None` means all.
+    pub networks: Option<Networks>,
 }
 
 /// A user with its permissions.
@@ -178,23 +185,30 @@ pub struct User {
     pub name: Box<str>,
     /// `None` means full access (administrator).
     pub roles: Option<Vec<Arc<Role>>>,
+    /// Wall-clock time of its last request to this node, to the second; 0 if there was none.
+    pub last_use_ms: Arc<AtomicU64>,
 }
 
 impl User {
-    /// Return all grants of the user, or `None` if it has full access.
-    fn grants(&self) -> Option<impl Iterator<Item = &Grant>> {
-        self.roles.as_ref().map(|roles| roles.iter().flat_map(|role| &role.grants))
+    /// Return whether it has full access, or a wanted grant in a role whose networks the request `is_within`.
+    fn has_grant(&self, is_wanted: impl Fn(&Grant) -> bool, is_within: impl Fn(&Networks) -> bool) -> bool {
+        let holds =
+            |role: &Arc<Role>| role.grants.iter().any(&is_wanted) && role.networks.as_ref().is_none_or(&is_within);
+        self.roles.as_ref().is_none_or(|roles| roles.iter().any(holds))
+    }
+
+    fn note_use(&self, now_ms: u64) {
+        // Threads that only read the time keep it in their caches.
+        if self.last_use_ms.load(Ordering::Relaxed).abs_diff(now_ms) >= 1000 {
+            self.last_use_ms.store(now_ms, Ordering::Relaxed);
+        }
     }
 }
 
 /// The user lacks the permission for a request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("Code: 403, Message: authorization failed! User '{user}' needs the right '{action}' on {resource}.")]
-pub struct Denied {
-    user: String,
-    action: &'static str,
-    resource: String,
-}
+#[error("Code: 403, Message: authorization failed! {0}.")]
+pub struct Denied(String);
 
 /// Sender of a request.
 #[derive(Debug, Clone)]
@@ -204,45 +218,62 @@ pub enum Sender {
     /// Authentication is off, or another node has authorized the request.
     Trusted,
     User(Arc<User>),
+    /// On a route that needs no login, with the user if the request has a valid one. Only enforced namespaces refuse it.
+    Application(Option<Arc<User>>),
 }
 
 impl Sender {
-    /// # Errors
-    /// The sender lacks the permission; the error names it.
-    pub fn check(&self, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
-        let user = match self {
-            Sender::Trusted => return Ok(()),
-            Sender::Unknown => "",
-            Sender::User(user) => {
-                if user.grants().is_none_or(|mut grants| grants.any(|grant| grant.covers(action, &resource))) {
-                    return Ok(());
-                }
-                &user.name
-            }
-        };
-        Err(Denied { user: user.to_owned(), action: action.letter(), resource: resource.to_string() })
+    /// Return whether the sender has a permission, by the roles whose networks the request `is_within`.
+    fn may(&self, action: Action, resource: Resource<'_>, is_within: impl Fn(&Networks) -> bool) -> bool {
+        self.has_grant(|grant| grant.covers(action, &resource), is_within)
     }
 
     /// Return whether the sender has any permission in a namespace. `only`: for this action on this kind of resources.
-    pub fn has_rights_in(&self, namespace: &str, only: Option<(Action, Kind)>) -> bool {
+    fn has_rights_in(
+        &self,
+        namespace: &str,
+        only: Option<(Action, Kind)>,
+        is_within: impl Fn(&Networks) -> bool,
+    ) -> bool {
+        let is_wanted = |grant: &Grant| {
+            only.is_none_or(|(action, kind)| grant.allows(action, kind))
+                && grant.parts[0].as_ref().is_none_or(|part| part.is_match(namespace.as_bytes()))
+        };
+        self.has_grant(is_wanted, is_within)
+    }
+
+    fn has_grant(&self, is_wanted: impl Fn(&Grant) -> bool, is_within: impl Fn(&Networks) -> bool) -> bool {
+        matches!(self, Sender::Trusted) || self.user().is_some_and(|user| user.has_grant(is_wanted, is_within))
+    }
+
+    /// Return the error for a permission that the sender lacks at an address.
+    fn deny(&self, action: Action, resource: Resource<'_>, address: &str) -> Denied {
+        let (user, right) = (self.name().unwrap_or_default(), format!("the right '{}' on {resource}", action.letter()));
+        Denied(if matches!(self, Sender::Application(None)) {
+            format!("The data of an enforced namespace needs a valid login with {right}")
+        } else if self.may(action, resource, |_| true) {
+            format!("User '{user}' has {right} only in networks that do not contain {address}")
+        } else {
+            format!("User '{user}' needs {right}")
+        })
+    }
+
+    fn user(&self) -> Option<&Arc<User>> {
         match self {
-            Sender::Unknown => false,
-            Sender::Trusted => true,
-            Sender::User(user) => user.grants().is_none_or(|mut grants| {
-                grants.any(|grant| {
-                    only.is_none_or(|(action, kind)| grant.allows(action, kind))
-                        && grant.parts[0].as_ref().is_none_or(|part| part.is_match(namespace.as_bytes()))
-                })
-            }),
+            Sender::User(user) => Some(user),
+            Sender::Application(user) => user.as_ref(),
+            Sender::Unknown | Sender::Trusted => None,
         }
     }
 
     /// Return the user name; `None` if the sender is not a user.
     pub fn name(&self) -> Option<&str> {
-        match self {
-            Sender::User(user) => Some(&user.name),
-            Sender::Unknown | Sender::Trusted => None,
-        }
+        self.user().map(|user| &*user.name)
+    }
+
+    /// Return the user name if the route needs a login. Only then does the request limit of users apply.
+    pub fn required_name(&self) -> Option<&str> {
+        self.name().filter(|_| matches!(self, Sender::User(_)))
     }
 }
 
@@ -250,6 +281,11 @@ impl Sender {
 mod tests {
     use super::*;
     use proptest::prelude::*;
+
+    fn user_with(grants: Vec<Grant>) -> Sender {
+        let roles = Some(vec![Arc::new(Role { name: "dev".into(), grants, networks: None })]);
+        Sender::User(Arc::new(User { name: "ann".into(), roles, last_use_ms: Arc::default() }))
+    }
 
     fn covers(pattern: &str, kind: Kind, key: KeyParts<'_>) -> bool {
         Grant::read("r", pattern).expect("a pattern").covers(Action::Read, &Resource { kind, key })
@@ -316,27 +352,23 @@ mod tests {
 
     #[test]
     fn action_without_its_permission_is_denied() {
-        let sender = |action: &str| {
-            let role = Role { name: "dev".into(), grants: vec![Grant::read(action, "dev:*:*").expect("a grant")] };
-            Sender::User(Arc::new(User { name: "ann".into(), roles: Some(vec![Arc::new(role)]) }))
-        };
+        let sender = |action: &str| user_with(vec![Grant::read(action, "dev:*:*").expect("a grant")]);
         let resource = Resource { kind: Kind::Config, key: ("dev", "g", "a") };
         for (given, reads, writes) in [("r", true, false), ("w", false, true), ("rw", true, true), ("v", false, false)]
         {
-            assert_eq!(sender(given).check(Action::View, resource).is_ok(), given != "w", "{given}");
-            assert_eq!(sender(given).check(Action::Read, resource).is_ok(), reads, "{given}");
-            assert_eq!(sender(given).check(Action::Write, resource).is_ok(), writes, "{given}");
+            assert_eq!(sender(given).may(Action::View, resource, |_| true), given != "w", "{given}");
+            assert_eq!(sender(given).may(Action::Read, resource, |_| true), reads, "{given}");
+            assert_eq!(sender(given).may(Action::Write, resource, |_| true), writes, "{given}");
         }
-        let refusal = sender("r").check(Action::Write, resource).unwrap_err().to_string();
+        let refusal = sender("r").deny(Action::Write, resource, "").to_string();
         assert!(refusal.ends_with("User 'ann' needs the right 'w' on dev:g:config/a."), "{refusal}");
-        assert!(Sender::Unknown.check(Action::Read, resource).is_err());
+        assert!(!Sender::Unknown.may(Action::Read, resource, |_| true));
     }
 
     #[test]
     fn rights_in_a_namespace_depend_on_action_and_kind() {
         let grants = ["dev:pay:config/a", "test:*:*"].map(|resource| Grant::read("r", resource).expect("a grant"));
-        let roles = Some(vec![Arc::new(Role { name: "dev".into(), grants: grants.into() })]);
-        let sender = Sender::User(Arc::new(User { name: "ann".into(), roles }));
+        let sender = user_with(grants.into());
         for (namespace, only, expected) in [
             ("dev", None, true),
             ("dev", Some((Action::Read, Kind::Config)), true),
@@ -345,7 +377,7 @@ mod tests {
             ("test", Some((Action::Read, Kind::Naming)), true),
             ("public", None, false),
         ] {
-            assert_eq!(sender.has_rights_in(namespace, only), expected, "{namespace} {only:?}");
+            assert_eq!(sender.has_rights_in(namespace, only, |_| true), expected, "{namespace} {only:?}");
         }
     }
 

@@ -84,7 +84,7 @@ pub(crate) fn query(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     let tag = request.tag.as_deref().filter(|tag| !tag.is_empty());
     let (group, data_id) = (request.group.as_deref()?, request.data_id.as_deref()?);
     let key = (namespace(request.tenant.as_deref()), group, data_id);
-    if let Err(denied) = call.check(Action::Read, Resource { kind: Kind::Config, key }) {
+    if let Err(denied) = call.check(state, Action::Read, Resource { kind: Kind::Config, key }) {
         return Some(Outcome::Denied(denied));
     }
     let client = || ClientContext { tag: tag.or(call.client_context().tag), ..call.client_context() };
@@ -136,7 +136,7 @@ pub(crate) fn batch_listen(state: &mut State, call: &Call<'_>) -> Outcome {
             format!("{} configs to listen to, at most {} are allowed", contexts.len(), limits::LISTEN_KEYS_COUNT_MAX);
         return failure(state, RESPONSE, INVALID_PARAMETER, &message);
     }
-    let contexts = match retain_readable(contexts, |context| call.check(Action::Read, context.resource())) {
+    let contexts = match retain_readable(contexts, |context| call.check(state, Action::Read, context.resource())) {
         Ok(contexts) => contexts,
         Err(denied) => return Outcome::Denied(denied),
     };

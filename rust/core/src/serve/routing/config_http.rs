@@ -45,7 +45,7 @@ pub fn get_v1(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     let tenant = call.get("tenant").or_else(|| call.get("namespaceId"));
     let group = call.get("group").or_else(|| call.get("groupName"))?;
     let key = (namespace(tenant), group, call.get("dataId")?);
-    if let Err(denied) = call.check(Action::Read, Resource { kind: Kind::Config, key }) {
+    if let Err(denied) = call.check(state, Action::Read, Resource { kind: Kind::Config, key }) {
         return Some(Outcome::Denied(denied));
     }
     not_modified(state, call, key)
@@ -73,7 +73,7 @@ pub fn get_v3(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     let group = call.get("groupName").or_else(|| call.get("group"))?;
     let tenant = call.get("namespaceId").or_else(|| call.get("tenant"));
     let key = (namespace(tenant), group, call.get("dataId")?);
-    if let Err(denied) = call.check(Action::Read, Resource { kind: Kind::Config, key }) {
+    if let Err(denied) = call.check(state, Action::Read, Resource { kind: Kind::Config, key }) {
         return Some(Outcome::Denied(denied));
     }
     not_modified(state, call, key)
@@ -162,7 +162,8 @@ pub fn listen(state: &mut State, call: &Call<'_>) -> Outcome {
         state.body.extend_from_slice(b"caused: invalid probeModify;");
         return Outcome::Response(responses::BAD_REQUEST_CONFIG);
     };
-    let check = |polled: &Polled<'_>| call.check(Action::Read, Resource { kind: Kind::Config, key: polled.key() });
+    let check =
+        |polled: &Polled<'_>| call.check(state, Action::Read, Resource { kind: Kind::Config, key: polled.key() });
     let keys = match retain_readable(keys, check) {
         Ok(keys) => keys,
         Err(denied) => return Outcome::Denied(denied),
@@ -176,11 +177,11 @@ pub fn listen(state: &mut State, call: &Call<'_>) -> Outcome {
     match timeout_ms {
         Some(timeout_ms) if hangs => {
             let hang_ms = timeout_ms.saturating_sub(500).clamp(10_000, limits::LONG_POLL_MS_MAX);
-            let user = call.sender.name().map(str::to_owned);
+            let asker = state.stores.asker(&call.sender, call);
             let (connection, call) = (call.connection, call.call);
             let (client_ip, tag) = (client.ip.to_owned(), client.tag.map(str::to_owned));
             let keys = keys.into_iter().map(Polled::into_owned).collect();
-            state.events.push(Event::LongPoll(LongPoll { connection, call, client_ip, tag, user, keys, hang_ms }));
+            state.events.push(Event::LongPoll(LongPoll { connection, call, client_ip, tag, asker, keys, hang_ms }));
             Outcome::LongPolling
         }
         _ => Outcome::Response(responses::OK_CONFIG),

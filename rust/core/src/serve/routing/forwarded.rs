@@ -313,7 +313,7 @@ mod tests {
         assert_eq!(exchange(&mut a, id, &post("POST", INSTANCE, &address)), "");
         let events = a.take_events();
         let [Event::Http(request)] = events.as_slice() else { panic!("{events:?}") };
-        a.proceed(id, request.call, "ann", 2_000);
+        a.proceed(id, request.call, "ann", false, 2_000);
         assert_eq!(take_forward_event(&mut a).node_id, "b");
         let id = open(&mut a);
         let secrets = "accessToken=good&Authorization=Bearer+good&username=nacos&password=secret";

@@ -66,7 +66,7 @@ impl Hub {
             Watchable::Services => self.state.stores.registry.watchers(key),
             Watchable::Configs => self.state.stores.configs.watchers(key),
         };
-        watchers.retain(|connection| self.state.stores.access.may_notify(*connection, of.resource(key)));
+        watchers.retain(|connection| self.state.stores.may_notify(*connection, of.resource(key)));
         watchers
     }
 
@@ -77,7 +77,7 @@ impl Hub {
             Watchable::Configs => self.state.stores.configs.is_watching(id, text),
         };
         let pattern = FuzzyPattern::read(text, DEFAULT_NAMESPACE).filter(|_| is_watching);
-        pattern.is_some_and(|pattern| self.state.stores.access.may_notify(id, of.resource(pattern.as_parts())))
+        pattern.is_some_and(|pattern| self.state.stores.may_notify(id, of.resource(pattern.as_parts())))
     }
 }
 
@@ -90,7 +90,7 @@ pub(crate) fn fuzzy_watch(state: &mut State, call: &Call<'_>, of: Watchable) -> 
     let refused = match request.watch_type.as_deref().unwrap_or("") {
         "WATCH" => {
             if let Some(pattern) = FuzzyPattern::read(text, DEFAULT_NAMESPACE)
-                && let Err(denied) = call.check(Action::Read, of.resource(pattern.as_parts()))
+                && let Err(denied) = call.check(state, Action::Read, of.resource(pattern.as_parts()))
             {
                 return Outcome::Denied(denied);
             }

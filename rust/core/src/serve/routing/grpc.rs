@@ -13,8 +13,11 @@ use crate::configs::ClientContext;
 use crate::grpc::payload::Payload;
 use crate::limits;
 use crate::serve::Pairs;
+use crate::serve::clients::is_app_name;
 use crate::serve::event::{Event, GrpcRequest, Watchable};
-use crate::serve::rights::access::bearer;
+use crate::serve::rights::access::{Credentials, bearer};
+use crate::serve::rights::decisions::Source;
+use crate::serve::rights::networks::Networks;
 use crate::serve::rights::{Action, Denied, Resource, Sender};
 use crate::serve::{CallId, Client, State, Unregistered};
 
@@ -79,8 +82,8 @@ pub(crate) struct Call<'a> {
 /// Show a new request to Python before it is routed. Return false if it is malformed.
 pub(crate) fn show(state: &mut State, client: &Client, call: CallId, message: &Bytes) -> bool {
     let Ok(payload) = Payload::decode(message) else { return false };
-    let sender = state.stores.access.grpc_sender(|| token(&payload), state.now_ms);
-    let shown = Event::Grpc(describe(&Call { client, call, payload: &payload, sender }, message, None));
+    let sender = state.stores.access.grpc_sender(&payload, state.now_ms);
+    let shown = Event::Grpc(describe(state, &Call { client, call, payload: &payload, sender }, message, None));
     state.events.push(Event::RequestShown(Box::new(shown)));
     true
 }
@@ -109,7 +112,7 @@ pub(crate) fn route(
         let reason = format!("The request has more than {count_max} JSON values: send it in smaller parts.");
         return failure(state, response_type(payload.kind), INVALID_PARAMETER, &reason);
     }
-    let sender = sender.unwrap_or_else(|| state.stores.access.grpc_sender(|| token(&payload), state.now_ms));
+    let sender = sender.unwrap_or_else(|| state.stores.access.grpc_sender(&payload, state.now_ms));
     let mut call = Call { client, call, payload: &payload, sender };
     if !state.stores.ready {
         // Only after this code does the Java client look for another member before it repeats a request.
@@ -140,7 +143,7 @@ pub(crate) fn route(
     if state.has_request_limits()
         && (is_new || !payload.kind.ends_with("FuzzyWatchRequest"))
         && !is_lock_renewal(&call)
-        && let Some(reason) = state.limit_request(&client.remote_ip, is_new, call.sender.name())
+        && let Some(reason) = state.limit_request(&client.remote_ip, is_new, call.sender.required_name())
     {
         return failure(state, response_type(payload.kind), OVER_THRESHOLD, &reason);
     }
@@ -148,7 +151,7 @@ pub(crate) fn route(
         let access = &mut state.stores.write().access;
         if is_new {
             // A token that was revoked while this thread waited for the lock must not allow pushes again.
-            call.sender = access.grpc_sender(|| token(&payload), state.now_ms);
+            call.sender = access.grpc_sender(&payload, state.now_ms);
         }
         access.set_connection_user(client.connection, &call.sender);
     }
@@ -161,7 +164,7 @@ pub(crate) fn route(
         }
         state.body.clear();
     }
-    let request = describe(&call, message, denied);
+    let request = describe(state, &call, message, denied);
     state.events.push(publications::delegate_grpc(state, &call, request));
     if matches!(call.sender, Sender::Unknown) { Outcome::SenderRequired } else { Outcome::Delegated }
 }
@@ -221,12 +224,34 @@ fn answer_locally(state: &mut State, call: &Call<'_>) -> Option<Outcome> {
     }
 }
 
-fn token<'a>(payload: &'a Payload<'a>) -> Option<&'a str> {
-    payload.header("accessToken").or_else(|| payload.header("Authorization").and_then(bearer))
+impl Credentials for Payload<'_> {
+    fn token(&self) -> Option<&str> {
+        self.header("accessToken").or_else(|| self.header("Authorization").and_then(bearer))
+    }
+
+    fn has_others(&self) -> bool {
+        ["password", "Authorization"].into_iter().any(|name| self.header(name).is_some())
+    }
+}
+
+impl Source for Call<'_> {
+    fn address(&self, proxies: &Networks) -> &str {
+        self.client.address(proxies)
+    }
+
+    fn application(&self) -> &str {
+        let mut names = ["app", "Client-AppName"].into_iter().filter_map(|name| self.payload.header(name));
+        if self.client.application().is_empty()
+            && let Some(name) = names.find(|name| is_app_name(name) && name.len() <= limits::REFUSAL_TEXT_BYTES_MAX)
+        {
+            self.client.request_app.get_or_init(|| name.into());
+        }
+        self.client.application()
+    }
 }
 
 /// Return the request for Python.
-fn describe(call: &Call<'_>, message: &Bytes, denied: Option<Denied>) -> GrpcRequest {
+fn describe(state: &State, call: &Call<'_>, message: &Bytes, denied: Option<Denied>) -> GrpcRequest {
     let payload = call.payload;
     let client = call.client;
     GrpcRequest {
@@ -241,6 +266,7 @@ fn describe(call: &Call<'_>, message: &Bytes, denied: Option<Denied>) -> GrpcReq
         authorized: !matches!(call.sender, Sender::Unknown),
         user: call.sender.name().map(str::to_owned),
         denied: denied.map(|denied| denied.to_string()),
+        asker: state.stores.asker(&call.sender, call),
     }
 }
 
@@ -250,8 +276,8 @@ const TAG: &str = "Vipserver-Tag";
 impl Call<'_> {
     /// # Errors
     /// The sender lacks the permission.
-    pub fn check(&self, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
-        self.sender.check(action, resource)
+    pub fn check(&self, state: &State, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
+        state.stores.decide((&self.sender, self), action, resource, Some(state.now_ms))
     }
 
     /// Return the ip that the client reports with this request, else with its setup.

@@ -11,10 +11,13 @@ use super::{config_http, naming_http, publications};
 use crate::configs::ClientContext;
 use crate::http1::{Params, Request, names_after_unencoded_value, normal_path};
 use crate::registry::history::{Actor, Reason};
+use crate::serve::clients::is_app_name;
 use crate::serve::event::{Event, HttpRequest};
-use crate::serve::rights::access::bearer;
+use crate::serve::rights::access::{Credentials, bearer};
+use crate::serve::rights::decisions::Source;
+use crate::serve::rights::networks::Networks;
 use crate::serve::rights::{Action, Denied, Resource, Sender};
-use crate::serve::{CallId, ConnectionId, Pairs, State};
+use crate::serve::{CallId, ConnectionId, Pairs, Port, State};
 
 /// Parameters of a forwarded request, with the user and the type of the client that have sent it.
 pub(super) const OPERATOR_PARAMETER: &str = "forwardedUser";
@@ -104,8 +107,8 @@ impl<'a> Call<'a> {
 
     /// # Errors
     /// The sender lacks the permission.
-    pub fn check(&self, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
-        self.sender.check(action, resource)
+    pub fn check(&self, state: &State, action: Action, resource: Resource<'_>) -> Result<(), Denied> {
+        state.stores.decide((&self.sender, self), action, resource, Some(state.now_ms))
     }
 
     /// Return the client attributes that the rules of gray releases use. A tag in the request takes precedence over the
@@ -133,7 +136,7 @@ pub(crate) fn route(
     state: &mut State,
     connection: ConnectionId,
     call: CallId,
-    remote_ip: &str,
+    (remote_ip, port): (&str, Port),
     request: &Request<'_>,
     context: RoutingContext,
 ) -> Outcome {
@@ -151,6 +154,11 @@ pub(crate) fn route(
     }
     let request = &request;
     state.metrics.begin(request.method, request.path);
+    if port == Port::Console && state.stores.access.hidden_from_console.has(request.method, request.path) {
+        let message = "This is the port of the console. Applications use the main port.";
+        responses::error_page(&mut state.body, 404, "Not Found", message, request.path, state.now_ms);
+        return Outcome::Response(responses::NOT_FOUND_JSON);
+    }
     let is_unseen = matches!(context, RoutingContext::Unseen);
     let parameters = match request.params() {
         Ok(parameters) => parameters,
@@ -161,7 +169,7 @@ pub(crate) fn route(
     let (sender, is_local) = match context {
         RoutingContext::Unseen | RoutingContext::New => {
             let route = (request.method, request.path);
-            (state.stores.access.http_sender(route, || token(request, &parameters), state.now_ms), false)
+            (state.stores.access.http_sender(route, &(request, &parameters), state.now_ms), false)
         }
         RoutingContext::Authenticated(sender) => (sender, false),
         RoutingContext::Local => (Sender::Trusted, true),
@@ -174,7 +182,7 @@ pub(crate) fn route(
     }
     if state.has_request_limits()
         && !is_check(&call)
-        && let Some(reason) = state.limit_request(remote_ip, is_new, call.sender.name())
+        && let Some(reason) = state.limit_request(remote_ip, is_new, call.sender.required_name())
     {
         responses::result(&mut state.body, 503, "over threshold", Some(&reason));
         return Outcome::Response(responses::TOO_MANY_JSON);
@@ -239,7 +247,10 @@ fn changes_something(request: &Request<'_>) -> bool {
 
 /// Return whether a web page of another site sent the request.
 fn is_foreign(state: &State, call: &Call<'_>) -> bool {
-    state.fixed.origins.is_foreign(call.request, matches!(call.sender, Sender::Trusted) && !call.is_local)
+    state
+        .fixed
+        .origins
+        .is_foreign(call.request, matches!(call.sender, Sender::Trusted | Sender::Application(_)) && !call.is_local)
 }
 
 /// Return whether a user has registered or removed an instance through a route that applications do not use.
@@ -300,9 +311,30 @@ pub(crate) fn route_instance_request(state: &mut State, call: &Call<'_>) -> Opti
     }
 }
 
-fn token<'a>(request: &Request<'a>, parameters: &'a Params<'a>) -> Option<&'a str> {
-    let parameter = || parameters.get("accessToken").filter(|token| !token.is_empty());
-    request.header("accesstoken").or_else(parameter).or_else(|| request.header("authorization").and_then(bearer))
+impl Credentials for (&Request<'_>, &Params<'_>) {
+    fn token(&self) -> Option<&str> {
+        let (request, parameters) = self;
+        let parameter = || parameters.get("accessToken").filter(|token| !token.is_empty());
+        request.header("accesstoken").or_else(parameter).or_else(|| request.header("authorization").and_then(bearer))
+    }
+
+    fn has_others(&self) -> bool {
+        let (request, parameters) = self;
+        ["password", "authorization"].into_iter().any(|name| request.header(name).is_some())
+            || ["password", "Authorization"].into_iter().any(|name| parameters.get(name).is_some())
+    }
+}
+
+impl Source for Call<'_> {
+    fn address(&self, proxies: &Networks) -> &str {
+        proxies.find_client(self.remote_ip, self.request)
+    }
+
+    fn application(&self) -> &str {
+        let name =
+            self.get("app").or_else(|| self.request.header("client-appname")).or_else(|| self.request.header("app"));
+        name.filter(|name| is_app_name(name)).unwrap_or_default()
+    }
 }
 
 /// Return the request for Python.
@@ -326,6 +358,7 @@ fn describe(state: &State, call: &Call<'_>, denied: Option<Denied>) -> HttpReque
         authorized: !matches!(call.sender, Sender::Unknown),
         user: call.sender.name().map(str::to_owned),
         denied: denied.map(|denied| denied.to_string()),
+        asker: state.stores.asker(&call.sender, call),
     }
 }
 

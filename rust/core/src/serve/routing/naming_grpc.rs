@@ -52,13 +52,13 @@ struct NamingRequest<'a> {
 
 impl<'a> NamingRequest<'a> {
     /// Return the requested service if the sender has the permission.
-    fn service(&'a self, call: &Call<'_>, action: Action) -> Result<ServiceName<'a>, Refusal> {
+    fn service(&'a self, state: &State, call: &Call<'_>, action: Action) -> Result<ServiceName<'a>, Refusal> {
         let service = ServiceName::new(
             self.namespace.as_deref().unwrap_or(""),
             self.group_name.as_deref().unwrap_or(""),
             self.service_name.as_deref().unwrap_or(""),
         )?;
-        call.check(action, Resource { kind: Kind::Naming, key: service.key() })?;
+        call.check(state, action, Resource { kind: Kind::Naming, key: service.key() })?;
         Ok(service)
     }
 }
@@ -70,7 +70,7 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
     };
     let input = request.instance.take();
     let done = (|| {
-        let service = request.service(call, Action::Write)?;
+        let service = request.service(state, call, Action::Write)?;
         match request.kind.as_deref().unwrap_or("") {
             REGISTER => {
                 let mut input = input.ok_or(InputError::Missing("instance"))?;
@@ -97,7 +97,7 @@ pub(crate) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
     };
     let inputs = request.instances.take().unwrap_or_default();
     let done = (|| {
-        let service = request.service(call, Action::Write)?;
+        let service = request.service(state, call, Action::Write)?;
         let kind = request.kind.as_deref().unwrap_or("");
         if kind != BATCH_REGISTER {
             return Err(InputError::RequestType(kind.to_owned()).into());
@@ -151,7 +151,7 @@ pub(crate) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
     };
     let input = request.instance.take();
     let checked = (|| {
-        let service = request.service(call, Action::Write)?;
+        let service = request.service(state, call, Action::Write)?;
         let register = match request.kind.as_deref().unwrap_or("") {
             REGISTER => true,
             DEREGISTER => false,
@@ -196,11 +196,11 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
         return malformed(state);
     };
     let clusters = request.clusters.as_deref().unwrap_or("");
-    let service = match request.service(call, Action::Read).and_then(|service| Ok((service, check_clusters(clusters)?)))
-    {
-        Ok((service, ())) => service,
-        Err(refusal) => return refuse(state, RESPONSE, refusal),
-    };
+    let service =
+        match request.service(state, call, Action::Read).and_then(|service| Ok((service, check_clusters(clusters)?))) {
+            Ok((service, ())) => service,
+            Err(refusal) => return refuse(state, RESPONSE, refusal),
+        };
     let connection = call.client.connection;
     let subscription = if request.subscribe {
         let registry = &state.stores.write_quietly().registry; // the counts must not change before the subscription
@@ -233,11 +233,11 @@ pub(crate) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
         return malformed(state);
     };
     let clusters = request.cluster.as_deref().unwrap_or("");
-    let service = match request.service(call, Action::Read).and_then(|service| Ok((service, check_clusters(clusters)?)))
-    {
-        Ok((service, ())) => service,
-        Err(refusal) => return refuse(state, RESPONSE, refusal),
-    };
+    let service =
+        match request.service(state, call, Action::Read).and_then(|service| Ok((service, check_clusters(clusters)?))) {
+            Ok((service, ())) => service,
+            Err(refusal) => return refuse(state, RESPONSE, refusal),
+        };
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     state.body.extend_from_slice(b",\"serviceInfo\":");
     if state.stores.registry.subscription(call.client.connection, service.key()).is_none() && !call.client.is_command()
@@ -262,7 +262,7 @@ pub(crate) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
         Err(error) => return refuse(state, RESPONSE, error.into()),
     };
     if let Err(denied) =
-        call.check(Action::Read, Resource { kind: Kind::Naming, key: (scope.namespace, scope.group, ANY) })
+        call.check(state, Action::Read, Resource { kind: Kind::Naming, key: (scope.namespace, scope.group, ANY) })
     {
         return Outcome::Denied(denied);
     }

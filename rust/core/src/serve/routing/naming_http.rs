@@ -77,7 +77,7 @@ pub fn register_v3(state: &mut State, call: &Call<'_>) -> Outcome {
         Err(error) => return finish(state, call, Api::V3, Err(error.into())),
     }
     let result = (|| {
-        let service = service(call, Action::Write)?;
+        let service = service(state, call, Action::Write)?;
         let (ip, port) = address(call)?;
         if forward_to_owner(state, call, ip, port) {
             return Ok(None);
@@ -108,7 +108,7 @@ pub fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
         let page_size = whole_number(call, "pageSize")?.clamp(0, limits::SERVICE_PAGE_COUNT_MAX as i64) as usize;
         // The service name is a placeholder: only namespace and group are used.
         let scope = ServiceName::new(call.naming_namespace(), call.naming_group(), "any")?;
-        call.check(Action::Read, Resource { kind: Kind::Naming, key: (scope.namespace, scope.group, ANY) })?;
+        call.check(state, Action::Read, Resource { kind: Kind::Naming, key: (scope.namespace, scope.group, ANY) })?;
         let (count, names) = state.stores.registry.list_services(scope.namespace, scope.group, page_no, page_size);
         let body = &mut state.body;
         body.extend_from_slice(b"{\"count\":");
@@ -140,7 +140,7 @@ struct BeatInput<'a> {
 /// Handle a heartbeat of a 1.x client. A full beat, which describes the instance, registers it if it is unknown.
 pub fn beat(state: &mut State, call: &Call<'_>) -> Outcome {
     let result = (|| {
-        let service = service(call, Action::Write)?;
+        let service = service(state, call, Action::Write)?;
         check_length("beat", call.get("beat").unwrap_or(""), limits::METADATA_TEXT_CHARACTERS_MAX)?;
         let full = match call.get("beat") {
             None | Some("null") => None,
@@ -215,7 +215,7 @@ fn publish_beat(
 
 fn register(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
     let result = (|| {
-        let service = service(call, Action::Write)?;
+        let service = service(state, call, Action::Write)?;
         let mut input = instance_input(call)?;
         let ephemeral = call.flag("ephemeral", state.stores.ephemeral_default)?;
         assign_id(state, &mut input, &service);
@@ -237,7 +237,7 @@ fn register(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
 
 fn deregister(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
     let result = (|| {
-        let service = service(call, Action::Write)?;
+        let service = service(state, call, Action::Write)?;
         let (ip, port) = address(call)?;
         let is_persistent = state.stores.registry.has_persistent(service.key(), ip, port);
         if !call.flag("ephemeral", state.stores.ephemeral_default && !is_persistent)? {
@@ -346,16 +346,16 @@ fn check_no_other_instance(
 
 /// Return the service whose list the sender wants, if it has the permission.
 fn read_service<'a>(state: &State, call: &'a Call<'_>) -> Result<ServiceName<'a>, Refusal> {
-    let service = service(call, Action::Read)?;
+    let service = service(state, call, Action::Read)?;
     state.stores.registry.note_read(service.key(), state.now_ms);
     Ok(service)
 }
 
 /// Return the requested service if the sender has the permission.
-fn service<'a>(call: &'a Call<'_>, action: Action) -> Result<ServiceName<'a>, Refusal> {
+fn service<'a>(state: &State, call: &'a Call<'_>, action: Action) -> Result<ServiceName<'a>, Refusal> {
     let name = call.get("serviceName").ok_or(InputError::Missing("serviceName"))?;
     let service = ServiceName::new(call.naming_namespace(), call.naming_group(), name)?;
-    call.check(action, Resource { kind: Kind::Naming, key: service.key() })?;
+    call.check(state, action, Resource { kind: Kind::Naming, key: service.key() })?;
     Ok(service)
 }
 
@@ -413,7 +413,7 @@ fn note_udp_subscriber(state: &mut State, call: &Call<'_>, service: &ServiceName
         ip: call.remote_ip.to_owned(),
         port,
         agent: agent.to_owned(),
-        user: call.sender.name().map(str::to_owned),
+        asker: state.stores.asker(&call.sender, call),
         namespace: service.namespace.to_owned(),
         group: service.group.to_owned(),
         service: service.name.to_owned(),

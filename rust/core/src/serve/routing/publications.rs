@@ -18,6 +18,7 @@ use crate::configs::{DEFAULT_KIND, KeyParts};
 use crate::http1::Params;
 use crate::replication::{PlainPublication, write_publication};
 use crate::serve::event::{Event, Exchange, GrpcRequest, HttpRequest, HttpResponse, Prepared};
+use crate::serve::rights::decisions::Source;
 use crate::serve::rights::{Action, Kind, Resource, Sender};
 use crate::serve::{Hub, State};
 
@@ -122,7 +123,7 @@ fn prepare_grpc(state: &State, call: &grpc::Call<'_>) -> Option<(Built, Bytes)> 
         content: &request.content,
         kind: named_kind.as_deref(),
     };
-    let built = build(state, &rules.types, &asked, &call.sender, call.client_ip())?;
+    let built = build(state, &rules.types, &asked, (&call.sender, call), call.client_ip())?;
     let mut response = Vec::new();
     open_ok(&mut response, request.request_id.as_deref(), None);
     close_ok(&mut response);
@@ -138,7 +139,7 @@ fn prepare_http(state: &State, call: &http::Call<'_>) -> Option<(Built, Arc<Http
     {
         return None;
     }
-    let built = build(state, &rules.types, &read_parameters(call.parameters)?, &call.sender, call.client_ip())?;
+    let built = build(state, &rules.types, &read_parameters(call.parameters)?, (&call.sender, call), call.client_ip())?;
     Some((built, Arc::clone(response)))
 }
 
@@ -166,12 +167,21 @@ fn read_parameters<'a>(parameters: &'a Params<'_>) -> Option<Asked<'a>> {
 }
 
 /// Build the command of a publication, if it is plain and its sender may make it.
-fn build(state: &State, types: &ContentTypes, asked: &Asked<'_>, sender: &Sender, ip: &str) -> Option<Built> {
+fn build(
+    state: &State,
+    types: &ContentTypes,
+    asked: &Asked<'_>,
+    (sender, source): (&Sender, &impl Source),
+    ip: &str,
+) -> Option<Built> {
     let (key, configs) = (asked.key, &state.stores.configs);
     if !is_ordinary(asked) || check_config_key(key).is_err() {
         return None;
     }
-    sender.check(Action::Write, Resource { kind: Kind::Config, key }).ok()?;
+    state
+        .stores
+        .decide((sender, source), Action::Write, Resource { kind: Kind::Config, key }, Some(state.now_ms))
+        .ok()?;
     let current = configs.get(key);
     if current.is_some_and(|current| current.is_template || !current.encrypted_data_key.is_empty())
         || (configs.gray_count() > 0 && !configs.grays(key).is_empty())

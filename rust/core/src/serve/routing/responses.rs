@@ -66,6 +66,7 @@ pub const BAD_REQUEST_FILTER: Head = Head::Fixed(head!(
 pub const UNAVAILABLE_JSON: Head = Head::Fixed(head!("503 Service Unavailable", "application/json"));
 pub const TOO_MANY_JSON: Head = Head::Fixed(head!("429 Too Many Requests", "Retry-After: 1\r\n", "application/json"));
 pub const FORBIDDEN_JSON: Head = Head::Fixed(head!("403 Forbidden", "application/json"));
+pub const NOT_FOUND_JSON: Head = Head::Fixed(head!("404 Not Found", "application/json"));
 pub const SERVER_ERROR_JSON: Head = Head::Fixed(head!("500 Internal Server Error", "application/json"));
 
 /// Cache of the last formatted HTTP date. Configs modified in the same second share it, because formatting a date costs

@@ -267,7 +267,7 @@ def _absent(asked: OneValue) -> RequestError:
 def _has_any(call: Call, namespace: str, action: Action, kind: Kind) -> bool:
     if needs_no_login(call.context, call.request):
         return True
-    return call.context.hub.access.has_permission_in(call.request.user or "", namespace, (action, kind))
+    return call.context.hub.access.has_permission_in(call.request.asker, namespace, (action, kind))
 
 
 def _edits_in(call: Call, namespace: str) -> bool:

@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING
 
 from nacos_core.errors import Denied
 from nacos_core.features.config.change_sets import find_filler
-from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
+from nacos_core.features.config.commands import ConfigEdit, PublishConfig
+from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden, list_new_references
 from nacos_core.features.values.state import Values
-from nacos_core.server.authorization import ANY, REFUSED, check, may
+from nacos_core.replication.commands import walk
+from nacos_core.server.authorization import ANY, REFUSED, check, may, passes
 
 if TYPE_CHECKING:
     from nacos_core.server.context import Context
@@ -40,10 +41,24 @@ class ReferenceGuard:
             return
         if write.plan is not None:
             yield from self._check_new_secrets(request, write)
-        for secret in find_forbidden(self._context.state, write.command, partial(may, self._context, request)):
+        if request.asker.is_open:
+            self._check_enforced(request, write)
+        rights = partial(passes if request.asker.is_open else may, self._context, request)
+        for secret in find_forbidden(self._context.state, write.command, rights):
             if secret is not None:
                 raise Denied(f"{REFUSED} User {explain_forbidden(request.user, secret)}.")
             yield
+
+    def _check_enforced(self, request: "Request", write: "Write") -> None:
+        """Demand the right to write a template that would take in a value of an enforced namespace."""
+        access, state = self._context.hub.access, self._context.state
+        for edit in (each for each in walk(write.command, state) if isinstance(each, ConfigEdit)):
+            if access.may_from(request.user or "", request.asker.address, "w", "config", edit.key):
+                continue
+            for reference in list_new_references(state.hub.configs, edit):
+                if access.is_enforced(reference.partition("/")[0]):
+                    remedy = "only a user with the right 'w' on this configuration may refer to it"
+                    raise Denied(f"{REFUSED} {reference} is in an enforced namespace: {remedy}.")
 
     def _check_new_secrets(self, request: "Request", write: "Write") -> Iterator[None]:
         """Demand the right ``u`` for a secret that stays a plain value during a rollout: anybody can refer to that."""

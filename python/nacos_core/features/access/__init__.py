@@ -1,0 +1,1 @@
+"""The way from an open site to a locked one: the report of refusals, enforced namespaces, and hardening."""

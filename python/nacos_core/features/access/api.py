@@ -1,0 +1,89 @@
+"""Endpoints of the report of refusals, of enforced namespaces, and of hardening. Nacos has none."""
+
+from typing import Final
+
+import msgspec
+
+from nacos_core.common.names import namespace_of
+from nacos_core.consensus.membership.observations import Row
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.access import hardening
+from nacos_core.features.access.commands import EnforceNamespace, ReleaseNamespace
+from nacos_core.features.access.proposals import propose_roles
+from nacos_core.features.access.sightings import MemberPart, Merge
+from nacos_core.features.access.state import Enforcement
+from nacos_core.features.access.tasks import checks_applications
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.features.config.rules import check_key
+from nacos_core.results.access import AccessReport, HardeningStep, ProposedRole
+from nacos_core.server.call import Call, Deferred
+from nacos_core.server.clients.members import ask_parts
+from nacos_core.server.context import Context
+from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
+from nacos_core.server.numbers import integer
+from nacos_core.server.parameters import ALWAYS, Parameters, text
+
+REPORT_TOPIC: Final = "access-report"
+OPTIONS_TOPIC: Final = "access-options"
+_PATH: Final = "/nacos/v3/auth/access"
+
+
+class _Options(msgspec.Struct):
+    checks_applications: bool
+    taken_steps: list[str]
+
+
+class ReportScope(Parameters):
+    namespace: str = text("namespaceId", "Only the clients that enforcing this namespace would cut off.", strip=True)
+    since_ms: int = integer("since", "Only those seen since then, in milliseconds since 1970.", default=0)
+
+
+@endpoint(GET(f"{_PATH}/report"), access="reader", response=AccessReport)
+async def report_refusals(call: Call, asked: ReportScope) -> AccessReport:
+    """Return who is refused or would be, from all members, with the roles that would admit them."""
+    context = call.context
+    since_ms = min(asked.since_ms, context.wall_clock())  # standing subscriptions always count
+    parts, missing = await ask_parts(context, REPORT_TOPIC, (asked.namespace, since_ms), MemberPart)
+    merge, roles = Merge(context.hub.access, parts.values()), list[ProposedRole]()
+    await context.background.for_each((each for part in parts.values() for each in part.sightings), merge.add)
+    await context.background.for_each(propose_roles(merge.grantable, context.state[Accounts]), roles.append)
+    unchecked = sorted(address for address, part in parts.items() if part.complete_since_ms is None)
+    complete_ms = None if missing or unchecked else max(part.complete_since_ms or 0 for part in parts.values())
+    return AccessReport(
+        merge.list_rows(), roles, sorted(context.state[Enforcement].namespaces), complete_ms, missing, unchecked
+    )
+
+
+class EnforcedNamespace(Parameters):
+    namespace: str = text("namespaceId", "Id of the namespace, such as `public`.", strip=True, required=ALWAYS)
+
+
+@endpoint(POST(f"{_PATH}/enforcement"), access="administrator", response=bool)
+async def enforce_namespace(call: Call, asked: EnforcedNamespace) -> Deferred:
+    """Demand the login and the permissions of applications in one namespace."""
+    check_key(asked.namespace, "", "")
+    parts, _ = await ask_parts(call.context, OPTIONS_TOPIC, None, _Options)
+    if unchecked := sorted(address for address, part in parts.items() if not part.checks_applications):
+        raise InvalidParameter(f"not all members check applications: start {', '.join(unchecked)} with --auth observe")
+    return call.propose(EnforceNamespace(namespace_of(asked.namespace)))
+
+
+@endpoint(DELETE(f"{_PATH}/enforcement"), access="administrator", response=bool)
+def release_namespace(call: Call, asked: EnforcedNamespace) -> Deferred:
+    """Open an enforced namespace again, on the members without `--auth on`."""
+    check_key(asked.namespace, "", "")
+    return call.propose(ReleaseNamespace(namespace_of(asked.namespace)))
+
+
+@endpoint(GET(f"{_PATH}/hardening"), access="reader", response=list[HardeningStep])
+async def check_hardening(call: Call) -> list[HardeningStep]:
+    """Return the steps to harden a site, and whether all members have taken them."""
+    parts, missing = await ask_parts(call.context, OPTIONS_TOPIC, None, _Options)
+    taken = {address: part.taken_steps for address, part in parts.items()}
+    return hardening.list_steps(taken, missing, call.context.state[Accounts])
+
+
+async def describe_options(context: Context, question: str) -> list[Row]:
+    """Return the options of this member, for a request to any member."""
+    taken = hardening.list_taken(context.settings, is_alone=len(context.cluster.members()) <= 1)
+    return [(msgspec.json.encode(_Options(checks_applications(context), taken)).decode(),)]

@@ -1,0 +1,47 @@
+"""Commands of the log that enforce and release a namespace."""
+
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.errors import CommandRefused
+from nacos_core.features.access.state import Enforcement
+from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+
+
+class _OfNamespace(Command, frozen=True):
+    min_version = 5
+
+    namespace: str
+
+    def parts(self, state: "StateMachine") -> Parts:
+        return (ResourceKey("enforcement", name=self.namespace),)
+
+    def describe(self) -> tuple[str, str]:
+        return f"namespace {self.namespace}", ""
+
+
+class EnforceNamespace(_OfNamespace, frozen=True, tag="access.enforce"):
+    """Demand the permissions of applications in one namespace."""
+
+    need = "reserve"
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Enforcement].replace(state[Enforcement].namespaces | {self.namespace})
+        return None
+
+
+class ReleaseNamespace(_OfNamespace, frozen=True, tag="access.release"):
+    """Open a namespace again. Refused if it is not enforced."""
+
+    need = "nothing"
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        if self.namespace not in state[Enforcement].namespaces:
+            raise CommandRefused(f"namespace {self.namespace} is not enforced")
+        state[Enforcement].replace(state[Enforcement].namespaces - {self.namespace})
+        return None
+
+
+COMMANDS: Final = (EnforceNamespace, ReleaseNamespace)

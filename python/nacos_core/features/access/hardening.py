@@ -1,0 +1,63 @@
+"""The steps of docs/guides/harden.md, and whether a site has taken them."""
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.results.access import HardeningStep
+
+if TYPE_CHECKING:
+    from nacos_core.settings import Settings
+
+_PASSWORD_CHARACTERS_MIN: Final = 12
+_SESSION_SECONDS_MAX: Final = 3600
+_OPTIONS: Final = {
+    "authentication": "--auth on",
+    "tls": "--tls-cert and --tls required",
+    "member-tls": "--cluster-tls required",
+    "passwords": f"--password-min-length {_PASSWORD_CHARACTERS_MIN} or more",
+    "sessions": f"--session-seconds {_SESSION_SECONDS_MAX} or less",
+    "console-port": "--console-port",
+    "encryption": "--data-key-file",
+    "backups": "--backup-every",
+}
+
+
+def list_taken(settings: "Settings", *, is_alone: bool) -> list[str]:
+    """Return the names of the steps that the options of one member fulfil."""
+    steps = {
+        "authentication": settings.auth is True,
+        "tls": settings.tls_cert is not None and settings.tls == "required",
+        "member-tls": is_alone or settings.cluster_tls == "required",
+        "passwords": settings.password_min_length >= _PASSWORD_CHARACTERS_MIN,
+        "sessions": settings.session_seconds <= _SESSION_SECONDS_MAX,
+        "console-port": settings.console_port is not None or not settings.console,
+        "encryption": settings.data_key_file is not None,
+        "backups": settings.backup_every is not None,
+    }
+    return [name for name, is_taken in steps.items() if is_taken]
+
+
+def list_steps(taken: Mapping[str, list[str]], missing: Sequence[str], accounts: Accounts) -> list[HardeningStep]:
+    """Return all steps. ``taken`` has those of each member by its address, and ``missing`` the silent members."""
+    steps = []
+    for name, option in _OPTIONS.items():
+        if lacking := sorted(address for address, own in taken.items() if name not in own):
+            steps.append(HardeningStep(name, False, f"start {', '.join(lacking)} with {option}"))
+        elif missing:
+            steps.append(HardeningStep(name, False, f"unknown: no answer from {', '.join(missing)}"))
+        else:
+            steps.append(HardeningStep(name, True, "no member lacks it"))
+    is_disabled = ADMINISTRATOR in accounts.disabled
+    remedy = f"give each administrator a user, then run `nacos-core user disable {ADMINISTRATOR}`"
+    steps.append(HardeningStep("administrator", is_disabled, f"{ADMINISTRATOR} is disabled" if is_disabled else remedy))
+    writers = {each.role for each in accounts.permissions() if "w" in each.action}
+    unlimited = ", ".join(sorted(writers - accounts.role_networks().keys()))
+    remedy = f"these roles write from any address, until `nacos-core role limit`: {unlimited}"
+    return [
+        *steps,
+        HardeningStep(
+            "networks", not unlimited, remedy if unlimited else "no role but ROLE_ADMIN writes from any address"
+        ),
+    ]

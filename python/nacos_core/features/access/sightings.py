@@ -1,0 +1,99 @@
+"""The missing permissions that members have seen, and their merge into the rows of a report."""
+
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from nacos_core.common.names import Key
+from nacos_core.results.access import RefusedClient
+
+if TYPE_CHECKING:
+    from nacos_core._core import Access
+
+
+class Sighting(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """One need of a client. If it is no permission, it has no action, and the name in its key describes it."""
+
+    application: str
+    address: str
+    user: str
+    action: str
+    kind: str
+    key: Key
+    time_ms: int
+    was_refused: bool
+
+    @property
+    def resource(self) -> str:
+        """The resource as permissions name it."""
+        return name_resource(self.kind, self.key) if self.action else self.key[2]
+
+
+class MemberPart(msgspec.Struct):
+    """The part of one member in a report."""
+
+    complete_since_ms: int | None
+    """None: it does not check applications."""
+    sightings: list[Sighting]
+    first_uses: list[tuple[tuple[str, str, str], int]]
+    """See ``Guard.first_uses``."""
+
+
+def read_sighting(subject: list[str], time_ms: int = 0, was_refused: bool = True) -> Sighting:
+    """Convert an entry of the core."""
+    application, address, user, action, kind, namespace, group, name = subject
+    return Sighting(application, address, user, action, kind, (namespace, group, name), time_ms, was_refused)
+
+
+def name_resource(kind: str, key: Key) -> str:
+    """Return ``namespace:group:type/name``."""
+    return f"{key[0]}:{key[1]}:{kind}/{key[2]}"
+
+
+class Merge:
+    """The rows of a report, without the needs that are met by now."""
+
+    def __init__(self, access: "Access", parts: Iterable[MemberPart]) -> None:
+        self._access = access
+        self._rows: dict[tuple[str, str, str, str, bool], RefusedClient] = {}
+        self.grantable: list[Sighting] = []
+        """The needs that a further role would meet."""
+        self._first_uses: defaultdict[tuple[str, str], dict[str, int]] = defaultdict(dict)
+        for (application, address, user), time_ms in (each for part in parts for each in part.first_uses):
+            known = self._first_uses[application, address]
+            known[user] = min(time_ms, known.get(user, time_ms))
+
+    def add(self, seen: Sighting) -> None:
+        """Take in one sighting."""
+        if self._is_mended(seen):
+            return
+        is_outside = (
+            bool(seen.action) and self._access.denial_reason(seen.user, seen.action, seen.kind, *seen.key) is None
+        )
+        name = (seen.application, seen.user, seen.action, seen.resource, is_outside)
+        row = self._rows.setdefault(name, RefusedClient(*name))
+        row.addresses.append(seen.address)
+        row.last_seen = max(row.last_seen, seen.time_ms)
+        row.was_refused |= seen.was_refused
+        if seen.action and not is_outside:
+            self.grantable.append(seen)
+
+    def list_rows(self) -> list[RefusedClient]:
+        """Return the rows by application."""
+        return [
+            msgspec.structs.replace(row, addresses=sorted({*row.addresses})) for _, row in sorted(self._rows.items())
+        ]
+
+    def _is_mended(self, seen: Sighting) -> bool:
+        """Return whether the user has the permission now, or the application has come back with a user that has it."""
+        if seen.user:
+            return bool(seen.action) and self._may(seen.user, seen)
+        uses = self._first_uses.get((seen.application, seen.address), {})
+        return any(
+            time_ms > seen.time_ms and (not seen.action or self._may(user, seen)) for user, time_ms in uses.items()
+        )
+
+    def _may(self, user: str, seen: Sighting) -> bool:
+        return self._access.may_from(user, seen.address, seen.action, seen.kind, seen.key)
