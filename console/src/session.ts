@@ -145,9 +145,17 @@ export async function logIn(username: string, password: string): Promise<void> {
   await loadSession();
 }
 
-export function logOut(): void {
+/** End the session here and on all members. Raises an `ApiError` if copies of its token still work. */
+export async function logOut(): Promise<void> {
+  const isAccessToken = session.peek()?.username.startsWith("token ");
+  const ending = token && !isAccessToken ? api.post("/nacos/v3/auth/user/logout", {}, { keepalive: true }) : undefined;
   tabs.postMessage({ type: "end" });
   end();
+  try {
+    await ending;
+  } catch (error) {
+    if (!(error instanceof ApiError && error.isLoginNeeded)) throw error;
+  }
 }
 
 /** Return the name of a namespace; its id if it has none. */

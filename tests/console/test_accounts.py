@@ -163,6 +163,7 @@ def test_reading_role_sees_all_views_without_buttons_for_changes(
     views = {
         "accounts": "Users and permissions",
         "tokens": "Access tokens",
+        "refusals": "Access report",
         "audit": "Audit log",
         "namespaces": "Namespaces",
         "quotas": "Quotas",
@@ -170,7 +171,7 @@ def test_reading_role_sees_all_views_without_buttons_for_changes(
         "clients": "Clients",
         "cluster": "Cluster",
     }
-    changes = re.compile("New|Create|Delete|Remove|Revoke|Release|Grant|Give|Change|Take|Make", re.IGNORECASE)
+    changes = re.compile("New|Create|Delete|Remove|Revoke|Release|Grant|Give|Change|Take|Make|Disable", re.IGNORECASE)
     for path, title in views.items():
         page.locator(f'nav a[href*="/{path}"]').click()
         expect(page.get_by_role("heading", name=title, level=1)).to_be_visible()
@@ -180,3 +181,34 @@ def test_reading_role_sees_all_views_without_buttons_for_changes(
     page.goto(f"http://{guarded.address}/nacos/ui/account?user={user}")
     expect(page.get_by_role("heading", name=user)).to_be_visible()
     expect(page.get_by_role("main").get_by_role("button", name=changes)).to_have_count(0)
+
+
+def test_report_shows_a_refusal_with_a_role_for_it(guarded, accounts, open_view) -> None:
+    user = phrases.unique("cart")
+    query = {"dataId": user, "group": "G", "app": "cart", "accessToken": accounts.add(user)}
+    assert call_http(guarded.port, "GET", phrases.V1_CONFIG, query).status == 403
+    page = open_view("refusals", guarded)
+    enter(page, "nacos", ADMINISTRATOR_PASSWORD)
+    expect(page.get_by_role("row").filter(has_text=f"r public:G:config/{user}")).to_contain_text("Refused")
+    assert accessibility_errors(page) == []
+    page.get_by_role("button", name="Proposed roles").click()
+    expect(page.get_by_role("dialog")).to_contain_text(f"{user}-role for the user {user}")
+
+
+def test_user_is_disabled_and_logout_ends_the_session(guarded, accounts, open_view) -> None:
+    def is_accepted(token):
+        return call_http(guarded.port, "GET", "/nacos/v3/console/session", {"accessToken": token}).status == 200
+
+    token = accounts.add(user := phrases.unique("left"), dev="r")
+    accounts.do("PUT", "role/networks", role=f"role-{user}", networks="10.0.0.0/8")
+    page = open_view(f"account?user={user}", guarded)
+    enter(page, "nacos", ADMINISTRATOR_PASSWORD)
+    expect(page.get_by_text("Only from 10.0.0.0/8")).to_be_visible()
+    page.get_by_role("button", name="Disable").click()
+    page.get_by_role("dialog").get_by_role("button", name="Disable").click()
+    expect(page.get_by_role("button", name="Enable")).to_be_visible()
+    assert not is_accepted(token)
+    with page.expect_response("**/user/logout") as ended:
+        page.get_by_role("button", name="Log out").click()
+    assert not is_accepted(ended.value.request.headers["accesstoken"])
+    assert is_accepted(accounts.token)

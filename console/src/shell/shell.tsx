@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { ALL_NAMESPACES, address, href, namespace, queryValue, redirect, setQuery } from "../address";
 import { VIEWS } from "../all_views";
 import { Empty, Loading } from "../components/data";
-import { Overlays } from "../components/dialog";
+import { Overlays, toast } from "../components/dialog";
 import { IconButton } from "../components/icon_button";
 import { Icon } from "../components/icons";
 import { Lazy } from "../components/lazy";
@@ -87,7 +87,7 @@ function Shell() {
               <Icon name="user" />
               <span>{username}</span>
             </span>
-            <IconButton icon="logout" label={t("logOut", { name: username })} onClick={logOut} />
+            <IconButton icon="logout" label={t("logOut", { name: username })} onClick={() => logOut().catch((error: Error) => toast(error.message, { isError: true, title: t("sessionStays") }))} />
           </>
         )}
         {path !== START && <Troubles />}

@@ -23,6 +23,7 @@ export const t = textsOf({
   refusedView: ["You lack the permission for this page", "您没有访问此页面的权限"],
   refusedViewText: ["An administrator can grant it.", "请联系管理员授予权限。"],
   searchNamespace: ["Search namespaces", "搜索命名空间"],
+  sessionStays: ["The server has not ended the session", "服务器未能结束该会话"],
   shortcuts: ["Keyboard shortcuts", "键盘快捷键"],
   signIn: ["Sign in with your organization", "使用组织账号登录"],
   skip: ["Skip to content", "跳到内容"],

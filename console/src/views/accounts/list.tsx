@@ -8,6 +8,7 @@ import { Empty, Show, useData } from "../../components/data";
 import { toast } from "../../components/dialog";
 import { SearchField } from "../../components/fields";
 import { Filters } from "../../components/filters";
+import { lastUseColumn, useAccountDetails } from "../../components/last_use";
 import { useLocalRows } from "../../components/rows";
 import { Table } from "../../components/table";
 import { isAdministrator, isLoggedIn } from "../../session";
@@ -39,6 +40,7 @@ export default function AccountsView() {
 }
 
 function Users({ accounts }: { accounts: Accounts }) {
+  const details = useAccountDetails().data;
   const part = queryValue("name");
   const found = accounts.users.filter((each) => each.username.toLowerCase().includes(part.toLowerCase()));
   const rows = useLocalRows(found, (each) => each.username, part);
@@ -59,7 +61,11 @@ function Users({ accounts }: { accounts: Accounts }) {
             name: "name",
             title: t("user"),
             width: "minmax(110px, 1fr)",
-            cell: (each) => each.username,
+            cell: (each) => (
+              <>
+                {each.username} {details?.disabledUsers.includes(each.username) && <span class="tag bad">{t("disabled")}</span>}
+              </>
+            ),
             isSortable: true,
           },
           {
@@ -75,6 +81,7 @@ function Users({ accounts }: { accounts: Accounts }) {
             cell: (each) => <span class="muted">{each.roles.join(", ")}</span>,
             isOptional: true,
           },
+          lastUseColumn<User>(details, "userUses", (each) => each.username),
         ]}
         empty={<Empty title={part ? t("noMatch") : t("none")} />}
       />

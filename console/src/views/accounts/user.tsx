@@ -8,6 +8,7 @@ import { ActionButton } from "../../components/buttons";
 import { Empty, Show, useData } from "../../components/data";
 import { confirm, toast, toastError } from "../../components/dialog";
 import { IconButton } from "../../components/icon_button";
+import { useAccountDetails } from "../../components/last_use";
 import { isAdministrator } from "../../session";
 import "./accounts.css";
 import { GiveRole, Grant, NewPassword } from "./dialogs";
@@ -67,6 +68,14 @@ function Details({ user, accounts, reload }: DetailsProps) {
     const done = finish(t("passwordChanged", { name: username }));
     setDialog(<NewPassword username={username} onClose={close} onDone={done} />);
   };
+  const details = useAccountDetails();
+  const isDisabled = details.data?.disabledUsers.includes(username);
+  const switchLogin = async () => {
+    const question = { title: t("disableTitle", { name: username }), text: t("disableText"), action: t("disable"), isDangerous: true };
+    if (isDisabled) await api.post("/nacos/v3/auth/user/enable", { username });
+    else if (await confirm(question)) await api.post("/nacos/v3/auth/user/disable", { username });
+    details.reload();
+  };
   const remove = async () => {
     const question = {
       title: t("removeUserTitle", { name: username }),
@@ -85,8 +94,10 @@ function Details({ user, accounts, reload }: DetailsProps) {
       <header>
         <h1>{username}</h1>
         {user.isAdministrator && <span class="tag">{t("administrator")}</span>}
+        {isDisabled && <span class="tag bad">{t("disabled")}</span>}
         <span class="space" />
         {isAdministrator() && <ActionButton text={t("changePassword")} icon="key" onClick={changePassword} />}
+        {isAdministrator() && <ActionButton text={t(isDisabled ? "enable" : "disable")} isDisabled={!details.data} onClick={switchLogin} />}
         {isAdministrator() && !user.isAdministrator && (
           <ActionButton text={t("removeUser")} icon="trash" kind="danger" onClick={remove} />
         )}
@@ -103,6 +114,7 @@ function Details({ user, accounts, reload }: DetailsProps) {
                 role={role}
                 username={username}
                 others={othersWith(role.role)}
+                networks={details.data?.roleNetworks[role.role]}
                 onGrant={() => grant(role.role)}
                 reload={reload}
               />
@@ -136,11 +148,12 @@ interface RoleProps {
   username: string;
   /** Other users with this role. */
   others: readonly string[];
+  networks: readonly string[] | undefined;
   onGrant: () => void;
   reload: () => void;
 }
 
-function RoleCard({ role: { role, permissions }, username, others, onGrant, reload }: RoleProps) {
+function RoleCard({ role: { role, permissions }, username, others, networks, onGrant, reload }: RoleProps) {
   const revoke = async ({ resource, action }: Permission) => {
     try {
       await api.delete("/nacos/v3/auth/permission", { role, resource, action });
@@ -168,6 +181,7 @@ function RoleCard({ role: { role, permissions }, username, others, onGrant, relo
         )}
       </header>
       {others.length > 0 && <p class="muted">{t("shared", { users: others.join(", ") })}</p>}
+      {Array.isArray(networks) && <p>{t("onlyFrom", { networks: networks.join(", ") })}</p>}
       {permissions.length ? (
         <ul>
           {permissions.map((each) => (

@@ -10,6 +10,7 @@ import { confirm, Dialog, toast, toastError } from "../../components/dialog";
 import { SearchField, TextField } from "../../components/fields";
 import { Filters } from "../../components/filters";
 import { IconButton } from "../../components/icon_button";
+import { lastUseColumn, useAccountDetails } from "../../components/last_use";
 import { useRemoteRows } from "../../components/rows";
 import { type Column, Table } from "../../components/table";
 import { Time } from "../../components/time";
@@ -38,6 +39,7 @@ export default function TokensView() {
     },
     [part],
   );
+  const details = useAccountDetails().data;
   const [isCreating, setIsCreating] = useState(false);
   const close = () => {
     setIsCreating(false);
@@ -100,6 +102,7 @@ export default function TokensView() {
             cell: (each) =>
               each.expires > Date.now() ? <Time ms={each.expires} /> : <span class="tag bad">{t("expired")}</span>,
           },
+          lastUseColumn<Token>(details, "tokenUses", (each) => each.name),
           ...(isAdministrator() ? [revokeColumn] : []),
         ]}
         empty={
