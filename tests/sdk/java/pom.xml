@@ -12,6 +12,7 @@
     <module>maintainer32</module>
     <module>v1</module>
     <module>v2</module>
+    <module>v22</module>
     <module>v3</module>
     <module>v33</module>
   </modules>

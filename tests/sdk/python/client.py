@@ -170,6 +170,7 @@ async def main(server: str, folder: str) -> None:
     settings = ClientConfigBuilder().server_address(server).log_dir(f"{folder}/logs").log_level(logging.INFO).build()
     settings.username = os.environ.get("CLIENT_USERNAME", settings.username)
     settings.password = os.environ.get("CLIENT_PASSWORD", settings.password)
+    settings.namespace_id = os.environ.get("CLIENT_NAMESPACE", settings.namespace_id)
     if os.environ.get("CLIENT_USES_ONE_PORT"):
         settings.grpc_config.port_offset = 0
     if certificates := os.environ.get("CLIENT_TLS"):
