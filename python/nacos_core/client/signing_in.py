@@ -9,6 +9,7 @@ import httpx
 import msgspec
 
 from nacos_core.client.admin import Admin
+from nacos_core.client.administration.remote import Remote
 from nacos_core.client.contexts import Context
 from nacos_core.client.errors import AccessDenied, Unreachable
 from nacos_core.client.location import locate, parse_state, request_state
@@ -54,7 +55,11 @@ def sign_out(context: Context, timeout_seconds: float) -> None:
     async def send() -> None:
         async with open_admin(context, timeout_seconds) as admin:
             with suppress(AccessDenied):  # it has ended already
-                await admin.request("POST", "/nacos/v3/auth/user/logout", {})
+                await (
+                    Remote(admin, "")
+                    .lacking("it is Nacos, or an older version")
+                    .send("POST", "/nacos/v3/auth/user/logout")
+                )
 
     if context.token and context.expires_ms:
         anyio.run(send)

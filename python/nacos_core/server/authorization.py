@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from nacos_core.common.names import READER_ROLE, Key, namespace_of
+from nacos_core.common.names import REFUSED as REFUSED
 from nacos_core.errors import Denied
 from nacos_core.server import responses
 from nacos_core.server.applications import needs_no_login, note_need
@@ -28,8 +29,6 @@ Kind: TypeAlias = Literal["config", "naming", "value"]
 
 ANY: Final = "*"
 """As a group or a name: the permission must cover all of them."""
-REFUSED: Final = "Code: 403, Message: authorization failed!"
-"""Start of every refusal."""
 
 
 def action_of(request: "HttpRequest") -> Action:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Protocol, TypeAlias, TypeVar
 import msgspec
 
 from nacos_core._core import GrpcRequest, HttpRequest
-from nacos_core.server.authorization import REFUSED
+from nacos_core.common.names import REFUSED
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
