@@ -44,11 +44,13 @@ class AccessReport(msgspec.Struct, rename="camel"):
     enforced: list[str]
     """The enforced namespaces."""
     complete_since: int | None
-    """No later request is missing. None: a member is silent, or does not check applications."""
+    """No later request is missing. None: the next three fields say why the report is incomplete."""
     missing_members: list[str]
     """Addresses of the members that are silent or too old."""
     unchecked_members: list[str]
     """Addresses of the members with ``--auth off`` or ``--auth console``."""
+    omitted_count: int
+    """Entries that do not fit into one report."""
 
 
 class HardeningStep(msgspec.Struct, rename="camel"):

@@ -13,7 +13,8 @@ from support.commands import Commands
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S, wait_until
 from wire import phrases
-from wire.client import GrpcConnection, call_http
+from wire.ai.test_ai_registry import Registry
+from wire.client import GrpcConnection, ask_many, call_http
 
 ENVIRONMENT = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
 
@@ -214,3 +215,25 @@ def test_dns_hides_the_services_of_an_enforced_namespace(node, commands):
     assert is_found("shop")
     commands.ok("access", "enforce", "shop", "--yes")
     assert [is_found(each) for each in ("shop", "SHOP", "dev")] == [False, False, True]
+
+
+def test_private_resource_is_reported_and_then_hidden(node, accounts):
+    ann, bob = (Registry(node.port, "shop", accounts.add(user, shop="rw")) for user in ("ann", "bob"))
+    ann.add("mcp", "1.0.0")
+    ann.change("mcp", scope="PRIVATE")
+    assert bob.ask("GET", "/client/ai/mcp", mcpName="a").status == 200
+    assert list_refused(accounts, namespaceId="shop") == [("", "bob", "", "a grant of the owner of the MCP server a")]
+    accounts.do("POST", "access/enforcement", namespaceId="shop")
+    assert [each.ask("GET", "/client/ai/mcp", mcpName="a").status for each in (ann, bob)] == [200, 404]
+
+
+def test_large_report_is_cut_and_says_so(node, accounts):
+    def flood(app):
+        ask_many(
+            node.port, [("GET", f"/nacos/v1/ns/instance/list?serviceName=s{each}&app={app}") for each in range(600)]
+        )
+        report = accounts.do("GET", "access/report")
+        return len(report["refused"]), report["omittedCount"], report["completeSince"]
+
+    first, *_, last = map(flood, "abcde")
+    assert (first, last) == ((500, 100, None), (2000, 1000, None))

@@ -54,11 +54,12 @@ export default function ReportView() {
   );
 }
 
-function Coverage({ report: { completeSince, enforced, missingMembers, uncheckedMembers } }: { report: Report }) {
+function Coverage({ report: { completeSince, enforced, missingMembers, omittedCount, uncheckedMembers } }: { report: Report }) {
   return (
     <>
       {missingMembers.length > 0 && <p class="notice">{t("missing", { members: missingMembers.join(", ") })}</p>}
       {uncheckedMembers.length > 0 && <p class="notice">{t("unchecked", { members: uncheckedMembers.join(", ") })}</p>}
+      {omittedCount > 0 && <p class="notice">{t("omitted", { number: omittedCount })}</p>}
       <p class="muted">
         {completeSince && t("completeSince", { time: fullTime(completeSince) })} {enforced.length > 0 && t("enforced", { names: enforced.join(", ") })}
       </p>

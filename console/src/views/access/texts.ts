@@ -16,6 +16,7 @@ export const t = textsOf({
   missing: ["No answer from {members}.", "{members} 没有响应。"],
   nobody: ["No client would be refused", "没有应用会被拒绝"],
   noLogin: ["no valid login", "没有有效登录"],
+  omitted: ["Entries that do not fit: {number}. Mend these applications first.", "另有 {number} 个条目未显示。请先修正这些应用。"],
   onlyFrom: ["Only from {networks}", "仅限来自 {networks}"],
   outside: ["Other network", "网络不符"],
   period: ["Period", "时间范围"],

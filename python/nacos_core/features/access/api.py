@@ -48,9 +48,18 @@ async def report_refusals(call: Call, asked: ReportScope) -> AccessReport:
     await context.background.for_each((each for part in parts.values() for each in part.sightings), merge.add)
     await context.background.for_each(propose_roles(merge.grantable, context.state[Accounts]), roles.append)
     unchecked = sorted(address for address, part in parts.items() if part.complete_since_ms is None)
-    complete_ms = None if missing or unchecked else max(part.complete_since_ms or 0 for part in parts.values())
+    omitted_count = sum(part.omitted_count for part in parts.values())
+    complete_ms = (
+        None if missing or unchecked or omitted_count else max(part.complete_since_ms or 0 for part in parts.values())
+    )
     return AccessReport(
-        merge.list_rows(), roles, sorted(context.state[Enforcement].namespaces), complete_ms, missing, unchecked
+        merge.list_rows(),
+        roles,
+        sorted(context.state[Enforcement].namespaces),
+        complete_ms,
+        missing,
+        unchecked,
+        omitted_count,
     )
 
 

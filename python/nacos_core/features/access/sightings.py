@@ -2,7 +2,8 @@
 
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from itertools import islice
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -11,6 +12,10 @@ from nacos_core.results.access import RefusedClient
 
 if TYPE_CHECKING:
     from nacos_core._core import Access
+
+SENT_COUNT_MAX: Final = 2000
+"""Sightings of one member in one report, whose merge must not hold up a node."""
+SENT_OF_CLIENT_COUNT_MAX: Final = 500
 
 
 class Sighting(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -39,6 +44,7 @@ class MemberPart(msgspec.Struct):
     sightings: list[Sighting]
     first_uses: list[tuple[tuple[str, str, str], int]]
     """See ``Guard.first_uses``."""
+    omitted_count: int = 0
 
 
 def read_sighting(subject: list[str], time_ms: int = 0, was_refused: bool = True) -> Sighting:
@@ -52,8 +58,37 @@ def name_resource(kind: str, key: Key) -> str:
     return f"{key[0]}:{key[1]}:{kind}/{key[2]}"
 
 
+class Selection:
+    """The sightings that a member sends: those of the latest clients, without the permissions granted since."""
+
+    def __init__(self, access: "Access") -> None:
+        self._access = access
+        self._by_client: defaultdict[tuple[str, str, str], list[Sighting]] = defaultdict(list)
+        self._last_ms: defaultdict[tuple[str, str, str], int] = defaultdict(int)
+
+    def add(self, seen: Sighting) -> None:
+        """Take in one sighting."""
+        if not (
+            seen.user
+            and seen.action
+            and self._access.may_from(seen.user, seen.address, seen.action, seen.kind, seen.key)
+        ):
+            self._by_client[client := (seen.application, seen.address, seen.user)].append(seen)
+            self._last_ms[client] = max(self._last_ms[client], seen.time_ms)
+
+    def cut(self) -> tuple[list[Sighting], int]:
+        """Return the sightings, and the number of those that do not fit."""
+        clients = sorted(self._last_ms, key=self._last_ms.__getitem__, reverse=True)
+        kept = list(
+            islice(
+                (seen for each in clients for seen in self._by_client[each][:SENT_OF_CLIENT_COUNT_MAX]), SENT_COUNT_MAX
+            )
+        )
+        return kept, sum(map(len, self._by_client.values())) - len(kept)
+
+
 class Merge:
-    """The rows of a report, without the needs that are met by now."""
+    """The rows of a report, without the applications that have got a login since."""
 
     def __init__(self, access: "Access", parts: Iterable[MemberPart]) -> None:
         self._access = access
@@ -67,7 +102,7 @@ class Merge:
 
     def add(self, seen: Sighting) -> None:
         """Take in one sighting."""
-        if self._is_mended(seen):
+        if not seen.user and self._is_mended(seen):
             return
         is_outside = (
             bool(seen.action) and self._access.denial_reason(seen.user, seen.action, seen.kind, *seen.key) is None
@@ -87,9 +122,7 @@ class Merge:
         ]
 
     def _is_mended(self, seen: Sighting) -> bool:
-        """Return whether the user has the permission now, or the application has come back with a user that has it."""
-        if seen.user:
-            return bool(seen.action) and self._may(seen.user, seen)
+        """Return whether the application has come back with a user that has the permission."""
         uses = self._first_uses.get((seen.application, seen.address), {})
         return any(
             time_ms > seen.time_ms and (not seen.action or self._may(user, seen)) for user, time_ms in uses.items()

@@ -1,7 +1,7 @@
 """The work of one member: its part of a report, the log of refusals, and the pushes after a release."""
 
 import logging
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final
 
 import msgspec
@@ -9,7 +9,7 @@ import trio
 
 from nacos_core.common.printable import to_line
 from nacos_core.consensus.membership.observations import Row
-from nacos_core.features.access.sightings import MemberPart, Sighting, read_sighting
+from nacos_core.features.access.sightings import MemberPart, Selection, Sighting, read_sighting
 from nacos_core.server.context import Context
 
 LOG_SECONDS: Final = 60
@@ -30,16 +30,21 @@ async def answer_member(context: Context, started_ms: int, question: str) -> lis
     namespace, since_ms = msgspec.json.decode(question, type=tuple[str, int])
     part = MemberPart(None, [], [])
     if context.authenticator is not None and checks_applications(context):
-        sightings, lost_ms = await _collect(context, namespace, since_ms)
+        selection = Selection(context.hub.access)
+        lost_ms = await _visit(context, namespace, since_ms, selection.add)
+        sightings, omitted_count = selection.cut()
         part = MemberPart(
-            max(started_ms, lost_ms + 1, since_ms), sightings, [*context.authenticator.first_uses.items()]
+            max(started_ms, lost_ms + 1, since_ms),
+            sightings,
+            [*context.authenticator.first_uses.items()],
+            omitted_count,
         )
     return [(msgspec.json.encode(part).decode(),)]
 
 
-async def _collect(context: Context, namespace: str, since_ms: int) -> tuple[list[Sighting], int]:
-    """Return the sightings, with those of standing subscriptions, and the time of the latest one that was evicted."""
-    access, found = context.hub.access, []
+async def _visit(context: Context, namespace: str, since_ms: int, take: Callable[[Sighting], None]) -> int:
+    """Pass on the sightings, with those of standing subscriptions. Return the time of the latest evicted one."""
+    access = context.hub.access
 
     def scan() -> Iterator[None]:
         place: int | None = 0
@@ -49,17 +54,18 @@ async def _collect(context: Context, namespace: str, since_ms: int) -> tuple[lis
 
     def select(seen: Sighting) -> None:
         if namespace in ("", seen.key[0]) or (seen.action and access.reaches(seen.kind, seen.key, namespace)):
-            found.append(seen)
+            take(seen)
 
     await context.background.for_each(scan(), lambda _: None)
     entries, lost_ms = access.refusals()
     await context.background.for_each((read_sighting(*each) for each in entries if each[1] >= since_ms), select)
-    return found, lost_ms
+    return lost_ms
 
 
 async def push_withheld(context: Context, namespace: str) -> None:
     """Notify the subscribers that got nothing while a namespace was enforced."""
-    sightings, _ = await _collect(context, namespace, 0)
+    sightings: list[Sighting] = []
+    await _visit(context, namespace, 0, sightings.append)
     for kind, push in (("naming", context.pushes.push_again), ("config", context.pushes.remind_listeners)):
         keys = {
             each.key for each in sightings if (each.action, each.kind) == ("r", kind) and "*" not in "".join(each.key)

@@ -91,6 +91,8 @@ def _describe(found: AccessReport) -> Iterator[str]:
         yield f"The report is incomplete: no answer from {', '.join(found.missing_members)}."
     if found.unchecked_members:
         yield f"The report is incomplete: start {', '.join(found.unchecked_members)} with --auth observe."
+    if found.omitted_count:
+        yield f"The report is incomplete: {found.omitted_count} more entries do not fit. Mend these, or narrow it."
     if found.complete_since is not None:
         verdict = "" if found.refused else "No client would be refused. "
         yield f"{verdict}The report is complete since {format_time(found.complete_since)}."
