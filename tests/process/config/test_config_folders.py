@@ -465,7 +465,9 @@ def test_pipeline_plans_and_applies_with_its_rights(
         subprocess.run(command, cwd=example, env=environment, stdin=subprocess.DEVNULL, check=True, timeout=PATIENCE_S)
     assert "    + create public/DEFAULT_GROUP/orders.json" in (example / "summary").read_text()
     assert folder.run("plan", "--exit-code", *login) == 0
-    entries = send(folder.url, "GET", "/nacos/v3/auth/audit/list", {}, token=accounts.token).json["data"]["entries"]
+    entries = send(folder.url, "GET", "/nacos/v3/auth/audit/list", {"action": "config."}, token=accounts.token).json[
+        "data"
+    ]["entries"]
     assert [(each["action"], each["user"]) for each in entries[:2]] == [
         ("config.publish", "apply"),
         ("config.apply", "apply"),
