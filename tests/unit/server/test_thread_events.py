@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import select
 import socket
 
@@ -32,18 +31,10 @@ def test_only_a_turn_returns_events_of_other_threads() -> None:
             reactor.turn(1, 1000)
         client.sendall(b"GET /delegated HTTP/1.1\r\nHost: h\r\n\r\n")
         wake_up = select.poll()
-        wake_up.register(reactor)
-
-        def turn_when_woken() -> list[str]:
-            assert wake_up.poll(1000 * PATIENCE_S)
-            assert hub.connections.take_events() == []
-            return [event.path for event in reactor.turn(1, 1000)]
-
-        paths = turn_when_woken()
-        if not paths and os.environ.get("NACOS_TEST_WINDOWS_REACTOR"):
-            # There, a turn interrupts the thread that waits for sockets, which can leave one wake-up without an event.
-            paths = turn_when_woken()
-        assert paths == ["/delegated"]
+        wake_up.register(reactor, select.POLLIN)  # on Windows it is a socket, which is always writable
+        assert wake_up.poll(1000 * PATIENCE_S)
+        assert hub.connections.take_events() == []
+        assert [event.path for event in reactor.turn(1, 1000)] == ["/delegated"]
         reactor.close(1)
 
 
