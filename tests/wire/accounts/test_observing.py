@@ -237,3 +237,19 @@ def test_large_report_is_cut_and_says_so(node, accounts):
 
     first, *_, last = map(flood, "abcde")
     assert (first, last) == ((500, 100, None), (2000, 1000, None))
+
+
+def test_observing_opens_no_way_around_a_review(node, accounts, commands):
+    def publish(token, terms):
+        form = {"tenant": "shop", "group": "G", "dataId": "a", "content": "new", "accessToken": token}
+        return call_http(node.port, "POST", phrases.V1_CONFIG, form=form, headers={"nacos-review": terms}).status
+
+    writer, override = accounts.add("writer", shop="rw"), "review=override&changeMessage=urgent"
+    commands.ok("namespace", "protect", "shop")
+    scheduled = f"review=scheduled&changeMessage=later&reviewAt={node.clock.wall_ms() + 60_000}"
+    for token in ("", accounts.add("stranger"), writer):
+        for terms in ("", override, scheduled):
+            assert 400 <= publish(token, terms) < 500, terms
+    assert read(node).text == "of shop"
+    accounts.permit("writer", "shop:*:*", "o")
+    assert (publish(writer, override), read(node).text) == (200, "new")
