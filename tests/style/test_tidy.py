@@ -6,6 +6,7 @@ import ast
 import json
 import re
 import runpy
+import subprocess
 import tomllib
 from functools import cache
 from importlib import metadata
@@ -24,6 +25,12 @@ if TYPE_CHECKING:
 ROOT = Path(__file__).parents[2]
 CORE = ROOT / "rust" / "core" / "src"
 SOURCE_FOLDERS = ("make", "rust", "python", "tests", "benches", "docs")
+TOP_LEVEL = {
+    *SOURCE_FOLDERS,
+    *(".ci", ".github", ".gitignore", "build_backend", "console", "deploy", "examples"),
+    *("ARCHITECTURE.md", "CHANGELOG.md", "LICENSE", "README.md", "README.zh-CN.md", "THIRD-PARTY-LICENSES.txt"),
+    *("Cargo.lock", "Cargo.toml", "Makefile", "pyproject.toml", "requirements-dev.txt", "rustfmt.toml"),
+}
 BUILT = {"target", "node_modules", "__pycache__", "build"}
 """Build output. Hidden folders are skipped, too: tests keep environments of client libraries there."""
 LINES_MAX = 700
@@ -98,6 +105,14 @@ def test_only_one_rust_module_depends_on_the_system() -> None:
     exempt = (CORE / "platform", ROOT / "rust" / "load")
     paths = [path for path in written_in(".rs") if not any(map(path.is_relative_to, exempt))]
     assert list(lines_with(RUST_SYSTEMS, paths)) == []
+
+
+@pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs the git history")
+def test_repository_has_no_stray_files() -> None:
+    """Other programs leave their logs and data in the folder where they were started."""
+    tracked = subprocess.check_output(["git", "ls-files", "-z"], cwd=ROOT, text=True).split("\0")[:-1]
+    assert {path.partition("/")[0] for path in tracked} == TOP_LEVEL
+    assert [path for path in tracked if path.endswith((".log", ".pid", ".orig", ".rej"))] == []
 
 
 def test_files_are_not_too_long() -> None:
