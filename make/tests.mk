@@ -40,17 +40,19 @@ test-kubernetes: test-build .venv/.test-tools
 test-durability: test-build .venv/.test-tools
 	NACOS_TEST_DURABILITY=long $(BIN)/python -m pytest tests/durability --numprocesses=2 --verbose -raP $(ARGS)
 
-# The releases 0.1.0 to 0.4.0. Without optimization each compiles in two minutes.
+# The releases 0.1.0 to 0.5.0. Without optimization each compiles in two minutes.
 RELEASE_0_1 := $(TARGET)/release-ec5e1eb
 RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
 RELEASE_0_3 := $(TARGET)/release-48fd8a68
 RELEASE_0_4 := $(TARGET)/release-52a97678
+RELEASE_0_5 := $(TARGET)/release-ed3e01ea
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_3 ?= $(RELEASE_0_3)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_4 ?= $(RELEASE_0_4)/bin/python
+test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_5 ?= $(RELEASE_0_5)/bin/python
 
-previous-version: $(RELEASE_0_4)/installed $(RELEASE_0_3)/installed $(RELEASE_0_2)/installed $(RELEASE_0_1)/installed
+previous-version: $(addsuffix /installed,$(RELEASE_0_5) $(RELEASE_0_4) $(RELEASE_0_3) $(RELEASE_0_2) $(RELEASE_0_1))
 
 $(RELEASE_0_1)/installed: BUILD_OPTIONS := --config-settings build-args='--features tls'
 $(TARGET)/release-%/installed:
