@@ -16,7 +16,7 @@ from typing import Any, Literal, NamedTuple, Unpack, get_args, get_origin
 
 import nacos_core
 from nacos_core import _core, results, testing
-from nacos_core.client import ClientError, ServiceName, blocking
+from nacos_core.client import ServiceName, blocking
 from nacos_core.client.administration import terms
 from nacos_core.client.administration.backups import Backup
 from nacos_core.client.administration.config import Configurations
@@ -30,6 +30,7 @@ from nacos_core.features.locks.state import Lock
 from nacos_core.features.naming.model import ServicePage
 from nacos_core.integrations import asgi, gunicorn, httpx, requests
 from nacos_core.node import embedded
+from nacos_core.results import aliases
 
 PAGE = Path(__file__).parents[1] / "reference" / "api.md"
 STUB = Path(nacos_core.__file__).with_name("_core.pyi")
@@ -51,6 +52,12 @@ HTTP_METHODS += ("build_connection_pool_key_attributes",)
 """Methods that httpx and requests call."""
 SAME_ATTRIBUTES = ("text", *(name for name in nacos_core.Config.__struct_fields__ if name != "content"))
 """Attributes that the configurations of clients and of nodes have in common."""
+CONVERTED = {
+    aliases.Time: "datetime",
+    aliases.OptionalTime: "datetime | None",
+    aliases.Times: "dict[str, datetime]",
+    aliases.Names: "list[str]",
+}
 
 
 class Entry(NamedTuple):
@@ -118,7 +125,7 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
         ),
     ),
     "Results of administration": (
-        "Most of these types are in the modules of `nacos_core.results`. Times are in milliseconds since 1970.",
+        "Most of these types are in the modules of `nacos_core.results`. Times are in UTC.",
         tuple(list_results()),
     ),
     "Integrations": (
@@ -233,11 +240,24 @@ def attributes(value: type) -> dict[str, str]:
             case _:
                 continue
         if not name.startswith("_"):
-            type_name = short(re.sub(r"^LazyPart\[(.*)]", r"\1", spell_out(type, value))).replace(" | ", " or ")
+            type_name = re.sub(r"^LazyPart\[(.*)]", r"\1", spell_out(type, value))
+            name, type_name, text = prefer_alias(value, name, type_name, text)
+            type_name = short(type_name).replace(" | ", " or ")
             rows[name] = (
                 f"| `{name}` | {type_name and f'`{type_name}`'} | {inline(text)[:1].upper()}{inline(text)[1:]} |"
             )
     return rows
+
+
+def prefer_alias(owner: type, name: str, type_name: str, text: str) -> tuple[str, str, str]:
+    """Return name, type and description of a field, or those of its alias."""
+    for alias_name, alias in vars(owner).items():
+        if isinstance(alias, aliases.Alias) and alias.field == name:
+            if type(alias) is aliases.Alias:
+                return alias_name, type_name, text
+            text = re.sub(r"^(Milliseconds since 1970|In ms)\.|,? in (ms|milliseconds since 1970)\b", "", text)
+            return alias_name, CONVERTED[type(alias)], re.sub(r"\b0\b", "None", text)
+    return name, type_name, text
 
 
 def spell_out(annotation: ast.expr, owner: type) -> str:
@@ -312,12 +332,13 @@ def docstring(value: object) -> str:
 def errors() -> list[str]:
     """Return a table of all public errors."""
     found = [getattr(nacos_core, name) for name in nacos_core.__all__]
-    rows = [each for each in (*found, ClientError) if inspect.isclass(each) and issubclass(each, Exception)]
+    rows = [each for each in found if inspect.isclass(each) and issubclass(each, Exception)]
     return [
         "| Error | Base | Meaning |",
         "|---|---|---|",
         *(
-            f"| `{each.__name__}` | `{each.__base__.__name__}` | {inline(inspect.getdoc(each) or '')} |"
+            f"| `{each.__name__}` | {', '.join(f'`{it.__name__}`' for it in each.__bases__)} | "
+            f"{inline(inspect.getdoc(each) or '')} |"
             for each in sorted(rows, key=lambda each: each.__name__)
         ),
     ]

@@ -1,7 +1,6 @@
 """Report the services of some groups that no client is known to use: `python unused_services.py prod DEFAULT_GROUP`."""
 
 import sys
-from datetime import UTC, datetime
 
 import nacos_core
 
@@ -12,6 +11,5 @@ with nacos_core.connect(namespace=namespace) as client:
             found = client.naming.callers(service, group=group)
             if found.missing_members:
                 sys.exit(f"cannot tell: no answer from {', '.join(found.missing_members)}")
-            if not (found.callers or found.hidden_count or found.last_read_time):
-                since = datetime.fromtimestamp(found.complete_since / 1000, UTC)
-                print(f"{group}/{service} has had no caller since {since:%Y-%m-%d %H:%M} UTC")
+            if not (found.callers or found.hidden_count or found.last_read_at):
+                print(f"{group}/{service} has had no caller since {found.complete_from:%Y-%m-%d %H:%M} UTC")

@@ -1,4 +1,5 @@
 """What administration returns. The server encodes these types, and the client decodes them.
 
-Times are in milliseconds since 1970. Later versions may add fields.
+Fields have the names of the protocol, and times in milliseconds since 1970. ``aliases`` adds those of arguments.
+Later versions may add fields.
 """

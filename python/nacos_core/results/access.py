@@ -3,6 +3,7 @@
 import msgspec
 
 from nacos_core.results.accounts import Right
+from nacos_core.results.aliases import OptionalTime
 
 
 class RefusedClient(msgspec.Struct, rename="camel"):
@@ -22,6 +23,8 @@ class RefusedClient(msgspec.Struct, rename="camel"):
     """Milliseconds since 1970."""
     was_refused: bool = False
     """A request has really failed."""
+
+    last_seen_at = OptionalTime("last_seen")
 
 
 class ProposedRole(msgspec.Struct, rename="camel"):
@@ -51,6 +54,8 @@ class AccessReport(msgspec.Struct, rename="camel"):
     """Addresses of the members with ``--auth off`` or ``--auth console``."""
     omitted_count: int
     """Entries that do not fit into one report."""
+
+    complete_from = OptionalTime("complete_since")
 
 
 class HardeningStep(msgspec.Struct, rename="camel"):

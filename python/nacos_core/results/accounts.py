@@ -2,6 +2,8 @@
 
 import msgspec
 
+from nacos_core.results.aliases import Alias, Time, Times
+
 
 class ListedToken(msgspec.Struct):
     """An access token without its secret."""
@@ -12,6 +14,9 @@ class ListedToken(msgspec.Struct):
     created: int
     """Milliseconds since 1970."""
     expires: int
+
+    created_at = Time("created")
+    expires_at = Time("expires")
 
 
 class CreatedToken(msgspec.Struct, rename="camel"):
@@ -24,12 +29,16 @@ class CreatedToken(msgspec.Struct, rename="camel"):
     access_token: str
     """The secret. It cannot be read again."""
 
+    expires_at = Time("expires")
+
 
 class User(msgspec.Struct):
     """A user with its roles."""
 
     username: str
     roles: list[str]
+
+    name = Alias[str]("username")
 
 
 class Right(msgspec.Struct):
@@ -45,6 +54,8 @@ class Role(msgspec.Struct):
     role: str
     users: list[str]
     permissions: list[Right]
+
+    name = Alias[str]("role")
 
 
 class Permission(msgspec.Struct):
@@ -65,3 +76,6 @@ class AccountDetails(msgspec.Struct, rename="camel"):
     role_networks: dict[str, list[str]]
     missing_members: list[str]
     """Addresses of the members that did not answer. They may know later uses."""
+
+    users_used_at = Times("user_uses")
+    tokens_used_at = Times("token_uses")

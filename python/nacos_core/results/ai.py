@@ -5,6 +5,8 @@ from typing import Final, Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.results.aliases import Alias, Time
+
 Kind: TypeAlias = Literal["mcp", "agent", "prompt", "skill", "agentspec"]
 MAIN_FILES: Final = {
     "mcp": "server.json",
@@ -34,6 +36,10 @@ class AiSummary(msgspec.Struct, rename="camel"):
     update_time: int
     writable: bool
 
+    namespace = Alias[str]("namespace_id")
+    kind = Alias[str]("resource_type")
+    changed_at = Time("update_time")
+
 
 Status: TypeAlias = Literal["draft", "online", "offline"]
 
@@ -47,6 +53,10 @@ class AiVersion(msgspec.Struct, rename="camel"):
     message: str
     create_time: int
     update_time: int
+
+    user = Alias[str]("author")
+    created_at = Time("create_time")
+    changed_at = Time("update_time")
 
 
 class AiResource(AiSummary):

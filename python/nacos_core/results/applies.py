@@ -4,6 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.results.aliases import Alias, Time
 from nacos_core.results.changes import ChangeRow
 from nacos_core.results.values import ValueUser
 
@@ -28,6 +29,8 @@ class ApplySummary(msgspec.Struct, rename="camel"):
     warnings: list[str] = []
     """Only in the response to the apply: namespaces of its values that do not exist."""
 
+    changed_at = Time("time")
+
 
 class AppliedConfig(msgspec.Struct, rename="camel"):
     """A change of an apply."""
@@ -40,6 +43,9 @@ class AppliedConfig(msgspec.Struct, rename="camel"):
     event_id: int
     """Its event in the history."""
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+
 
 class AppliedValue(msgspec.Struct, rename="camel"):
     """A change of a named value in an apply."""
@@ -49,6 +55,8 @@ class AppliedValue(msgspec.Struct, rename="camel"):
     operation: str
     """I (created), U (changed) or D (removed)."""
 
+    namespace = Alias[str]("namespace_id")
+
 
 class ApplyDetails(msgspec.Struct, rename="camel"):
     """An apply with its changes."""
@@ -56,6 +64,11 @@ class ApplyDetails(msgspec.Struct, rename="camel"):
     summary: ApplySummary
     changes: list[AppliedConfig]
     values: list[AppliedValue]
+
+    @property
+    def change_id(self) -> str:
+        """The id of its change."""
+        return self.summary.change_id
 
 
 Standing: TypeAlias = Literal["confirmed", "other-user", "changed", "unconfirmed"]
@@ -67,6 +80,8 @@ class ServerChange(msgspec.Struct, rename="camel"):
     time: int
     user: str | None
     message: str
+
+    changed_at = Time("time")
 
 
 class VersionStanding(msgspec.Struct, rename="camel"):
@@ -100,12 +115,17 @@ class ConfigName(msgspec.Struct, rename="camel"):
     group_name: str
     data_id: str
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+
 
 class ValueName(msgspec.Struct, rename="camel"):
     """A value in a plan."""
 
     namespace_id: str
     name: str
+
+    namespace = Alias[str]("namespace_id")
 
 
 class OldAndNew(msgspec.Struct):
@@ -125,6 +145,9 @@ class PlannedConfig(msgspec.Struct, rename="camel"):
     attributes: dict[str, OldAndNew]
     diff: str
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+
 
 class PlannedValue(msgspec.Struct, rename="camel"):
     """A value that differs from the folder, with the templates that it fills in."""
@@ -135,6 +158,8 @@ class PlannedValue(msgspec.Struct, rename="camel"):
     attributes: dict[str, OldAndNew]
     users: list[ValueUser]
 
+    namespace = Alias[str]("namespace_id")
+
 
 class DriftedItem(VersionStanding):
     """A configuration or value whose change on the server an apply would undo."""
@@ -143,6 +168,9 @@ class DriftedItem(VersionStanding):
     group_name: str
     name: str
     action: str
+
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
 
 
 class FoundDrift(msgspec.Struct, rename="camel"):

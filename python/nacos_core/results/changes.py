@@ -4,6 +4,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.results.aliases import Alias, OptionalTime, Time
 from nacos_core.results.reviews import ReviewedChange
 from nacos_core.results.rollouts import ReasonPart
 
@@ -39,6 +40,8 @@ class ChangedInstance(msgspec.Struct, rename="camel"):
     metadata_keys: list[str]
     """The keys whose values have changed."""
 
+    cluster = Alias[str]("cluster_name")
+
 
 class ChangedItem(msgspec.Struct, rename="camel"):
     """A configuration, a value, an instance or a resource of the AI registry in a change."""
@@ -55,6 +58,9 @@ class ChangedItem(msgspec.Struct, rename="camel"):
     event_id: int
     """Its event in the history; 0 if there is none."""
     instance: ChangedInstance | None
+
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
 
 
 class ChangeClients(msgspec.Struct, rename="camel"):
@@ -119,6 +125,9 @@ class ChangeRow(msgspec.Struct, rename="camel"):
     """Null if it is the current version of no configuration that the user may read."""
     reason_parts: list[ReasonPart] = []
 
+    changed_at = Time("time")
+    at = OptionalTime("due_time")
+
 
 class ChangePage(msgspec.Struct, rename="camel"):
     """Pending requests and active rollouts, then the other changes, the newest first."""
@@ -130,6 +139,8 @@ class ChangePage(msgspec.Struct, rename="camel"):
     """No later change is missing from these pages. Null: unknown, because the upgrade is not finished."""
     is_shortened: bool
     """`completeSince` is later than the start of the retention time."""
+
+    complete_from = OptionalTime("complete_since")
 
 
 Code: TypeAlias = Literal["changed", "expired", "undone", "no-effect", "too-large", "unsupported", "denied", "refused"]
@@ -153,6 +164,11 @@ class ChangeDetails(msgspec.Struct):
     """What the state of a rollout rests on; empty for other changes."""
     warnings: list[str] = []
     """Effects of its undo that people may not expect."""
+
+    @property
+    def change_id(self) -> str:
+        """The id of its change."""
+        return self.change.change_id
 
 
 class ChangeDifferences(msgspec.Struct):
@@ -183,6 +199,9 @@ class PlannedItem(msgspec.Struct, rename="camel"):
     fields: dict[str, str] = {}
     """Its type and the attributes that are set."""
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+
 
 class PlannedChange(msgspec.Struct, rename="camel"):
     """A pending request or an active rollout."""
@@ -194,3 +213,8 @@ class PlannedChange(msgspec.Struct, rename="camel"):
     has_steps: bool
     has_hidden_items: bool
     items: list[PlannedItem]
+
+    @property
+    def change_id(self) -> str:
+        """The id of its change."""
+        return self.change.change_id

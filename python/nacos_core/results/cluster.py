@@ -5,6 +5,7 @@ from typing import Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.results.aliases import OptionalTime, Time
 
 
 class RaftGroup(msgspec.Struct, rename="camel"):
@@ -30,6 +31,8 @@ class MemberInfo(msgspec.Struct, rename="camel", kw_only=True):
     site: str | msgspec.UnsetType = msgspec.UNSET
     """Missing in a cluster without sites."""
     support_gray_model: bool = True
+
+    refreshed_at = OptionalTime("last_refresh_time")
 
 
 class MemberDetail(msgspec.Struct, rename="camel"):
@@ -133,6 +136,9 @@ class Promotion(msgspec.Struct, rename="camel"):
     open_work: list[str] = []
     """Forced: the changes that wait for a person afterwards. A dry run has those that the answering member knows."""
 
+    complete_until = OptionalTime("complete_until_ms")
+    last_contact_at = OptionalTime("last_contact_ms")
+
 
 class UnmergedChange(msgspec.Struct, frozen=True, rename="camel"):
     """The last change of one thing, in the words of the audit log."""
@@ -147,6 +153,8 @@ class UnmergedChange(msgspec.Struct, frozen=True, rename="camel"):
     """Namespace, group and data id, if it is a configuration."""
     md5: str = ""
     """Of the content of a configuration; empty if it was removed."""
+
+    changed_at = Time("time_ms")
 
 
 Now: TypeAlias = Literal["", "equal", "differs", "conflict"]

@@ -4,6 +4,8 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.results.aliases import Alias, Names, OptionalTime, Time
+
 
 class Name(msgspec.Struct, rename="camel", omit_defaults=True, frozen=True, gc=False):
     """A configuration in a result, with a message if the reason is not obvious."""
@@ -50,6 +52,11 @@ class GrayRelease(msgspec.Struct, rename="camel"):
     time: int
     user: str | None
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+    name = Alias[str]("gray_name")
+    changed_at = Time("time")
+
 
 class ConfigVersion(msgspec.Struct, rename="camel"):
     """A version of a configuration, with the parameters that publish it again."""
@@ -68,12 +75,16 @@ class ConfigVersion(msgspec.Struct, rename="camel"):
     time: int
     user: str | None
 
+    changed_at = OptionalTime("time")
+
 
 class FormalChange(msgspec.Struct, rename="camel"):
     """The last change of the content of the formal version."""
 
     time: int
     user: str | None
+
+    changed_at = OptionalTime("time")
 
 
 class GrayVersion(msgspec.Struct, rename="camel"):
@@ -113,6 +124,9 @@ class ListeningClient(msgspec.Struct, rename="camel"):
     reason: str = ""
     """Why the client has rejected the version."""
 
+    application = Alias[str | None]("app_name")
+    replaced_at = OptionalTime("behind_since")
+
 
 class HeldVersion(msgspec.Struct, rename="camel"):
     """A version of a configuration that clients have or should have."""
@@ -126,6 +140,8 @@ class HeldVersion(msgspec.Struct, rename="camel"):
     """When it was published last; null if the history does not show it any more."""
     client_count: int
 
+    published_at = OptionalTime("published")
+
 
 class OtherRejection(msgspec.Struct, rename="camel"):
     """The rejection of a current version by a client that does not listen, such as one that failed at its start."""
@@ -136,6 +152,9 @@ class OtherRejection(msgspec.Struct, rename="camel"):
     gray_name: str | None
     reason: str
     reported: int
+
+    application = Alias[str]("app_name")
+    reported_at = Time("reported")
 
 
 class Delivery(msgspec.Struct, rename="camel"):
@@ -186,6 +205,14 @@ class HistoryEvent(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     message: str = ""
     """The reason that the author gave. Nacos reports it only in a request for a single event."""
 
+    changed_at = Time("time")
+    user = Alias[str]("source_user")
+
+    @property
+    def change_id(self) -> str:
+        """An id of its change. If the change has several events, lists show another id for it."""
+        return f"change-{self.id}"
+
 
 class ListedEvent(HistoryEvent, frozen=True, kw_only=True):
     """An event in a list."""
@@ -206,6 +233,8 @@ class StoredConfig(msgspec.Struct):
     application: str | None = msgspec.field(default=None, name="appName")
     tags: str | None = msgspec.field(default=None, name="configTags")
     schema: str | None = None
+
+    tag_list = Names("tags")
 
 
 class ChangedRelease(msgspec.Struct):
@@ -233,6 +262,10 @@ class DeliverySummary(msgspec.Struct, rename="camel"):
     """Listeners that have reported that they use their version."""
     rejected_count: int = 0
     """Clients that have rejected a current version, including those that do not listen."""
+
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+    changed_at = OptionalTime("modify_time")
 
 
 class FoundDeliveries(msgspec.Struct, rename="camel"):

@@ -2,6 +2,8 @@
 
 import msgspec
 
+from nacos_core.results.aliases import Alias
+
 
 class NamespaceDetail(msgspec.Struct, rename="camel", omit_defaults=True):
     """A namespace with its quota."""
@@ -16,6 +18,10 @@ class NamespaceDetail(msgspec.Struct, rename="camel", omit_defaults=True):
     has_values: bool = False
     """It has named values. Only the list reports this, and only if it is true."""
 
+    id = Alias[str]("namespace")
+    name = Alias[str]("namespace_show_name")
+    description = Alias[str | None]("namespace_desc")
+
 
 class ProtectedNamespace(msgspec.Struct, rename="camel", omit_defaults=True):
     """A namespace whose changes need a review."""
@@ -25,3 +31,6 @@ class ProtectedNamespace(msgspec.Struct, rename="camel", omit_defaults=True):
     exempt_groups: list[str]
     ai_registry: bool = False
     """All resources of its AI registry need a review too. False is omitted."""
+
+    namespace = Alias[str]("namespace_id")
+    ai = Alias[bool]("ai_registry")

@@ -5,6 +5,7 @@ from typing import Final, Literal, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.results.aliases import Alias, OptionalTime, Time
 
 Kind: TypeAlias = Literal["arrived", "left", "unhealthy", "healthy", "disabled", "enabled"]
 
@@ -50,6 +51,9 @@ class Event(msgspec.Struct, rename="camel", kw_only=True):
     earlier_count: int = 0
     """On the oldest event of an instance: how many older ones are no longer kept."""
 
+    changed_at = Time("time")
+    cluster = Alias[str]("cluster_name")
+
     @property
     def address(self) -> str:
         """The address of the instance."""
@@ -77,6 +81,8 @@ class History(msgspec.Struct, rename="camel"):
     missing_members: list[str]
     """Addresses of the members whose part is missing."""
 
+    complete_from = Time("complete_since")
+
 
 State: TypeAlias = Literal["down", "degraded", "flapping", "well"]
 
@@ -100,6 +106,11 @@ class Neighbour(msgspec.Struct, rename="camel"):
     state: State = "well"
     """That of a service."""
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+    service = Alias[str]("service_name")
+    last_seen_at = OptionalTime("last_seen_time")
+
 
 class Callers(msgspec.Struct, rename="camel", kw_only=True):
     """Who subscribes to a service, and to what its instances subscribe. Present ones come first."""
@@ -121,6 +132,9 @@ class Callers(msgspec.Struct, rename="camel", kw_only=True):
     missing_members: list[str]
     """Addresses of the members whose part is missing."""
 
+    last_read_at = OptionalTime("last_read_time")
+    complete_from = Time("complete_since")
+
 
 class NearestRule(msgspec.Struct, rename="camel"):
     """The minimum of a service, or with empty names that of the namespace."""
@@ -129,6 +143,9 @@ class NearestRule(msgspec.Struct, rename="camel"):
     service_name: str
     minimum: int
     """Clients get only the instances of their own site while at least this many of them serve. 0: they get all."""
+
+    group = Alias[str]("group_name")
+    service = Alias[str]("service_name")
 
 
 class NearestRules(msgspec.Struct, rename="camel"):
@@ -153,6 +170,8 @@ class WaitingSubscriber(msgspec.Struct, frozen=True, rename="camel"):
     """``disconnected``: its connection closed first, and it has not subscribed again at any member."""
     service: Key | None = None
     """Namespace, group and name of the first service that it has registered, if the user may read that."""
+
+    application = Alias[str]("app_name")
 
 
 class DrainReport(msgspec.Struct, rename="camel"):
@@ -190,6 +209,11 @@ class TroubledService(msgspec.Struct, rename="camel"):
     """Instances that have failed and were not replaced."""
     expected_count: int
     """Serving instances if none had been lost."""
+
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+    service = Alias[str]("service_name")
+    changed_at = OptionalTime("time")
 
 
 class Attention(msgspec.Struct, rename="camel"):

@@ -4,6 +4,8 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.results.aliases import Alias
+
 Presence: TypeAlias = Literal["missing", "extra", "different"]
 
 
@@ -29,6 +31,8 @@ class ConfigDifference(msgspec.Struct, rename="camel"):
     keys: list[KeyDifference] = []
     obstacle: str = ""
     """Why two different contents cannot be compared by key."""
+
+    group = Alias[str]("group_name")
 
 
 class KeyPromotion(msgspec.Struct):

@@ -4,6 +4,8 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.results.aliases import Alias, OptionalTime, Time
+
 Action: TypeAlias = Literal[
     "publish",
     "remove",
@@ -39,6 +41,10 @@ class ReviewedValue(msgspec.Struct, rename="camel"):
     has_changed: bool
     """It has changed since, which outdates a pending request."""
 
+    namespace = Alias[str]("namespace_id")
+    secret = Alias[bool]("is_secret")
+    text = Alias[str | None]("value")
+
 
 class ReviewedChange(msgspec.Struct, rename="camel"):
     """The difference that a request makes to one configuration, or to one resource of the AI registry."""
@@ -62,14 +68,19 @@ class ReviewedChange(msgspec.Struct, rename="camel"):
     used_values: list[ReviewedValue] = []
     """The values that the new version refers to. If one changes, the request is outdated."""
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+    kind = Alias[str]("resource_type")
+
 
 Stage: TypeAlias = Literal["draft", "open", "scheduled", "applied", "rejected", "withdrawn"]
 
 
 class ReviewRequest(msgspec.Struct, rename="camel"):
-    """A request for review. Times are milliseconds since 1970."""
+    """A request for review."""
 
     id: int
+    """The number of the request. `change_id` names its change."""
     revision: int
     state: Stage
     is_stale: bool
@@ -88,6 +99,11 @@ class ReviewRequest(msgspec.Struct, rename="camel"):
     comment: str
     change_id: str
 
+    user = Alias[str]("author")
+    created_at = Time("create_time")
+    changed_at = Time("modify_time")
+    at = OptionalTime("scheduled_time")
+
 
 class ShownRequest(msgspec.Struct, rename="camel"):
     """A request with its exact difference."""
@@ -98,3 +114,8 @@ class ShownRequest(msgspec.Struct, rename="camel"):
     """Its effects beyond these changes, such as the steps of a rollout."""
     why_not_reviewer: str
     """Why the user cannot approve it; empty for a user who can."""
+
+    @property
+    def change_id(self) -> str:
+        """The id of its change."""
+        return self.request.change_id

@@ -4,6 +4,8 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from nacos_core.results.aliases import Alias, OptionalTime, Time
+
 Ending: TypeAlias = Literal["finished", "taken-back", "aborted"]
 
 Phase: TypeAlias = Literal["running", "paused", "waiting", Ending]
@@ -79,6 +81,7 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     """A rollout."""
 
     id: int
+    """The number of the rollout. `change_id` names its change."""
     namespace_id: str
     group_name: str
     data_id: str
@@ -106,6 +109,12 @@ class RolloutStatus(msgspec.Struct, rename="camel"):
     """Configurations that it changes. `dataId` is the first."""
     values_count: int
     reason_parts: list[ReasonPart] = []
+
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+    started_at = Time("start_time")
+    next_step_at = OptionalTime("due_time")
+    ended_at = OptionalTime("end_time")
 
 
 class StartedChange(msgspec.Struct, rename="camel"):

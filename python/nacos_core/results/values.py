@@ -3,6 +3,7 @@
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.results.aliases import Alias, Time
 
 
 class NamedValue(msgspec.Struct, rename="camel"):
@@ -27,6 +28,11 @@ class NamedValue(msgspec.Struct, rename="camel"):
     may_use: bool
     """The caller may refer to it."""
 
+    namespace = Alias[str]("namespace_id")
+    secret = Alias[bool]("is_secret")
+    text = Alias[str | None]("value")
+    changed_at = Time("time")
+
 
 class ValueUser(msgspec.Struct, rename="camel"):
     """A configuration or gray release that refers to a value."""
@@ -38,6 +44,9 @@ class ValueUser(msgspec.Struct, rename="camel"):
     """Name of the gray release; empty for the formal version."""
     hidden_by: list[str]
     """Gray releases of this formal version that do not refer to the value. Their clients do not get its changes."""
+
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
 
     @property
     def key(self) -> Key:
@@ -63,6 +72,9 @@ class ValueVersion(msgspec.Struct, rename="camel"):
     message: str
     is_removal: bool
 
+    text = Alias[str | None]("value")
+    changed_at = Time("time")
+
 
 class ValueDetails(msgspec.Struct, rename="camel"):
     """A value with those of its users that the caller may view, and its earlier versions, the newest first."""
@@ -70,6 +82,11 @@ class ValueDetails(msgspec.Struct, rename="camel"):
     value: NamedValue
     users: list[ValueUser]
     history: list[ValueVersion]
+
+    @property
+    def change_id(self) -> str:
+        """The id of its change."""
+        return self.value.change_id
 
     @property
     def versions(self) -> list[ValueVersion]:
@@ -100,6 +117,9 @@ class Reference(msgspec.Struct, rename="camel"):
     is_missing: bool
     may_use: bool
 
+    namespace = Alias[str]("namespace_id")
+    secret = Alias[bool]("is_secret")
+
 
 class Preview(msgspec.Struct, rename="camel"):
     """A finished content with masks instead of secrets."""
@@ -123,6 +143,9 @@ class SecretPlace(msgspec.Struct, rename="camel"):
     reason: str | msgspec.UnsetType = msgspec.UNSET
     """Why a secret is left."""
 
+    namespace = Alias[str]("namespace_id")
+    group = Alias[str]("group_name")
+
 
 class ExtractedSecret(msgspec.Struct, rename="camel"):
     """A secret with the places that will refer to it."""
@@ -139,3 +162,8 @@ class Extraction(msgspec.Struct, rename="camel"):
     left: list[SecretPlace]
     skipped_count: int
     apply_id: int | None = None
+
+    @property
+    def change_id(self) -> str | None:
+        """The id of its change."""
+        return None if self.apply_id is None else f"apply-{self.apply_id}"
