@@ -19,17 +19,20 @@ Servers; ``python -m nacos_core`` runs one as a process:
 
 Errors; NacosCoreError is the base class of all:
     AccessDenied        wrong user name or password, or missing permission
-    AlreadyExists       a configuration was to be created, but exists
+    AlreadyExists       something was to be created, but exists
     CasMismatch         a configuration has changed since it was read
     ChangeFailed        a change was taken back, aborted, rejected or withdrawn
     ClientClosed        the client was closed before the response
+    ClientError         base class of the errors of a client's requests
     CommandRefused      a node refused a write when it was applied; nothing was changed
+    ConfigRefused       a content, or a change of it, is refused before anything is written
     CoreMissing         this is the wheel for any platform, which has no node
     DrainUnconfirmed    it is not known to be safe to stop a drained process
     InvalidParameter    a node refused a name or a value
     InvalidSettings     a configuration does not fit the class of live settings
     LockLost            a lock has ended before the end of its block
     LockTimeout         a lock was not free in time
+    LogError            the log of a node cannot be read or written; this one is no NacosCoreError
     MembershipRefused   the members of a cluster cannot be changed like this, or not now
     NeedsPerson         a change does not go on by itself
     NotFound            the object of an administrative request does not exist
@@ -52,6 +55,7 @@ if TYPE_CHECKING:
     from nacos_core import client, testing
     from nacos_core import errors as errors
     from nacos_core import integrations as integrations
+    from nacos_core._core import LogError
     from nacos_core.client import (
         AccessDenied,
         ChangeFailed,
@@ -79,7 +83,9 @@ if TYPE_CHECKING:
     from nacos_core.errors import (
         AlreadyExists,
         CasMismatch,
+        ClientError,
         CommandRefused,
+        ConfigRefused,
         CoreMissing,
         InvalidParameter,
         MembershipRefused,
@@ -108,8 +114,10 @@ __all__ = [
     "ChangeFailed",
     "Client",
     "ClientClosed",
+    "ClientError",
     "CommandRefused",
     "Config",
+    "ConfigRefused",
     "CoreMissing",
     "DrainUnconfirmed",
     "EmbeddedCluster",
@@ -120,6 +128,7 @@ __all__ = [
     "LiveSettings",
     "LockLost",
     "LockTimeout",
+    "LogError",
     "MembershipRefused",
     "NacosCoreError",
     "NeedsPerson",
@@ -158,6 +167,7 @@ _MODULES: Final = {
         ("ChangeFailed", "DrainUnconfirmed", "NeedsPerson", "NotSupported", "PlanRefused"), "client.errors"
     ),
     **dict.fromkeys(("Change", "Steps"), "client.administration.terms"),
+    "LogError": "_core",
     "Settings": "settings",
     "client": "",
     "testing": "",
@@ -196,5 +206,7 @@ if not TYPE_CHECKING:  # a type checker that sees ``__getattr__`` accepts every 
     __getattr__ = _load
     if not _has_core():  # ``import *`` and ``help`` load all listed names
         __all__ = [
-            name for name in __all__ if not (_MODULES.get(name) or name).startswith(("node", "settings", "testing"))
+            name
+            for name in __all__
+            if not (_MODULES.get(name) or name).startswith(("_core", "node", "settings", "testing"))
         ]

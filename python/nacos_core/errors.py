@@ -1,10 +1,31 @@
 """Errors, grouped by how the caller can react."""
 
 from enum import Enum
+from typing import ClassVar
 
 
 class NacosCoreError(Exception):
     """Base class of all errors that this package raises deliberately."""
+
+    wire_kind: ClassVar[str] = ""
+    """Its name for our own client, where the codes of Nacos do not tell it from other errors."""
+
+
+class ClientError(NacosCoreError):
+    """Base class of the errors of a client's requests."""
+
+
+class ServerRefused(ClientError):
+    """The server refused a request. The message is the server's own.
+
+    ``code`` is the error code of the server (protocol/grpc.md section 1.2, protocol/http.md section 8).
+    """
+
+    def __init__(self, message: str, code: int = 0, data: object = None) -> None:
+        super().__init__(message)
+        self.code = code
+        self.data = data
+        """Details for programs, if the response has any."""
 
 
 class SettingsError(NacosCoreError):
@@ -71,7 +92,7 @@ class ParameterRefused(InvalidParameter):
 
 
 class ConfigRefused(InvalidParameter):
-    """The handler refuses a publication."""
+    """A content, or a change of it, is refused before anything is written."""
 
 
 class Coded(Exception):
@@ -120,6 +141,8 @@ class StoreDamaged(NacosCoreError):
 class OutcomeUnknown(NacosCoreError):
     """The node stopped or the connection ended before the result was known. The write may or may not take effect."""
 
+    wire_kind = "outcome-unknown"
+
 
 class MembershipRefused(NacosCoreError):
     """The membership of the cluster cannot be changed like this, or not now. The message says why."""
@@ -133,11 +156,19 @@ class MemoryFull(CommandRefused):
     """A write would exceed the share of the memory for stored data. Nothing was written. Removals make room."""
 
 
-class CasMismatch(CommandRefused):
+class NothingChanges(CommandRefused):
+    """A write with a review, a time or steps would leave everything as it is, so nothing was stored."""
+
+    wire_kind = "unchanged"
+
+
+class CasMismatch(CommandRefused, ServerRefused):
     """Compare-and-set failed: the configuration has changed since the caller read it."""
 
-    def __init__(self) -> None:
-        super().__init__("Cas publish fail, server md5 may have changed.")
+    wire_kind = "conflict"
+
+    def __init__(self, message: str = "Cas publish fail, server md5 may have changed.", code: int = 0) -> None:
+        super().__init__(message, code)
 
 
 class TooManyGrays(CommandRefused):
@@ -166,11 +197,11 @@ class OverQuota(CommandRefused):
         self.level = level
 
 
-class AlreadyExists(CommandRefused):
-    """A create-only publication of a configuration that exists."""
+class AlreadyExists(CommandRefused, ServerRefused):
+    """A configuration, a namespace, a user, a token or a webhook was to be created, but exists."""
 
-    def __init__(self) -> None:
-        super().__init__("config already exist")
+    def __init__(self, message: str = "config already exist", code: int = 0) -> None:
+        super().__init__(message, code)
 
 
 def read_refusal(kind: str, text: str) -> CommandRefused:

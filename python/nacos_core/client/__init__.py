@@ -28,7 +28,7 @@ from nacos_core.client.errors import (
     ServerRefused,
     Unreachable,
 )
-from nacos_core.errors import AlreadyExists, CasMismatch, OutcomeUnknown, SettingsError
+from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, OutcomeUnknown, SettingsError
 
 if TYPE_CHECKING:
     from nacos_core.client.config import Config, ConfigClient
@@ -50,6 +50,7 @@ __all__ = [
     "ClientError",
     "Config",
     "ConfigClient",
+    "ConfigRefused",
     "DrainUnconfirmed",
     "HeldLock",
     "Instance",

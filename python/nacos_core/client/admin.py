@@ -17,7 +17,6 @@ from urllib.parse import urlencode
 import anyio
 import anyio.to_thread
 import httpx
-import msgspec
 
 from nacos_core import limits
 from nacos_core.client.administration.terms import Progress
@@ -31,14 +30,14 @@ from nacos_core.client.errors import (
     ServerRefused,
     Unreachable,
 )
+from nacos_core.client.http_responses import NoSuchPath, OnReceipt, parse_response, read_response
 from nacos_core.client.location import identify, is_before, locate
 from nacos_core.client.login import OLD_TOKEN, Login, explain_denial
 from nacos_core.client.paging import read_pages
-from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
+from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls, http_context
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
-from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config.difference import content_name, unified
 from nacos_core.results.config import FoundConfig as FoundConfig
@@ -56,12 +55,8 @@ Result = TypeVar("Result")
 _CHUNK_BYTES: Final = 64 * 1024
 _QUERY_BYTES_MAX: Final = 4096
 """Proxies refuse long URLs."""
-_NOT_FOUND: Final = (20004, 404)
-_ACCESS_DENIED: Final = (10001, 403)
 _MISSING_EVENT: Final = ("Please check dataId", "Source must not be null")
 """How Nacos reports the event of another configuration, and an unknown event."""
-_PLAIN: Final = (b"", b"ok", b"null")
-"""Bodies of successful responses of 1.x that have no data."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -102,10 +97,6 @@ _BACKUP: Final = "/nacos/v3/admin/core/backup"
 _ROLLBACK: Final = "/nacos/v3/admin/cs/history/rollback"
 
 
-class _NoSuchPath(Exception):
-    """The server does not have this version of the API."""
-
-
 class Admin:
     """Client for administrators. It tries the servers in order until one responds. Use it as a context manager."""
 
@@ -128,6 +119,7 @@ class Admin:
         self._dialect = dialect
         self._located: dict[ServerAddress, ServerAddress] = {}
         self._find_headers: FindHeaders | None = None
+        self._on_receipt: OnReceipt | None = None
         self.timeout_seconds = timeout_seconds
         self._timeout = httpx.Timeout(max(timeout_seconds, answer_seconds), connect=timeout_seconds)
         self._http = httpx.AsyncClient(
@@ -159,10 +151,10 @@ class Admin:
         other.servers = (server,)
         return other
 
-    def with_headers(self, find_headers: FindHeaders) -> "Admin":
+    def with_headers(self, find_headers: FindHeaders, on_receipt: OnReceipt | None = None) -> "Admin":
         """Return a client that shares the connections of this one, and adds headers to each request."""
         other = copy.copy(self)
-        other._find_headers = find_headers
+        other._find_headers, other._on_receipt = find_headers, on_receipt
         return other
 
     async def search(
@@ -221,7 +213,7 @@ class Admin:
         }
         # The term may be a password, and proxies log URLs. Other servers take it only there.
         if content and await self.identify() == "nacos-core":
-            with suppress(_NoSuchPath):
+            with suppress(NoSuchPath):
                 form = _name_parameters(V3, filters | page) | {V3.namespace: self._namespace}
                 return await self._send("POST", V3.list[0], form=form)
         return await self._send_with_fallback("GET", "list", filters | page) or {}
@@ -272,7 +264,7 @@ class Admin:
         try:
             with _report_missing_event(data_id, id):
                 done = await self._send("POST", _ROLLBACK, form=parameters)
-        except _NoSuchPath:
+        except NoSuchPath:
             remedy = "publish the content of the event instead"
             raise NotSupported(f"this server cannot roll back: it is Nacos, so {remedy}") from None
         md5 = done.get("md5")
@@ -320,7 +312,7 @@ class Admin:
             if method in ("POST", "PUT") and await self._takes_form(path, parameters):
                 return await self._send(method, path, form=parameters, headers=headers, http_timeout=http_timeout)
             return await self._send(method, path, query=parameters, headers=headers, http_timeout=http_timeout)
-        except _NoSuchPath as error:
+        except NoSuchPath as error:
             raise NoSuchRoute(str(error), partial(self._explain_absence, path, error)) from None
 
     async def _takes_form(self, path: str, parameters: Mapping[str, str]) -> bool:
@@ -339,7 +331,7 @@ class Admin:
         http_timeout = httpx.Timeout(self._timeout.connect, read=CLIENT_TRANSFER_SECONDS)
         try:
             return await self._send("POST", path, query=query, headers=headers, body=chunks, http_timeout=http_timeout)
-        except _NoSuchPath as error:
+        except NoSuchPath as error:
             raise NoSuchRoute(str(error), partial(self._explain_absence, path, error)) from None
 
     async def read_raw(
@@ -348,7 +340,7 @@ class Admin:
         """Send a GET request whose response is not JSON, and return the result of ``read``. Raises as ``request``."""
         try:
             result: Result = await self._send("GET", path, query=query, read_body=read)
-        except _NoSuchPath as error:
+        except NoSuchPath as error:
             raise NoSuchRoute(str(error), partial(self._explain_absence, path, error)) from None
         return result
 
@@ -361,8 +353,8 @@ class Admin:
 
         def parse(status: int, body: bytes) -> Any:
             try:
-                return _parse_response(status, body)
-            except (NotFound, _NoSuchPath):
+                return parse_response(status, body)
+            except (NotFound, NoSuchPath):
                 return None
 
         failures = []
@@ -393,7 +385,7 @@ class Admin:
                     return kind
         return ""
 
-    async def _explain_absence(self, path: str, error: _NoSuchPath) -> str:
+    async def _explain_absence(self, path: str, error: NoSuchPath) -> str:
         """Return why the server lacks a path. The address can be wrong only if the server does not identify itself."""
         kind = await self.identify()
         if kind.startswith("Nacos"):
@@ -442,7 +434,7 @@ class Admin:
         read_body = _save_to(file, progress)
         try:
             return int(await self._send("GET", _BACKUP, http_timeout=http_timeout, read_body=read_body))
-        except _NoSuchPath:
+        except NoSuchPath:
             raise NotFound("this server makes no backups: it is Nacos, or an older version", 404) from None
 
     async def import_(
@@ -485,7 +477,7 @@ class Admin:
                 query["namespace"] = namespace
             try:
                 response = await self._send(method, path, query=query, **more)
-            except _NoSuchPath as error:
+            except NoSuchPath as error:
                 text = str(error)
                 continue
             self._dialect = dialect
@@ -534,9 +526,7 @@ class Admin:
                     with self._explain_denial(located):
                         if read_body is not None and response.status_code == 200:
                             return await read_body(response)
-                        content = await response.aread()
-                        _check_sender(located, response, content)
-                        return _parse_response(response.status_code, content)
+                        return await read_response(located, response, self._on_receipt)
             except Unreachable as error:
                 failures.append(str(error))
             except (httpx.HTTPError, ssl.SSLError) as error:  # httpx does not wrap a refused client certificate
@@ -570,29 +560,6 @@ def _name_parameters(dialect: Dialect, parameters: Mapping[str, str]) -> dict[st
     return {renamed.get(name, name): value for name, value in parameters.items() if value or dialect is V1}
 
 
-def _check_sender(server: ServerAddress, response: httpx.Response, body: bytes) -> None:
-    """Raise an error with a remedy if the response shows that the request did not reach the API."""
-    status = response.status_code
-    if not server.is_secure and demands_tls(status, body):
-        raise Unreachable(f"{server}: port {server.http_port} {USES_TLS}")
-    if response.has_redirect_location:
-        place = response.headers["location"].partition("?")[0]
-        raise Unreachable(f"{server}: redirects to {place}: use the final address of the server")
-    is_page = body.lstrip().startswith(b"<") and "html" in response.headers.get("content-type", "")
-    if status == 404 and (is_page or b'"path":' in body):  # the second is the error page of Spring
-        raise _NoSuchPath(f"{server} has no {response.url.path}: {PATH_REMEDY}")
-    if status == 200 and not body and "/v3/auth/" in response.url.path:  # Nacos 3.1 loses the text of these errors
-        causes = "the name may exist already or be reserved, or the user or role may not exist"
-        raise ServerRefused(f"Nacos has refused the change without a reason: {causes}", 400)
-    if status == 200 and is_page:
-        raise Unreachable(f"{server}: answers with a web page: {PATH_REMEDY}")
-    if status in (502, 503, 504) and is_page:
-        text = f"{server}: the proxy gets no answer from the server (status {status})"
-        raise (
-            Unreachable(text) if response.request.method == "GET" else OutcomeUnknown(f"{text}; the outcome is unknown")
-        )
-
-
 def _save_to(file: IO[bytes], progress: Progress | None) -> Callable[[httpx.Response], Awaitable[int]]:
     """Return a function that writes the body of a response to ``file`` and returns its size in bytes."""
 
@@ -607,7 +574,7 @@ def _save_to(file: IO[bytes], progress: Progress | None) -> Callable[[httpx.Resp
             file.truncate(file.seek(-count, os.SEEK_CUR))
             count = 0
         if response.headers.get("content-type", "").startswith("application/json"):
-            _parse_response(response.status_code, await response.aread())
+            parse_response(response.status_code, await response.aread())
         length = response.headers.get("content-length")
         async for chunk in response.aiter_bytes(_CHUNK_BYTES):
             file.write(chunk)
@@ -628,37 +595,6 @@ def _report_missing_event(data_id: str, id: str) -> Iterator[None]:
         if not isinstance(error, NotFound) and not any(text in str(error) for text in _MISSING_EVENT):
             raise
         raise NotFound(f"there is no event {id} of {data_id}", error.code) from None
-
-
-def _parse_response(status: int, body: bytes) -> Any:
-    """Return the data of a response of any version."""
-    try:
-        response = msgspec.json.decode(body)
-    except msgspec.MsgspecError:
-        response = None
-    code = response.get("code") if isinstance(response, dict) else None
-    if code is None or (status in (404, 405, 410, 501) and code == status):
-        if status == 200 and (response is not None or body.strip() in _PLAIN):
-            return response  # 1.x sends the data without an envelope
-        detail = response.get("message") if isinstance(response, dict) else None
-        text = str(detail or body.decode(errors="replace").strip()[:200] or f"HTTP status {status}")
-        if status in (401, 403):
-            raise AccessDenied(text, status)
-        if status in (404, 405, 410, 501):
-            raise _NoSuchPath(text)
-        raise ServerRefused(text, status)
-    if code in (0, 200):
-        return response.get("data")
-    data, message = response.get("data"), response.get("message")
-    detail = data.get("detail") if isinstance(data, dict) else data  # of imports and clones
-    text = str(detail if isinstance(detail, str) and detail else message or f"code {code}")
-    if code in _NOT_FOUND:
-        raise NotFound(text, code)
-    if code in _ACCESS_DENIED:
-        raise AccessDenied(text, code)
-    if code == PartlyWritten.code[0] and status == 504:
-        raise OutcomeUnknown(text)
-    raise ServerRefused(text, code, data)
 
 
 def parse_config(item: Mapping[str, Any]) -> FoundConfig:

@@ -24,6 +24,7 @@ from nacos_core.client.reports import Reporter, Verdict
 from nacos_core.client.session import GrpcResponse, Requests, Session
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
+from nacos_core.common.tags import join_tags
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
 from nacos_core.features.config.contents import NO_CONTENT_MD5, read_content
 from nacos_core.features.config.reports import REASON_CHARACTERS_MAX
@@ -36,6 +37,8 @@ Value = TypeVar("Value")
 
 _CACHE: Final = "config"
 _ABSENT: Final = 300
+_NACOS_MISMATCH: Final = "server md5 may have changed"
+"""Nacos has no code for a failed compare-and-set."""
 _BUSY: Final = "requested file is being modified"
 """The text of Nacos. Its code is also that of an invalid request."""
 _BUSY_TRIES: Final = 20
@@ -144,7 +147,7 @@ class ConfigClient:
         encrypted_data_key: str = "",
         description: str | None = None,
         application: str | None = None,
-        tags: str | None = None,
+        tags: str | Sequence[str] | None = None,
         schema: str | None = None,
         message: str = "",
         values: bool | None = None,
@@ -156,7 +159,7 @@ class ConfigClient:
             create_only: publish only if the configuration does not exist.
             encrypted_data_key: key of content that the caller has encrypted. Readers receive it with the content.
             type, description, application, tags, schema: None keeps the current value, an empty text removes it (a type
-                cannot be removed). ``tags`` is a comma list, ``schema`` a JSON Schema for the content. Nacos itself
+                cannot be removed). ``schema`` is a JSON Schema for the content. Nacos itself
                 keeps only application and tags.
             message: the reason for the change, for the history. Nacos ignores it.
             values: True: the content is a template, and readers get it filled in, with another MD5 (values.md).
@@ -178,6 +181,7 @@ class ConfigClient:
         if create_only and cas_md5:
             raise SettingsError("cas_md5 and create_only cannot be combined: cas_md5 updates, create_only creates")
         cas_md5 = NO_CONTENT_MD5 if create_only else cas_md5
+        tags = join_tags(tags)
         more = {"type": type, "desc": description, "appName": application, "config_tags": tags, "schema": schema}
         more["encryptedDataKey"] = encrypted_data_key or None
         more["changeMessage"] = message or None
@@ -194,7 +198,7 @@ class ConfigClient:
         try:
             await self._requests.request("ConfigPublishRequest", fields, GrpcResponse, is_repeatable=False)
         except ClientError as error:
-            if cas_md5 and "cas" in str(error).lower() and "md5" in str(error):
+            if cas_md5 and (isinstance(error, CasMismatch) or _NACOS_MISMATCH in str(error)):
                 raise (AlreadyExists if create_only else CasMismatch) from None
             raise
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()

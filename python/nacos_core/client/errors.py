@@ -1,17 +1,15 @@
-"""Errors of the client. It shares ``CasMismatch`` and ``OutcomeUnknown`` with the node."""
+"""Errors of the client. Those that a node raises too, and their bases, are in ``nacos_core.errors``."""
 
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING
 
-from nacos_core.errors import NacosCoreError, OutcomeUnknown
+from nacos_core.errors import CasMismatch, NacosCoreError, NothingChanges, OutcomeUnknown
+from nacos_core.errors import ClientError as ClientError
+from nacos_core.errors import ServerRefused as ServerRefused
 
 if TYPE_CHECKING:
     from nacos_core.results.applies import Plan
     from nacos_core.results.naming import DrainReport
-
-
-class ClientError(NacosCoreError):
-    """Base class of the errors that only clients raise."""
 
 
 class Unreachable(ClientError):
@@ -20,19 +18,6 @@ class Unreachable(ClientError):
 
 class ClientClosed(ClientError):
     """The client was closed before the response. A write that was already sent may have been applied."""
-
-
-class ServerRefused(ClientError):
-    """The server refused a request. The message is the server's own.
-
-    ``code`` is the error code of the server (protocol/grpc.md section 1.2, protocol/http.md section 8).
-    """
-
-    def __init__(self, message: str, code: int = 0, data: object = None) -> None:
-        super().__init__(message)
-        self.code = code
-        self.data = data
-        """Details for programs, if the response has any."""
 
 
 class AccessDenied(ServerRefused):
@@ -56,6 +41,10 @@ class NoSuchRoute(NotFound):
 
 class NotSupported(ServerRefused):
     """The server lacks this function: it is Nacos or an older version, or has turned the function off."""
+
+
+class Unchanged(NothingChanges, ServerRefused):
+    """The refusal that a write turns into the state ``unchanged``."""
 
 
 class ChangeFailed(ClientError):
@@ -92,6 +81,19 @@ class LockTimeout(ClientError, TimeoutError):
 
 class LockLost(ClientError):
     """A lock has ended before the end of its block, so another holder may have had it meanwhile."""
+
+
+def refine(refusal: ServerRefused, kind: str | None) -> NacosCoreError:
+    """Return the error of the ``wire_kind`` that a server has named; without one, the refusal itself."""
+    match kind:
+        case OutcomeUnknown.wire_kind:
+            return OutcomeUnknown(str(refusal))
+        case CasMismatch.wire_kind:
+            return CasMismatch(str(refusal), refusal.code)
+        case Unchanged.wire_kind:
+            return Unchanged(str(refusal), refusal.code)
+        case _:
+            return refusal
 
 
 def reason_of(error: BaseException) -> str:

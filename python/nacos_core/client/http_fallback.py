@@ -4,7 +4,8 @@ It uses the v1 API for clients, which needs the same permissions as gRPC (protoc
 and ephemeral instances need a connection, so they have no HTTP form.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
 from email.utils import parsedate_to_datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
@@ -14,7 +15,7 @@ import msgspec
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.remedies import PATH_REMEDY
 from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, Response, Session
-from nacos_core.errors import OutcomeUnknown
+from nacos_core.errors import CasMismatch, OutcomeUnknown
 from nacos_core.features.config import reports
 
 if TYPE_CHECKING:
@@ -30,7 +31,6 @@ _Send: TypeAlias = Callable[["Admin", Fields], Awaitable[Fields]]
 _CONFIGS: Final = "/nacos/v1/cs/configs"
 _INSTANCE: Final = "/nacos/v1/ns/instance"
 _ABSENT: Final = 300
-_CAS_MISMATCH: Final = "the casMd5 is not the md5 of the current content"
 _ADMIN_METHODS: Final = {"ConfigPublishRequest": "POST", "ConfigRemoveRequest": "DELETE"}
 
 
@@ -47,7 +47,25 @@ class Fallback:
 
     async def is_nacos(self) -> bool:
         """Return whether the server lacks the requests that only nacos-core has."""
+        if not self._uses_http:
+            with self._noting_failure():
+                if await self._session.announces(reports.ABILITY):
+                    return False
         return await self._session.is_nacos(over=self)
+
+    @property
+    def _uses_http(self) -> bool:
+        return self._session.grpc_failure is not None and not self._session._connection_count
+
+    @contextmanager
+    def _noting_failure(self) -> Iterator[None]:
+        """Turn to HTTP if the block cannot make the first connection."""
+        try:
+            yield
+        except Unreachable as error:
+            if self._session._connection_count:
+                raise
+            self._session.grpc_failure = error
 
     async def request(self, type: str, fields: object, response_type: type[Response], **options: Any) -> Response:
         """Send a request as ``Session.request`` does."""
@@ -55,19 +73,25 @@ class Fallback:
         if remote and remote.review and type in _ADMIN_METHODS:
             return await self._send(partial(_change_as_user, _ADMIN_METHODS[type]), fields, response_type)
         send = _HTTP_FORMS.get(type)
-        if send is None or session.grpc_failure is None or session._connection_count:
-            try:
-                headers = remote.headers if remote else None
-                return await Session.request(session, type, fields, response_type, more_headers=headers, **options)
-            except Unreachable as error:
-                if send is None or session._connection_count:
-                    raise
-                session.grpc_failure = error
+        if send is None:
+            return await self._send_grpc(type, fields, response_type, options)
+        if not self._uses_http:
+            with self._noting_failure():
+                return await self._send_grpc(type, fields, response_type, options)
         try:
             return await self._send(send, fields, response_type)
         except (Unreachable, NotFound, msgspec.ValidationError) as error:
             reason = str(error).removeprefix("no server answers: ")
             raise Unreachable(f"{session.grpc_failure}; over HTTP: {reason}") from None
+
+    async def _send_grpc(self, type: str, fields: object, response_type: type[Response], options: Fields) -> Response:
+        remote = self._remote
+        if remote and type in _ADMIN_METHODS:  # a second removal would be "unchanged", or hit a later version
+            options |= {"more_headers": remote.headers, "is_repeatable": False}
+        response = await Session.request(self._session, type, fields, response_type, **options)
+        if remote and response.change is not None:
+            remote.keep_receipt(response.change)
+        return response
 
     async def _send(self, send: _Send, fields: object, response_type: type[Response]) -> Response:
         admin = (self._remote or self._session.remote).admin
@@ -82,9 +106,8 @@ class Fallback:
 class FallbackSession(Session):
     """The session of a command: it connects at its first request, and all its requests have the fallback."""
 
-    def __init__(self, *, finds_ids: bool = False, **options: Any) -> None:
+    def __init__(self, **options: Any) -> None:
         super().__init__(**options)
-        self._finds_ids = finds_ids
         self._answer_seconds = 0.0  # each command has its own default of --timeout
 
     async def run(self) -> None:
@@ -140,7 +163,7 @@ async def _publish_config(admin: "Admin", fields: Fields) -> Fields:
         is_done = await admin.request("POST", _CONFIGS, form, headers)
     except ServerRefused as error:
         if headers and str(error) in ("false", "config already exist"):
-            raise ServerRefused(_CAS_MISMATCH, error.code) from None
+            raise CasMismatch from None
         raise
     if is_done is not True:
         raise ServerRefused("the server did not publish the configuration")
@@ -154,7 +177,7 @@ async def _check_ignored_condition(admin: "Admin", fields: Fields) -> None:
     if is_before(await admin.identify(), 2, 3):
         current = await admin.request("GET", _CONFIGS, _config_names(fields) | {"show": "all"})
         if current and current["md5"] != fields["casMd5"]:
-            raise ServerRefused(_CAS_MISMATCH, 409)
+            raise CasMismatch
 
 
 async def _remove_config(admin: "Admin", fields: Fields) -> Fields:

@@ -14,12 +14,13 @@ from anyio.abc import ByteStream, TaskGroup, TaskStatus
 
 from nacos_core import __version__, limits
 from nacos_core.client.connection import Connection, ConnectionLost, PushHandler
-from nacos_core.client.errors import AccessDenied, ClientClosed, ClientError, ServerRefused, Unreachable
+from nacos_core.client.errors import AccessDenied, ClientClosed, ClientError, ServerRefused, Unreachable, refine
 from nacos_core.client.login import Login, explain_denial
 from nacos_core.client.outages import Outages
 from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls
+from nacos_core.common.names import ERROR_HEADER
 from nacos_core.errors import OutcomeUnknown
 
 if TYPE_CHECKING:
@@ -47,7 +48,8 @@ NO_HANDLER: Final = 302
 _FORBIDDEN: Final = 403
 _OK: Final = 200
 OUTCOME_UNKNOWN: Final = "outcome unknown"
-"""Beginning of the message with which nacos-core reports a write that was not confirmed in time."""
+"""Servers before 0.6.0 name no kinds of errors. Only this text tells that a write was not confirmed in time."""
+_ASKS_FOR_KINDS: Final = {ERROR_HEADER: "kind"}
 _SETUP_TRIES: Final = 20
 _SETUP_PAUSE_SECONDS: Final = 0.05
 _PREVIOUS_COUNT_MAX: Final = 8
@@ -65,6 +67,8 @@ class GrpcResponse(msgspec.Struct, rename="camel", kw_only=True):
     result_code: int = _OK
     error_code: int = 0
     message: str | None = None
+    change: object = None
+    """The receipt, if the request has asked for it."""
 
 
 class _MemberHealthResponse(GrpcResponse):
@@ -120,7 +124,6 @@ class Session:
     ) -> None:
         self._remote: Remote | None = None
         self._is_closed = False
-        self._finds_ids = True
         self._answer_seconds = CLIENT_ADMINISTRATION_SECONDS
         self.grpc_failure: Unreachable | None = None
         """Why requests go over HTTP where they can, until the first connection."""
@@ -174,6 +177,12 @@ class Session:
         current = self._current
         return current if current is not None and ability in current.connection.abilities else None
 
+    async def announces(self, ability: str) -> bool:
+        """Wait for a connection, and return whether its server has announced an ability. This sends no request."""
+        with anyio.move_on_after(self._timeout_seconds):
+            return ability in (await self._usable_connection()).connection.abilities
+        raise Unreachable(f"no response within {self._timeout_seconds:g} s{self._reasons()}")
+
     async def run(self) -> None:
         """Connect and reconnect, forever."""
         pause_seconds = CLIENT_BACK_OFF_SECONDS
@@ -225,9 +234,10 @@ class Session:
                 self._login,
                 timeout_seconds=self._timeout_seconds,
                 tls=self._tls,
+                headers=_ASKS_FOR_KINDS,
                 answer_seconds=self._answer_seconds,
             )
-            self._remote = Remote(admin, self._namespace, finds_ids=self._finds_ids)
+            self._remote = Remote(admin, self._namespace)
         return self._remote
 
     async def aclose(self) -> None:
@@ -278,7 +288,7 @@ class Session:
             while True:
                 current = at or await self._usable_connection()
                 try:
-                    headers = {**await self._headers(current.server), **(more_headers or {})}
+                    headers = {**await self._headers(current.server), **_ASKS_FOR_KINDS, **(more_headers or {})}
                     was_sent = not is_repeatable
                     body = await current.connection.call(type, fields, headers, is_urgent=is_urgent)
                     return self._read(current, body, response_type)
@@ -318,7 +328,9 @@ class Session:
                 self._login.forget(current.server)
                 raise _TokenRefused
             raise explain_denial(AccessDenied(message, status.error_code), self._login, current.server)
-        raise ServerRefused(message, status.error_code or status.result_code, msgspec.json.decode(body).get("data"))
+        data = msgspec.json.decode(body).get("data")
+        refusal = ServerRefused(message, status.error_code or status.result_code, data)
+        raise refine(refusal, data.get("kind") if isinstance(data, dict) else None)
 
     async def _usable_connection(self) -> Connected:
         """Wait for a usable connection. Raise an error after a failed attempt at each server."""

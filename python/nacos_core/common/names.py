@@ -7,6 +7,10 @@ Key: TypeAlias = tuple[str, str, str]
 
 DEFAULT_NAMESPACE: Final = "public"
 DEFAULT_GROUP: Final = "DEFAULT_GROUP"
+RECEIPT_HEADER: Final = "nacos-receipt"
+"""Asks what a write has done. A number is the time in ms for which its answer may wait for warnings."""
+ERROR_HEADER: Final = "nacos-error"
+"""Asks for the ``wire_kind`` of an error, and carries it in an HTTP response."""
 FORCE_HEADER: Final = "nacos-force"
 """With ``true``, a write may put a text into a place of a template that cannot carry it (reference/templates.md)."""
 REFUSED: Final = "Code: 403, Message: authorization failed!"

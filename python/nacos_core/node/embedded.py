@@ -9,6 +9,7 @@ import trio
 
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.common.tags import join_tags
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.contents import read_content
 from nacos_core.features.config.service import ConfigCommands
@@ -216,7 +217,7 @@ class ConfigService(Visited):
         encrypted_data_key: str = "",
         description: str | None = None,
         application: str | None = None,
-        tags: str | None = None,
+        tags: str | Sequence[str] | None = None,
         schema: str | None = None,
         values: bool | None = None,
         force: bool = False,
@@ -238,7 +239,7 @@ class ConfigService(Visited):
             NotReady, Overloaded: nothing was written.
             OutcomeUnknown: the node stopped before the result was known.
         """
-        attributes = {"description": description, "application": application, "tags": tags, "schema": schema}
+        attributes = {"description": description, "application": application, "tags": join_tags(tags), "schema": schema}
         command = self._commands.build_publish(
             namespace,
             group,

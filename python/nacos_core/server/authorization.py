@@ -115,7 +115,7 @@ def check_namespace(context: "Context", request: "HttpRequest", namespace: str) 
         raise Denied(f"{REFUSED} User '{request.user}' has no right in namespace {namespace}.")
 
 
-def may_enter(context: "Context", request: "HttpRequest", namespace: str) -> bool:
+def may_enter(context: "Context", request: "Request", namespace: str) -> bool:
     """Return whether the user has any permission in a namespace."""
     if context.authenticator is None:
         return True

@@ -2,16 +2,20 @@
 
 import logging
 from collections.abc import Awaitable, Callable, Collection
+from functools import partial
 from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
 
 import msgspec
 import trio
 
+from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.errors import Denied, NacosCoreError
+from nacos_core.results.receipts import Receipt
 from nacos_core.server.background import BUSY
+from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
-from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, failure
+from nacos_core.server.responses import JSON, SERVER_ERROR, Headers, Reply, RestResult, failure, to_json
 from nacos_core.server.review_terms import Submitted
 from nacos_core.server.streaming import Parts, join_lists, send_in_parts
 
@@ -51,6 +55,8 @@ class Call(msgspec.Struct, eq=False):
     started_at: float = 0.0
     """When its work in the background began."""
     missing_members: tuple[str, ...] = ()
+    draft: Draft | None = None
+    """Of the receipt that the request has asked for."""
 
     def note_answers(self, node_ids: Collection[str]) -> None:
         """Let the response name the other members, whose parts it lacks."""
@@ -60,8 +66,19 @@ class Call(msgspec.Struct, eq=False):
 
     def answer(self, outcome: object) -> None:
         """Send the return value of a handler."""
-        if not isinstance(outcome, Deferred):
-            self._send(outcome if isinstance(outcome, Reply) else self.style.success(outcome))
+        if isinstance(outcome, Deferred):
+            return
+        if isinstance(outcome, Reply):
+            self._send(outcome)
+        elif self.draft is not None and self.draft.commands:
+            self.context.writes.receipts.finish(self.draft, partial(self._send_with_receipt, outcome))
+        else:
+            self._send(self.style.success(outcome))
+
+    def _send_with_receipt(self, outcome: object, receipt: Receipt) -> None:
+        """Answer in the form of version 3, because that of version 1 has no place for a receipt."""
+        data = outcome.data if isinstance(outcome, RestResult) else outcome
+        self._send(Reply(200, JSON, to_json({"code": 0, "message": "success", "data": data, "change": receipt})))
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
@@ -69,8 +86,11 @@ class Call(msgspec.Struct, eq=False):
             self.context.note_refusal(self.request, str(error))
         if isinstance(error, Submitted | PartlyWritten):  # they have the same form in all versions
             self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
-        else:
-            self._send(self.style.failure(error, self.request.path, self.context.wall_clock()))
+            return
+        reply = self.style.failure(error, self.request.path, self.context.wall_clock())
+        if isinstance(error, NacosCoreError) and error.wire_kind and ERROR_HEADER in self.request.headers:
+            reply = reply._replace(headers=(*reply.headers, (ERROR_HEADER, error.wire_kind)))
+        self._send(reply)
 
     def when_done(
         self, show: Callable[[T], object], explain: Callable[[NacosCoreError], Exception] | None = None

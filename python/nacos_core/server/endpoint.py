@@ -266,6 +266,8 @@ class Operation:
         endpoint, handler, parameters = self.endpoint, self.endpoint.handler, self.endpoint.parameters
         assert handler is not None, "the core answers the others"
         call = Call(context, request, self._version, self._style)
+        if request.method != "GET":
+            call.draft = context.writes.receipts.begin(request)
         try:
             arguments = (call,) if parameters is None else (call, plan(parameters, self._version).read(call))
             if endpoint.is_async:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
+from nacos_core.common.names import ERROR_HEADER
 from nacos_core.errors import (
     AlreadyExists,
     Coded,
@@ -35,6 +36,7 @@ from nacos_core.server.grpc_responses import (
     fail,
     succeed,
 )
+from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, InvalidFlag
 from nacos_core.server.responses import OVER_QUOTA
 from nacos_core.server.review_terms import Submitted
@@ -78,6 +80,8 @@ class GrpcCall(msgspec.Struct, eq=False):
     response_type: str
     request_id: str | None
     refused_code: int | None
+    draft: Draft | None = None
+    """Of the receipt that the request has asked for."""
 
     def answer(self, **fields: object) -> None:
         """Send a success with the fields of the response type."""
@@ -89,16 +93,26 @@ class GrpcCall(msgspec.Struct, eq=False):
         if isinstance(error, ParameterRefused | InvalidFlag):
             text = f"Param check invalid:{error}"
         data = error.data if isinstance(error, Submitted) else None
+        if isinstance(error, NacosCoreError) and error.wire_kind and ERROR_HEADER in self.request.headers:
+            data = {"kind": error.wire_kind}
         fail(self.context, self.request, self.response_type, code, text, self.request_id, data)
 
-    def propose(self, command: "Command", show: "Callable[[Result], dict[str, object]]" = lambda _: {}) -> None:
-        """Append a command to the log and answer with ``show(outcome)`` once it is applied."""
+    def propose(
+        self,
+        command: "Command",
+        show: "Callable[[Result], dict[str, object]]" = lambda _: {},
+        explain: Callable[[NacosCoreError], Exception] = lambda error: error,
+    ) -> None:
+        """Append a command to the log. Answer with ``show(outcome)`` once it is applied, or with ``explain(error)``."""
 
         def finish(result: "Result") -> None:
             if isinstance(result, NacosCoreError):
-                self.fail(result)
-            else:
+                self.fail(explain(result))
+            elif self.draft is None:
                 self.answer(**show(result))
+            else:
+                fields = show(result)
+                self.context.writes.receipts.finish(self.draft, lambda receipt: self.answer(**fields, change=receipt))
 
         self.context.writes.propose(command, finish, self.request)
 

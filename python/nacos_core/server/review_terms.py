@@ -1,6 +1,6 @@
 """How a request asks for a review instead of a change, and how it is answered (docs/reference/review.md)."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 from urllib.parse import parse_qsl
 
@@ -18,9 +18,11 @@ class Submitted(NacosCoreError, Coded):
     status = 202
     code = (20202, "submitted for review")
 
-    def __init__(self, id: int, state: str, change_id: str, text: str) -> None:
+    def __init__(self, id: int, state: str, change_id: str, text: str, warnings: Sequence[str] = ()) -> None:
         super().__init__(text)
         self.data = {"id": id, "state": state, "changeId": change_id}
+        if warnings:
+            self.data["warnings"] = list(warnings)
 
 
 def wants_review(request: HttpRequest | GrpcRequest) -> bool:

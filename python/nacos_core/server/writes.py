@@ -19,10 +19,12 @@ import trio
 
 from nacos_core._core import GrpcRequest, HttpRequest, Publications
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.consensus.raft.pending_writes import Observed
 from nacos_core.errors import NacosCoreError
 from nacos_core.replication.commands import Command, Outcome, encode
 from nacos_core.replication.proposals import Complete, Consensus, Proposer, Result
 from nacos_core.replication.versions import unwrap_entry
+from nacos_core.server.receipts import Receipts, Warn
 
 if TYPE_CHECKING:
     from nacos_core.common.rollout_defaults import RolloutPlan
@@ -62,6 +64,8 @@ STAGES: Final[Mapping[str, Sequence[Origin]]] = {
     "memory": ("request", "client", "embedded", "node", "consequence", "forwarded"),
     # Encodes the command so that all members can apply it, or refuses it.
     "version": ("request", "client", "embedded", "node", "consequence"),
+    # After the write: names its change and finds its warnings, if the sender asks for them (``receipts.py``).
+    "receipt": ("request",),
     # After the write: records it in the audit log.
     "audit": ("request",),
     # After the write: measures how long it took.
@@ -82,14 +86,16 @@ class Step(msgspec.Struct, frozen=True):
     stage: str
     handle: Handle | None
     """Returns True to pass a write on, and raises a ``NacosCoreError`` to refuse it. False: the step holds the write,
-    and calls its ``resume`` later. None: the step only checks bulk writes."""
+    and calls its ``resume`` later. None: the step only checks bulk writes, or warns."""
     check_all: CheckAll | None = None
     """Replaces ``handle`` for a bulk write, and gets its request and all its writes before the first is made. It
-    raises an error to refuse them all, or sets the ``refusal`` of some."""
+    raises an error to refuse them all."""
     stop: Callable[[], None] | None = None
     """Resumes the writes that the step holds, because the node stops."""
     passes_batch: Callable[["PlainWrites"], bool] | None = None
     """Returns True if ``handle`` would pass all writes of a batch on. None: the node warns and takes no batches."""
+    warn: Warn | None = None
+    """Returns warnings for the receipt of a request, after its last write."""
 
 
 class PlainWrites(msgspec.Struct, eq=False):
@@ -124,8 +130,6 @@ class Write(msgspec.Struct, eq=False):
     remaining: Iterator[Handle]
     entry: bytes = b""
     """The encoded command, from the stage ``version`` on."""
-    refusal: NacosCoreError | None = None
-    """Why this part of a bulk write is left out."""
     is_forced: bool = False
     """Stands for the parameter ``force`` if it has no request."""
     plan: "RolloutPlan | None" = None
@@ -134,6 +138,8 @@ class Write(msgspec.Struct, eq=False):
     """Wraps the command for the log, so that it names the change that it belongs to."""
     warnings: tuple[str, ...] = ()
     """For the sender of a write with a plan."""
+    on_applied: Callable[[], None] | None = None
+    """Sees the state right after the entry of this write. See ``Observed``."""
 
     def proceed(self) -> None:
         """Pass the remaining steps, until one refuses or holds this write. The log is a step that holds it."""
@@ -178,6 +184,7 @@ class Writes:
     def __init__(self, raft: Consensus, background: "Background") -> None:
         self._raft = raft
         self._background = background
+        self.receipts = Receipts(background)
         self._steps: list[Step] = []
         self._single: dict[Origin, list[Handle]] = {}
         self._bulk_checks: dict[Origin, list[CheckAll]] = {}
@@ -198,6 +205,7 @@ class Writes:
             self._bulk_checks[origin] = [step.check_all for step in passed if step.check_all]
             unchecked = [step.handle for step in passed if step.handle and not step.check_all]
             self._after_bulk_checks[origin] = unchecked + log
+        self.receipts.warners = [step.warn for step in self._steps if step.warn]
         of_requests = [step for step in self._steps if step.handle and "request" in STAGES[step.stage]]
         if stages := [step.stage for step in of_requests if step.passes_batch is None]:
             _logger.warning("publications are slower, because a step lacks passes_batch: stages=%s", ",".join(stages))
@@ -238,7 +246,8 @@ class Writes:
         await self.proposer("node").confirm()
 
     def _append(self, write: Write) -> bool:
-        self._raft.propose(write.entry or encode(write.command), write.complete)
+        complete = write.complete if write.on_applied is None else Observed(write.complete, write.on_applied)
+        self._raft.propose(write.entry or encode(write.command), complete)
         return False
 
     # --- batches
@@ -297,9 +306,7 @@ class Writes:
 
     async def check(self, commands: Iterable[Command], request: Request | None = None) -> None:
         """Raise the error with which a bulk write of these commands would be refused, apart from their review."""
-        for write in await self._check_all(commands, "client", request):
-            if write.refusal is not None:
-                raise write.refusal
+        await self._check_all(commands, "client", request)
 
     async def _check_all(
         self,
@@ -317,13 +324,10 @@ class Writes:
 
         await self._background.for_each(commands, add)
         for check_all in self._bulk_checks[origin]:
-            await check_all(request, [each for each in writes if each.refusal is None])
+            await check_all(request, writes)
         return writes
 
     async def _apply_checked(self, write: Write) -> Result:
-        if write.refusal is not None:
-            return write.refusal
-
         def proceed(_: Command, complete: Complete) -> None:
             write.complete = complete
             write.proceed()

@@ -33,6 +33,11 @@ exec(compile(sources[main], main, "exec"))
 """
 
 
+def has_interpreter() -> bool:
+    """Return whether a program can be started. In a frozen application, ``sys.executable`` is that application."""
+    return bool(sys.executable) and not getattr(sys, "frozen", False)
+
+
 def build_command(*arguments: str) -> list[str]:
     """Return the command line of a process whose input begins with the result of ``read_program``."""
     return [sys.executable, "-P", "-c", _LOADER, *arguments]

@@ -202,7 +202,12 @@ def test_application_imports_no_administration(server):
     program = f"import sys, nacos_core; nacos_core.connect({server.url!r}, request_timeout_seconds=60).config.get('a')"
     loaded = subprocess.check_output([sys.executable, "-c", f"{program}; print(*sys.modules)"], text=True).split()
     assert {"httpx", "click", "nacos_core.results"}.isdisjoint(loaded)
-    assert {each.rpartition(".")[2] for each in loaded if ".administration." in each} == {"config", "naming", "terms"}
+    assert {each.rpartition(".")[2] for each in loaded if ".administration." in each} == {
+        "config",
+        "naming",
+        "notes",
+        "terms",
+    }
 
 
 def test_a_write_that_cannot_store_its_message_says_so(client, tmp_path, caplog):

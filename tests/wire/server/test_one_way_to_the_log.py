@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 WAYS = {
-    "request": "secrets steps review traces faults protections validation orphans memory version audit timing log",
+    "request": "secrets steps review traces faults protections validation orphans memory version receipt audit "
+    "timing log",
     "client": "secrets traces faults protections validation memory version timing log",
     "embedded": "secrets protections validation orphans memory version log",
     "node": "orphans memory version log",

@@ -8,6 +8,8 @@ from typing import Final, Literal, TypeAlias, TypeVar
 import msgspec
 
 from nacos_core import limits
+from nacos_core.client.administration import duplicates
+from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import AccessDenied, NotFound
@@ -59,7 +61,8 @@ class Users:
 
     async def create(self, name: str, password: str) -> None:
         """Create a user. It has no permissions until it has a role."""
-        await self._remote.send("POST", f"{_PATH}/user", username=name, password=password)
+        with duplicates.by_nacos_text(f"user '{name}' already exist"):
+            await self._remote.send("POST", f"{_PATH}/user", username=name, password=password)
 
     async def remove(self, name: str) -> None:
         """Remove a user, and close its connections."""
@@ -84,7 +87,7 @@ class Users:
             await self._remote.send("PUT", f"{_PATH}/user", username=name, newPassword=password)
         except AccessDenied as error:
             if admin.login and admin.login.username != name and (kind := await admin.identify()).startswith("Nacos"):
-                remedy = f"{kind} may refuse even administrators, so log in with --username {name}"
+                remedy = respell(f"{kind} may refuse even administrators, so log in with --username {name}")
                 raise AccessDenied(f"{error} ({remedy})", error.code) from None
             raise
 
@@ -107,7 +110,8 @@ class Roles:
 
     async def grant(self, role: str, user: str) -> None:
         """Give a user a role, and create the role if necessary."""
-        await self._remote.send("POST", f"{_PATH}/role", role=role, username=user)
+        with duplicates.by_nacos_text("already bound to the role"):
+            await self._remote.send("POST", f"{_PATH}/role", role=role, username=user)
 
     async def revoke(self, role: str, user: str) -> None:
         """Take a role from a user."""
@@ -165,7 +169,8 @@ class Tokens:
     async def create(self, name: str, *, days: float, role: str = "") -> CreatedToken:
         """Create a token, whose text cannot be read again. Without a role it can only read metrics."""
         expires_ms = system_wall_clock() + int(days * _DAY_MS)
-        return await self._remote.post(f"{_PATH}/token", CreatedToken, name=name, role=role, expires=expires_ms)
+        async with duplicates.by_list(name, self.list):
+            return await self._remote.post(f"{_PATH}/token", CreatedToken, name=name, role=role, expires=expires_ms)
 
     async def remove(self, name: str) -> None:
         """Remove a token, and close its connections."""

@@ -11,7 +11,7 @@ from typing import Final, Literal, TypeAlias, Unpack
 import msgspec
 
 from nacos_core.client.administration.ai_versions import check_prompt_name, read_version, save_files
-from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.answers import decode
@@ -107,7 +107,9 @@ class AiRegistry:
 
         is_named_by_file = kind == "prompt" and not name
         selection, name, version = read_version(kind, Path(path), name, version)
-        warnings = [check_prompt_name(Path(path), name)] if is_named_by_file and await self._find(kind, name) else []
+        warnings = (
+            [respell(check_prompt_name(Path(path), name))] if is_named_by_file and await self._find(kind, name) else []
+        )
         options = {
             "version": version,
             "status": status,
@@ -124,7 +126,8 @@ class AiRegistry:
             subject = shlex.join([kind, name, *(["--namespace", namespace] * (namespace != "public"))])
             warnings.append(
                 f"it is private, so only {found.owner}, administrators and users with a grant see it:"
-                f" share it with `ai set {subject} --scope public` or `ai grant {subject} USER r`"
+                f" share it with `nacos-core ai set {subject} --scope public` "
+                f"or `nacos-core ai grant {subject} USER r`"
             )
         warn(*warnings)
         sizes = {each: len(content) for each, content in sorted(selection.files.items())}
@@ -164,7 +167,7 @@ class AiRegistry:
         """Change the settings of a resource. None keeps one as it is."""
         settings = encode(description=description, tags=tags, scope=scope, owner=owner, enabled=enabled)
         if not settings:
-            raise SettingsError("give one of --description, --tags, --scope, --owner, --enabled")
+            raise SettingsError(respell("give one of --description, --tags, --scope, --owner, --enabled"))
         return await self._write(self._open(kind, name, terms).request("PUT", **settings))
 
     async def grant(self, kind: Kind, name: str, user: str, action: Grant, **terms: Unpack[Terms]) -> Change[None]:
@@ -174,7 +177,7 @@ class AiRegistry:
     async def remove(self, kind: Kind, name: str, *, version: str | None, **terms: Unpack[Terms]) -> Change[None]:
         """Delete a version, or with None the whole resource. This cannot be undone."""
         if version is not None and not version.strip():  # such as an unset variable in a script
-            raise SettingsError("--version is empty: give --all to delete all versions")
+            raise SettingsError(respell("--version is empty: give --all to delete all versions"))
         return await self._write(self._open(kind, name, terms).request("DELETE", version=version))
 
     def _open(self, kind: Kind, name: str, terms: Terms, *, has_message: bool = False) -> RemoteResource:

@@ -8,6 +8,7 @@ import msgspec
 
 from nacos_core.client.administration.ai_files import Selection
 from nacos_core.client.administration.files import decode_text, read_bytes
+from nacos_core.client.administration.notes import respell
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.text_files import from_system, to_system
 from nacos_core.common.windows_names import is_reserved
@@ -61,7 +62,7 @@ def _read_name(document: bytes) -> str:
     found = msgspec.json.decode(document, type=_Named)
     name = found.name or (found.server.get("name") if isinstance(found.server, dict) else None)
     if not isinstance(name, str) or not name.strip():
-        raise InvalidParameter("it has no field `name`: add it, or give --name")
+        raise InvalidParameter(respell("it has no field `name`: add it, or give --name"))
     return name
 
 
@@ -84,7 +85,7 @@ def save_files(files: list[AiFile], folder: Path) -> None:
     contents = {each.path: each.data for each in files}
     archives.check_paths(contents)  # the server is not trusted with the disk
     if PLATFORM.has_windows_names and (reserved := [it for it in contents if any(map(is_reserved, it.split("/")))]):
-        raise SettingsError(f"Windows cannot have the file {reserved[0]}: get single files with --file")
+        raise SettingsError(respell(f"Windows cannot have the file {reserved[0]}: get single files with --file"))
     modes = {each.path: each.executable for each in files if isinstance(each.executable, bool)}
     for path, content in contents.items():
         file = folder / to_system(path)

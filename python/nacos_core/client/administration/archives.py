@@ -5,10 +5,9 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import IO, Final
 
-from nacos_core.client.administration import effects
 from nacos_core.client.administration.files import check_target, read_bytes
 from nacos_core.client.administration.namespaces import Namespaces, explain_missing
-from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Change, Progress
 from nacos_core.client.answers import decode
@@ -51,8 +50,7 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
         raise SettingsError(f"policy must be abort, skip or overwrite, got {policy!r}")
     content = read_bytes(file)
     if _has_templates(content) and not await has_values(remote.admin):
-        raise NotSupported(f"{file} has templates, but {NO_VALUES}. Export it with --finished")
-    find_id = await effects.track(remote, {"namespaceId": remote.namespace, "kind": "import"})
+        raise NotSupported(respell(f"{file} has templates, but {NO_VALUES}. Export it with --finished"))
     try:
         found = await remote.admin.import_(content, policy=policy.upper(), progress=progress)
     except ServerRefused as error:
@@ -62,14 +60,14 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
         await Namespaces(remote).create(remote.namespace)
         found = await remote.admin.import_(content, policy=policy.upper(), progress=progress)
         warn(f"namespace {remote.namespace} did not exist, and was created")
-    if policy == "overwrite":
-        await effects.warn_of_configs(remote, remote.namespace)
     result = decode({name: each for name, each in found.items() if each is not None}, BulkResult)
     warn(*(f"{each.group}/{each.data_id}: {each.message}" for each in result.converted_data))
+    change = remote.conclude(result) if result.succ_count else Change("", "unchanged", result)
     if result.fail_data:
+        published = f"were published as {change.id}" if change.id else "were published"
         names = f"{len(result.fail_data)} were not, such as {result.fail_data[0].data_id}"
-        raise ServerRefused(f"{result.succ_count} configurations were published, and {names}", data=result)
-    return Change(await find_id(), "done", result) if result.succ_count else Change("", "unchanged", result)
+        raise ServerRefused(f"{result.succ_count} configurations {published}, and {names}", data=result)
+    return change
 
 
 def _has_templates(content: bytes) -> bool:

@@ -8,10 +8,10 @@ from typing import Unpack
 import anyio
 
 from nacos_core.client.administration import effects, rollouts
-from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
 from nacos_core.client.administration.rollouts import REQUEST_PATH, Status
-from nacos_core.client.administration.terms import Change, Terms, submittable
+from nacos_core.client.administration.terms import AnyChange, Change, Terms, id_of, submittable
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused, Unreachable
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
@@ -24,7 +24,10 @@ from nacos_core.results.rollouts import RolloutStatus
 
 
 class Changes:
-    """The changes of configurations, values and instances in all namespaces, each with an id such as ``change-812``."""
+    """The changes of configurations, values and instances in all namespaces, each with an id such as ``change-812``.
+
+    In place of an id, each method takes any result that has a ``change_id``, such as that of a write or of ``list``.
+    """
 
     def __init__(self, remote: Remote) -> None:
         self._remote = remote
@@ -63,7 +66,7 @@ class Changes:
                 "GET", f"{CHANGE_PATH}/list", cursor=position or None, pageSize=page_size, **query
             )
             if data_id and any("changeId" not in each for each in found["changes"]):  # it has ignored the filter
-                raise NotSupported("this server has no timelines, because it is an older version: use --name")
+                raise NotSupported(respell("this server has no timelines, because it is an older version: use --name"))
             page = decode(found, ChangePage)
             if page.next is None and not open_only:
                 effects.warn_of_reach(page, to_ms(since) if since else None)
@@ -71,21 +74,21 @@ class Changes:
 
         return Items(read)
 
-    async def get(self, id: str) -> ChangeDetails:
+    async def get(self, id: AnyChange) -> ChangeDetails:
         """Return a change with its items, and whether it can be taken back."""
         return await self._remote.read_change(id)
 
-    async def diff(self, id: str) -> ChangeDifferences:
+    async def diff(self, id: AnyChange) -> ChangeDifferences:
         """Return the difference of each item, with secrets masked."""
-        return await self._remote.get(f"{CHANGE_PATH}/difference", ChangeDifferences, id=id)
+        return await self._remote.get(f"{CHANGE_PATH}/difference", ChangeDifferences, id=id_of(id))
 
-    async def status(self, id: str) -> Status:
+    async def status(self, id: AnyChange) -> Status:
         """Return how far a change is: its request while it is pending, its rollout if it has steps, or else itself."""
-        return await rollouts.read_status(self._remote, id)
+        return await rollouts.read_status(self._remote, id_of(id))
 
     async def wait(
         self,
-        change: str | Change[object],
+        change: AnyChange,
         *,
         progress: Callable[[Status], object] | None = None,
         timeout_seconds: float | None = None,
@@ -93,7 +96,6 @@ class Changes:
         """Follow a change through its review, its time and its steps. Return only if it has taken effect.
 
         Args:
-            change: an id, or the result of a write.
             progress: gets each new ``status``.
 
         Raises:
@@ -104,23 +106,28 @@ class Changes:
         """
         if isinstance(change, Change) and change.state in ("done", "unchanged"):
             return
-        id = change if isinstance(change, str) else change.id
+        id = id_of(change)
         with anyio.fail_after(timeout_seconds):
             try:
                 status = await self.status(id)
             except (NotFound, Unreachable):
-                if isinstance(change, str) or not id:
+                if not isinstance(change, Change):
                     raise
                 status = await rollouts.refresh(partial(self.status, id))  # it exists, so it has not failed
             await rollouts.follow(self._remote, status, progress)
 
     @submittable
-    async def undo(self, id: str, *, dry_run: bool = False, **terms: Unpack[Terms]) -> Change[NewChange]:
-        """Take a change back as a whole, by a new change. An active rollout is aborted instead, and keeps its id."""
+    async def undo(self, id: AnyChange, *, dry_run: bool = False, **terms: Unpack[Terms]) -> Change[NewChange]:
+        """Take a change back as a whole, by a new change. An active rollout is aborted instead, and keeps its id.
+
+        The undo of a write that was ``unchanged`` is ``unchanged`` too.
+        """
         remote = self._remote.on(terms, has_steps=True)
+        if isinstance(id, Change) and id.state == "unchanged":
+            return Change("", "unchanged")
         if dry_run and remote.steps:
-            raise SettingsError("--dry-run changes nothing, and takes no steps: omit --dry-run or --steps")
-        found = await remote.read_change(id)
+            raise SettingsError(respell("--dry-run changes nothing, and takes no steps: omit --dry-run or --steps"))
+        found = await remote.read_meant_change(id)
         id = found.change.change_id
         warn(*found.warnings)
         if dry_run:
@@ -131,64 +138,56 @@ class Changes:
                 raise ServerRefused(found.obstacle.text)
             return Change("", "checked", NewChange(None, None))
         if remote.steps:
-            await self._warn_of_releases(found.change)
             return await rollouts.start_undo(remote, id)
         done = await remote.post(f"{CHANGE_PATH}/undo", NewChange, id=id, changeMessage=remote.message)
-        await self._warn_of_releases(found.change)
-        return Change(done.change_id or "", "done", done)
+        return remote.conclude(done, done.change_id or "")
 
-    async def pause(self, id: str) -> RolloutStatus:
+    async def pause(self, id: AnyChange) -> RolloutStatus:
         """Take no further step. The change is still taken back if its clients fail."""
         return await self._steer(id, "pause")
 
-    async def resume(self, id: str) -> RolloutStatus:
+    async def resume(self, id: AnyChange) -> RolloutStatus:
         """Continue paused steps, or allow the next step if it waits for a person."""
         return await self._steer(id, "continue")
 
-    async def review(self, id: str, *, reveal: bool = False) -> ShownRequest:
+    async def review(self, id: AnyChange, *, reveal: bool = False) -> ShownRequest:
         """Return the request of a change with its revision and its difference. The audit log records ``reveal``."""
         return await self._remote.get(REQUEST_PATH, ShownRequest, id=await self._remote.find_request(id), reveal=reveal)
 
-    async def approve(self, id: str, *, revision: int, message: str = "", force: bool = False) -> ReviewRequest:
+    async def approve(self, id: AnyChange, *, revision: int, message: str = "", force: bool = False) -> ReviewRequest:
         """Approve the request of another person, if it still has the revision that ``review`` has shown."""
         forced = Changes(self._remote.on({"force": force}))
         return await forced._edit("POST", "/approve", id, revision=revision, comment=message)
 
-    async def reject(self, id: str, *, message: str = "") -> ReviewRequest:
+    async def reject(self, id: AnyChange, *, message: str = "") -> ReviewRequest:
         """Reject a request."""
         return await self._edit("POST", "/reject", id, comment=message)
 
-    async def withdraw(self, id: str, *, message: str = "") -> ReviewRequest:
+    async def withdraw(self, id: AnyChange, *, message: str = "") -> ReviewRequest:
         """Withdraw a request of yours."""
         return await self._edit("POST", "/withdraw", id, comment=message)
 
-    async def submit(self, id: str, *, message: str = "") -> ReviewRequest:
+    async def submit(self, id: AnyChange, *, message: str = "") -> ReviewRequest:
         """Ask for the review of a draft."""
         return await self._edit("PUT", "", id, draft=False, changeMessage=message)
 
-    async def renew(self, id: str, *, message: str = "") -> ReviewRequest:
+    async def renew(self, id: AnyChange, *, message: str = "") -> ReviewRequest:
         """Compare an outdated request with the present configurations and values."""
         return await self._edit("PUT", "", id, renew=True, changeMessage=message)
 
-    async def schedule(self, id: str, *, at: datetime | None) -> ReviewRequest:
+    async def schedule(self, id: AnyChange, *, at: datetime | None) -> ReviewRequest:
         """Set the time of a request; None: as soon as it is approved. A reviewed one then needs a new approval."""
         return await self._edit("PUT", "", id, scheduledTime=0 if at is None else to_ms(at))
 
-    async def _edit(self, method: str, path: str, id: str, **fields: object) -> ReviewRequest:
+    async def _edit(self, method: str, path: str, id: AnyChange, **fields: object) -> ReviewRequest:
         number = await self._remote.find_request(id)
         return decode(await self._remote.send(method, REQUEST_PATH + path, id=number, **fields), ReviewRequest)
 
-    async def _steer(self, id: str, order: str) -> RolloutStatus:
-        change = (await self.get(id)).change
+    async def _steer(self, id: AnyChange, order: str) -> RolloutStatus:
+        change = (await self._remote.read_meant_change(id)).change
         if change.rollout_id is None or not change.is_open:
             raise ServerRefused(f"{change.change_id} takes no steps now: its state is {change.state}")
         return await rollouts.steer(self._remote, change.rollout_id, order)
-
-    async def _warn_of_releases(self, change: ChangeRow) -> None:
-        formal = [each for each in change.items if each.type == "config" and not each.gray_name]
-        await effects.warn_of_configs(self._remote, "*", {(it.namespace_id, it.group_name, it.name) for it in formal})
-        values = [(each.namespace_id, each.name) for each in change.items if each.type == "value"]
-        await effects.warn_of_values(self._remote, values)
 
 
 class BlockingChanges(FoundPart[Changes]):

@@ -6,10 +6,21 @@ from copy import copy
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final, Literal, TypeAlias, Unpack
 
-from nacos_core.client.administration.terms import Change, Confirm, Progress, Scope, ScopeAndTerms, Terms, submittable
+from nacos_core.client.administration.notes import respell
+from nacos_core.client.administration.terms import (
+    AnyChange,
+    Change,
+    Confirm,
+    Progress,
+    Scope,
+    ScopeAndTerms,
+    Terms,
+    submittable,
+)
 from nacos_core.client.config import ConfigClient
 from nacos_core.common.items import Items, Page, one_page
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.common.tags import join_tags
 from nacos_core.errors import CasMismatch, ConfigRefused, SettingsError
 
 if TYPE_CHECKING:
@@ -88,15 +99,17 @@ class Configurations(ConfigClient):
             lambda position: self._one(data_id, group).read_history(position, min(page_size, _EVENTS_COUNT_MAX))
         )
 
-    async def event(self, data_id: str, event: str, *, group: str = DEFAULT_GROUP) -> "HistoryEvent":
+    async def event(self, data_id: str, event: AnyChange, *, group: str = DEFAULT_GROUP) -> "HistoryEvent":
         """Return an event with the content before it. The event that created a configuration has its first content.
 
-        Here and in ``diff`` and ``roll_back``, the id of a change stands for its event.
+        Here and in ``diff`` and ``roll_back``, a change stands for its event.
         """
         event = await self._one(data_id, group).find_event(event)
         return await self._session.remote.admin.event(data_id, event, group=group)
 
-    async def diff(self, data_id: str, old: str, new: str | None = None, *, group: str = DEFAULT_GROUP) -> str:
+    async def diff(
+        self, data_id: str, old: AnyChange, new: AnyChange | None = None, *, group: str = DEFAULT_GROUP
+    ) -> str:
         """Compare the contents of two events, or that of one with the current content, as ``diff -u`` does."""
         return await self._one(data_id, group).compare(old, new)
 
@@ -113,15 +126,14 @@ class Configurations(ConfigClient):
         encrypted_data_key: str = "",
         description: str | None = None,
         application: str | None = None,
-        tags: str | None = None,
+        tags: str | Sequence[str] | None = None,
         schema: str | None = None,
         values: bool | None = None,
         **terms: Unpack[Terms],
     ) -> Change[str]:
         """Publish as an operator: with terms, an id and warnings. The details are the MD5.
 
-        The other arguments are those of ``publish``. This is much slower, because the warnings take further requests
-        and a process that checks the syntax. For many configurations, use ``apply``.
+        The other arguments are those of ``publish``. For many configurations, use ``apply``.
         """
         from nacos_core.client.administration.one_config import Publication
         from nacos_core.features.config.rules import known_type
@@ -134,7 +146,7 @@ class Configurations(ConfigClient):
             encrypted_data_key=encrypted_data_key,
             description=description,
             application=application,
-            tags=tags,
+            tags=join_tags(tags),
             schema=schema,
             values=values,
         )
@@ -147,7 +159,7 @@ class Configurations(ConfigClient):
 
     @submittable
     async def roll_back(
-        self, data_id: str, event: str, *, group: str = DEFAULT_GROUP, values: bool = True, **terms: Unpack[Terms]
+        self, data_id: str, event: AnyChange, *, group: str = DEFAULT_GROUP, values: bool = True, **terms: Unpack[Terms]
     ) -> Change[str]:
         """Publish the content of an event. The details are its MD5.
 
@@ -171,6 +183,7 @@ class Configurations(ConfigClient):
         async with open_sides(source, self._session.remote) as sides:
             return await sides.compare(data_id, group, progress)
 
+    @submittable
     async def promote(
         self,
         data_id: str,
@@ -196,7 +209,7 @@ class Configurations(ConfigClient):
         from nacos_core.client.administration.remote import ask
 
         if isinstance(keys, str) or not (keys or missing):
-            raise SettingsError("give a list of keys, or --missing")
+            raise SettingsError(respell("give a list of keys, or --missing"))
         async with open_sides(source, self._session.remote) as sides:
             shown, base, result = await sides.plan(data_id, group, keys, only_missing=missing)
         if not shown.keys:
@@ -210,7 +223,9 @@ class Configurations(ConfigClient):
         terms["message"] = terms.get("message") or ("" if terms.get("review") else f"promoted from {source}")
         values = result.is_template or None
         done = await self.set(data_id, result.content, group=group, cas_md5=base.md5 or "", values=values, **terms)
-        return Change(done.id, done.state, shown if done.state == "done" else None, done.request_id, done.note)
+        return Change(
+            done.id, done.state, shown if done.state == "done" else None, done.request_id, done.note, done.warnings
+        )
 
     async def export_archive(
         self,

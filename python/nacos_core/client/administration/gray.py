@@ -5,10 +5,11 @@ from collections.abc import Sequence
 from typing import Final, Unpack
 
 from nacos_core.client.administration import effects
-from nacos_core.client.administration.notes import describe_formal_change
+from nacos_core.client.administration.notes import describe_formal_change, respell
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Terms, submittable
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.spelling import option
 from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
@@ -63,9 +64,11 @@ class GrayReleases:
         if sum(each is not None for each in (percent, labels, ips, tag)) > 1:
             raise SettingsError("give only one of percent, labels, ips and tag")
         if (ips or tag) and (name or priority):
-            raise SettingsError("releases by --ips or --tag have a fixed name and priority")
+            raise SettingsError(respell("releases by --ips or --tag have a fixed name and priority"))
         if content is None and (type or encrypted_data_key or values is not None):
-            raise SettingsError("--same-content cannot be combined with a content, its type, its key or --values")
+            raise SettingsError(
+                respell("--same-content cannot be combined with a content, its type, its key or --values")
+            )
         given = encode(
             betaIps=ips, tag=tag, grayLabels=labels, grayPercent=percent, grayName=name, grayPriority=priority
         )
@@ -75,7 +78,7 @@ class GrayReleases:
         except InvalidParameter as error:
             raise SettingsError(str(error)) from None
         if rule is None:  # all clients would get the content
-            raise SettingsError("the rule is empty: give --percent, --labels, --ips or --tag a value")
+            raise SettingsError(respell("the rule is empty: give --percent, --labels, --ips or --tag a value"))
 
         releases = await _load(remote, key)
         if values:
@@ -88,12 +91,12 @@ class GrayReleases:
             if priority is None and old.release.kind == rule.kind and not (ips or tag):
                 form["grayPriority"] = str(old.release.priority)
         form |= encode(content=content, type=type, encryptedDataKey=encrypted_data_key, values=values)
-        id = await _write(remote, "POST", "", key, **form)
-        if values is None:
+        await _write(remote, "POST", "", key, **form)
+        if values is None and not remote.receipts:
             await effects.warn_if_unfilled(remote, key, content, rule.name)
         md5 = hashlib.md5(content.encode(), usedforsecurity=False).hexdigest()
         is_new = all(each.release.gray_name != rule.name for each in releases)
-        return Change(id, "done", ChangedRelease(rule.name, md5, is_new))
+        return remote.conclude(ChangedRelease(rule.name, md5, is_new))
 
     @submittable
     async def promote(
@@ -114,11 +117,13 @@ class GrayReleases:
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
         found = _choose(await _load(remote, key), key, name)
         if (change := describe_formal_change(found)) and not overwrite:
-            raise ServerRefused(f"{change}; a promotion would undo that. See `config history`, then use --force")
+            remedy = option("See `config history`, then use --force", "See config.history, then use overwrite=True")
+            raise ServerRefused(f"{change}; a promotion would undo that. {remedy}")
         name, md5 = found.release.gray_name, found.version.md5
-        id = await _write(remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5)
-        await effects.warn_of_releases(remote, key)
-        return Change(id, "done", ChangedRelease(name, md5))
+        await _write(
+            remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5, keepBase=False if overwrite else None
+        )
+        return remote.conclude(ChangedRelease(name, md5))
 
     @submittable
     async def stop(
@@ -127,8 +132,8 @@ class GrayReleases:
         """End a release, by default the only one. Its clients return to the formal version."""
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
         found = _choose(await _load(remote, key), key, name)
-        id = await _write(remote, "DELETE", "/gray", key, grayName=found.release.gray_name)
-        return Change(id, "done", ChangedRelease(found.release.gray_name, found.version.md5))
+        await _write(remote, "DELETE", "/gray", key, grayName=found.release.gray_name)
+        return remote.conclude(ChangedRelease(found.release.gray_name, found.version.md5))
 
 
 async def _load(remote: Remote, key: dict[str, str]) -> list[GrayVersion]:
@@ -136,10 +141,8 @@ async def _load(remote: Remote, key: dict[str, str]) -> list[GrayVersion]:
     return await remote.get(_VERSIONS, list[GrayVersion], **key)
 
 
-async def _write(remote: Remote, method: str, path: str, key: dict[str, str], /, **fields: str) -> str:
-    find_id = await effects.track(remote, key)
+async def _write(remote: Remote, method: str, path: str, key: dict[str, str], /, **fields: object) -> None:
     await remote.send(method, _CONFIG + path, **key, **fields, changeMessage=remote.message or None)
-    return await find_id()
 
 
 def _choose(releases: list[GrayVersion], key: dict[str, str], name: str | None) -> GrayVersion:

@@ -4,16 +4,18 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
+from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import PROTECTIONS_PATH, Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
-from nacos_core.errors import NacosCoreError
+from nacos_core.errors import AlreadyExists, NacosCoreError
 from nacos_core.results.namespaces import NamespaceDetail, ProtectedNamespace
 
 _PATH: Final = "/nacos/v3/admin/core/namespace"
+_EXISTS: Final = 22002
 
 
 class Namespaces:
@@ -34,8 +36,13 @@ class Namespaces:
         return _choose(known, namespace_of(id))
 
     async def create(self, id: str, *, name: str = "", description: str = "") -> None:
-        """Create a namespace. Its name is for people; the default is the id."""
-        await self._remote.send("POST", _PATH, namespaceId=id, namespaceName=name or id, namespaceDesc=description)
+        """Create a namespace. Its name is for people; the default is the id. Raise ``AlreadyExists`` if it exists."""
+        try:
+            await self._remote.send("POST", _PATH, namespaceId=id, namespaceName=name or id, namespaceDesc=description)
+        except ServerRefused as error:
+            if error.code == _EXISTS:
+                raise AlreadyExists(str(error), error.code) from None
+            raise
 
     async def remove(self, id: str, *, force: bool = False) -> None:
         """Remove an empty namespace. With ``force`` it may have configurations and values, which stay."""
@@ -44,7 +51,7 @@ class Namespaces:
         if found.has_values:
             contents.append(f"values or secrets (`nacos-core value list --namespace {id}`)")
         if contents and not force:
-            raise ServerRefused(f"{id} has {' and '.join(contents)}: remove them, or use --force to keep them")
+            raise ServerRefused(respell(f"{id} has {' and '.join(contents)}: remove them, or use --force to keep them"))
         await self._remote.send("DELETE", _PATH, namespaceId=id)
 
     @one_page
@@ -76,7 +83,7 @@ class Namespaces:
         if not found:
             raise ServerRefused(f"the protection of {id} was accepted, but the server does not list it")
         if ai and not found[0].ai_registry:
-            why = "the server has ignored --ai, which needs version 0.3.0 on all members"
+            why = respell("the server has ignored --ai, which needs version 0.3.0 on all members")
             raise NotSupported(f"{id} is protected, but its AI registry is not: {why}")
         return found[0]
 

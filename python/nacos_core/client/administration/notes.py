@@ -1,9 +1,15 @@
 """Warnings of administration, and wording that it shares with the commands."""
 
 import logging
+import re
 import shlex
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
+
+from nacos_core.client.spelling import option
 
 if TYPE_CHECKING:
     from nacos_core.results.changes import ChangeRow
@@ -12,11 +18,59 @@ if TYPE_CHECKING:
 LOGGER: Final = logging.getLogger("nacos_core.client.administration")
 PENDING: Final = ("draft", "open", "scheduled")
 
+_COLLECTED: Final = ContextVar[tuple[list[str], ...]]("collected_warnings", default=())
+
+_SWITCHES: Final = (
+    "ai",
+    "create-only",
+    "draft",
+    "dry-run",
+    "finished",
+    "force",
+    "missing",
+    "prune",
+    "secret",
+    "values",
+)
+_WITH_VALUE: Final = (
+    *("at", "description", "enabled", "file", "folder", "group", "groups", "ips", "labels", "name", "namespace"),
+    *("override", "owner", "percent", "request", "review", "scope", "steps", "tag", "tags", "username", "version"),
+)
+_ARGUMENTS: Final = {
+    **{f"--{name}": f"{name.replace('-', '_')}=True" for name in _SWITCHES},
+    **{f"--{name}": f"`{name}`" for name in _WITH_VALUE},
+    "--all": "version=None",
+    "--cas": "`cas_md5`",
+    "--no-values": "values=False",
+    "--same-content": "content=None",
+}
+"""The argument for each option of a command. Options of servers, such as ``--auth``, have none."""
+_OPTION: Final = re.compile(r"`[^`]*`|(?<!\S)(--[a-z-]+)(?: MESSAGE| TIME| \(parameter [^)]*\))?")
+"""An option with its placeholder. A whole command in backticks matches too, so that it stays as it is."""
+
+
+def respell(text: str) -> str:
+    """Return a message that names options, for its reader: Python callers get the arguments instead."""
+    return option(text, _OPTION.sub(lambda found: _ARGUMENTS.get(found[1], found[0]), text))
+
+
+@contextmanager
+def collect_warnings() -> Iterator[list[str]]:
+    """Also add the warnings of the block to a list."""
+    texts: list[str] = []
+    token = _COLLECTED.set((*_COLLECTED.get(), texts))
+    try:
+        yield texts
+    finally:
+        _COLLECTED.reset(token)
+
 
 def warn(*texts: str) -> None:
     """Tell the user what a call has not done, or what limits its effect. A command prints these to stderr."""
     for text in texts:
         LOGGER.warning("%s", text)
+    for collected in _COLLECTED.get():
+        collected += texts
 
 
 def format_time(stamp: int | str) -> str:

@@ -62,8 +62,7 @@ class OlderNames:
         )
         if values is None:
             await effects.warn_if_unfilled(remote, key, content, RELEASE)
-        await effects.warn_of_releases(remote, key, RELEASE)
-        return Change(started.change_id, "running", started)
+        return Change(remote.conclude(None, started.change_id).id, "running", started)
 
     async def steer_rollout(self, data_id: str, group: str, order: str) -> RolloutStatus:
         """Let the rollout of a configuration "pause", "continue" or "abort"."""
@@ -96,11 +95,7 @@ class OlderNames:
         done = await remote.post(
             f"{_APPLY_PATH}/undo", ApplySummary, id=found.summary.id, changeMessage=remote.message or None
         )
-        await effects.warn_of_configs(
-            remote, "*", {(it.namespace_id, it.group_name, it.data_id) for it in found.changes}
-        )
-        await effects.warn_of_values(remote, [(each.namespace_id, each.name) for each in found.values])
-        return Change(done.change_id, "done", done)
+        return remote.conclude(done, done.change_id)
 
     async def restore_value(
         self, name: str, restore: int, revision: int | None, dry_run: bool, terms: Terms

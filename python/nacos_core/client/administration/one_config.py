@@ -1,15 +1,15 @@
 """What an operator reads and writes of one configuration: its stored form, its history, and changes with terms."""
 
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
 
 from nacos_core.client.administration import effects, rollouts
-from nacos_core.client.administration.namespaces import explain_missing
-from nacos_core.client.administration.notes import warn
+from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote, encode
-from nacos_core.client.administration.terms import Change
+from nacos_core.client.administration.terms import AnyChange, Change, id_of
 from nacos_core.client.answers import decode
 from nacos_core.client.config import ConfigClient
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
@@ -17,9 +17,10 @@ from nacos_core.common.content_types import DEFAULT_TYPE, format_of, type_of_nam
 from nacos_core.common.items import Page
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
+from nacos_core.features.config import warnings
 from nacos_core.features.config.templates.references import find_reference, list_references
 from nacos_core.features.rollouts.survey import RELEASE
-from nacos_core.results.config import AttachedSchema, Delivery, ListedEvent, StoredConfig
+from nacos_core.results.config import AttachedSchema, Delivery, HistoryEvent, ListedEvent, StoredConfig
 
 _CONFIG: Final = "/nacos/v3/admin/cs/config"
 _CHANGES: Final = "/nacos/v3/console/cs/history/versions"
@@ -54,9 +55,10 @@ class OneConfig:
         self._data_id, self._group = data_id, group
         self._key = remote.name_config(data_id, group)
 
-    async def find_event(self, id: str) -> str:
+    async def find_event(self, event: AnyChange) -> str:
         """Return the number of the event that a change has made here. A number stays as it is."""
-        if "-" not in str(id):
+        id = event.id if isinstance(event, HistoryEvent) else id_of(event)
+        if "-" not in id:
             return id
         change, key = (await self._remote.read_change(id)).change, (self._remote.namespace, self._group, self._data_id)
         for each in change.items:
@@ -100,9 +102,10 @@ class OneConfig:
             return list(await self._admin.request("GET", _CHANGES, self._key))
         return None
 
-    async def compare(self, old: str, new: str | None) -> str:
+    async def compare(self, old: AnyChange, new: AnyChange | None) -> str:
         """Return the difference between two events, or between one and the present."""
-        old, new, now = await self.find_event(old), new and await self.find_event(new), None
+        old, now = await self.find_event(old), None
+        new = None if new is None else await self.find_event(new)
         if new is None:  # clients get a template filled in, with its secrets, but the history has it as it is stored
             is_own = await self._list_changes() is not None
             now = (
@@ -117,23 +120,14 @@ class OneConfig:
         if self._remote.steps:
             return await self._publish_in_steps(wanted)
         remote = self._remote
-        find_id = await effects.track(remote, self._key)
         is_nacos = not remote.review and await self._plain._requests.is_nacos()
         sent, losses = await self._keep_attributes(wanted) if is_nacos else (wanted, [])
         version = msgspec.structs.asdict(sent)
         md5 = await self._plain.publish(self._data_id, group=self._group, message=remote.message, **version)
-        id = await find_id()
-
         warn(*losses)
-        if wanted.schema or wanted.type:
-            await self._warn_if_unenforced(wanted)
-        await self._warn_of_clients(wanted)
-        await self._warn_of_syntax(wanted, sent.type)
-        if not is_nacos:
-            await effects.warn_of_outdated(remote, self._key)
-            if missing := await explain_missing(remote, remote.namespace):
-                warn(f"published, but {missing}")
-        return Change(id, "done", md5)
+        if not remote.receipts:
+            await self._find_warnings(wanted, sent.type)
+        return remote.conclude(md5)
 
     async def _keep_attributes(self, wanted: Publication) -> tuple[Publication, list[str]]:
         """Add the omitted attributes, which Nacos would reset. Also return a warning for those that are unknown."""
@@ -152,65 +146,67 @@ class OneConfig:
         omitted = {name: text for name, text in kept.items() if getattr(wanted, name) is None}
         return msgspec.structs.replace(wanted, **omitted), losses
 
-    async def _warn_of_clients(self, wanted: Publication, release: str = "") -> None:
+    async def _find_warnings(self, wanted: Publication, type: str | None) -> None:
+        """Look for the main warnings in place of Nacos or an older server."""
+        if wanted.schema or wanted.type:
+            await self._warn_if_unenforced(wanted)
         if wanted.values is None:
-            await effects.warn_if_unfilled(self._remote, self._key, wanted.content, release)
-        await effects.warn_of_releases(self._remote, self._key, release)
+            await effects.warn_if_unfilled(self._remote, self._key, wanted.content)
+        await effects.warn_of_releases(self._remote, self._key)
+        if not (wanted.encrypted_data_key or find_reference(wanted.content)):
+            await self._warn_of_syntax(wanted.content, wanted.type or format_of(self._data_id, type or DEFAULT_TYPE))
 
     async def _warn_if_unenforced(self, wanted: Publication) -> None:
         try:
             if why := (await self.read_schema()).why_not_enforced:
-                warn(f"the schema of {self._data_id} is stored, but not enforced: {why}")
+                warn(warnings.describe_unenforced(self._data_id, why))
         except NacosCoreError as error:  # the publication has succeeded
             if wanted.schema:
                 warn(f"cannot tell whether the server enforces the schema: {error}")
 
-    async def _warn_of_syntax(self, wanted: Publication, type: str | None) -> None:
-        """Warn if a published content does not parse. A template is known only when it is filled in."""
-        from nacos_core.client.administration.folders.validation import find_syntax_error  # it takes long to import
+    async def _warn_of_syntax(self, content: str, type: str) -> None:
+        from nacos_core.client.administration.folders.validation import check_syntax  # it takes long to import
 
-        with suppress(NacosCoreError):  # the user may only write
-            if not type and (stored := await read_stored(self._remote, self._data_id, self._group)):
-                type = stored.type
-        type, content = wanted.type or format_of(self._data_id, type or DEFAULT_TYPE), wanted.content
-        if not (wanted.encrypted_data_key or find_reference(content)) and (
-            why := await find_syntax_error(type, content)
-        ):
-            warn(f"published, but {self._data_id} is not valid {type}: {why}")
+        warn(*warnings.describe_syntax(self._data_id, type, *await check_syntax(type, content)))
 
     async def _publish_in_steps(self, wanted: Publication) -> Change[str]:
         if wanted.create_only and wanted.cas_md5:
-            raise SettingsError("--cas and --create-only cannot be combined: --cas updates, --create-only creates")
+            raise SettingsError(
+                respell("--cas and --create-only cannot be combined: --cas updates, --create-only creates")
+            )
         current = await self._read_current()
         if current and wanted.create_only:
             raise AlreadyExists
-        if current and wanted.cas_md5 not in ("", current["md5"]):
-            raise CasMismatch
+        condition = {}
+        if wanted.cas_md5 and wanted.cas_md5 != (current and current["md5"]):
+            if self._remote.review.keys() & {"reviewAt", "reviewId"}:  # it may be that of a planned content
+                condition = {"casMd5": wanted.cas_md5}
+            elif current:
+                raise CasMismatch
         described = encode(desc=wanted.description, appName=wanted.application, configTags=wanted.tags)
         version = encode(content=wanted.content, type=wanted.type or "", encryptedDataKey=wanted.encrypted_data_key)
         attributes = described | encode(schema=wanted.schema, values=wanted.values)
-        change = await self._roll_out("publish", current, **version, attributes=attributes)
-        await self._warn_of_clients(wanted, RELEASE)
+        item = {**version, **condition, "attributes": attributes}
+        change = await self._roll_out("publish", current, item, keeps_base=bool(wanted.cas_md5 or wanted.create_only))
+        if wanted.values is None:
+            await effects.warn_if_unfilled(self._remote, self._key, wanted.content, RELEASE)
         return change
 
     async def remove(self) -> Change[None]:
         """Remove the configuration. With steps, the server explains why a removal alone has none."""
         if self._remote.steps:
-            return await self._roll_out("remove", await self._read_current())
-        find_id = await effects.track(self._remote, self._key)
+            return await self._roll_out("remove", await self._read_current(), {})
         await self._plain.remove(self._data_id, group=self._group, message=self._remote.message)
-        return Change(await find_id(), "done")
+        return self._remote.conclude(None)
 
-    async def roll_back(self, event: str, *, values: bool) -> Change[str]:
+    async def roll_back(self, event: AnyChange, *, values: bool) -> Change[str]:
         """Publish the version that an event shows."""
         event = await self.find_event(event)
         if self._remote.steps:
             return await self._roll_back_in_steps(event, values=values)
-        find_id = await effects.track(self._remote, self._key)
         message = self._remote.message
         md5 = await self._admin.roll_back(self._data_id, event, group=self._group, message=message, values=values)
-        await effects.warn_of_releases(self._remote, self._key)
-        return Change(await find_id(), "done", md5)
+        return self._remote.conclude(md5)
 
     async def _roll_back_in_steps(self, id: str, *, values: bool) -> Change[str]:
         current, events = await self._read_current(), await self._list_changes()
@@ -223,19 +219,19 @@ class OneConfig:
         old = await self._read_shown(event)
         latest = current or await self._read_shown(max(formal, key=lambda each: each["id"]))
         if values and (lost := sorted(_list_references(latest) - _list_references(old))):
-            effect = "Clients would get its old text, such as a retired password. --no-values confirms that"
+            effect = respell("Clients would get its old text, such as a retired password. --no-values confirms that")
             raise ConfigRefused(f"event {id} lacks the reference {lost[0]} of the template. {effect}")
         attributes = old["attributes"] | {"values": old["attributes"].get("values") or "false"}
         if not attributes["schema"].strip():  # a rollback keeps a later schema
             del attributes["schema"]
         version = {name: old[name] for name in ("content", "type", "encryptedDataKey")}
-        change = await self._roll_out("publish", current, **version, attributes=attributes)
-        await effects.warn_of_releases(self._remote, self._key, RELEASE)
-        return change
+        return await self._roll_out("publish", current, version | {"attributes": attributes})
 
-    async def _roll_out(self, action: str, current: Any, **version: object) -> Change[Any]:
+    async def _roll_out(
+        self, action: str, current: Any, version: Mapping[str, object], *, keeps_base: bool = False
+    ) -> Change[Any]:
         item = {**self._key, "revision": current["revision"] if current else "", **version}
-        return await rollouts.start(self._remote, {action: [item]})
+        return await rollouts.start(self._remote, {action: [item]}, **encode(keepBase=keeps_base or None))
 
     async def _read_shown(self, event: dict[str, Any]) -> Any:
         name = f"{'after' if event['operation'] == 'I' else 'before'}:{event['id']}"

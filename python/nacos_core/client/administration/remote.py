@@ -1,45 +1,51 @@
 """The requests of all parts: typed answers, the terms of a write, and one error for what a server lacks."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from copy import copy
 from datetime import datetime
 from typing import Any, Final, Self, TypeVar
 from urllib.parse import urlencode
 
 from nacos_core.client.admin import Admin
-from nacos_core.client.administration.notes import warn
-from nacos_core.client.administration.terms import Confirm, Steps, Terms
+from nacos_core.client.administration.notes import respell, warn
+from nacos_core.client.administration.terms import AnyChange, Change, Confirm, Steps, Terms, id_of
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused
+from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported, ServerRefused
 from nacos_core.client.servers import ServerAddress
+from nacos_core.client.spelling import option
 from nacos_core.client.threads import run_callback
+from nacos_core.common.change_ids import explain_doubt, list_readings
 from nacos_core.common.items import Items, Page
-from nacos_core.common.names import FORCE_HEADER
+from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
 from nacos_core.common.suggestions import guess_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.results.changes import ChangeDetails
+from nacos_core.results.receipts import Receipt
 
 Answer = TypeVar("Answer")
 
 CHANGE_PATH: Final = "/nacos/v3/admin/change"
 PROTECTIONS_PATH: Final = "/nacos/v3/admin/review/protection"
+_WARNINGS_SHARE: Final = 0.5
+"""Of the timeout, for which a server may look for warnings. A slow check must not hide that a write has succeeded."""
 
 
 class Remote:
     """The HTTP API of a cluster, for one namespace. Its copies share their connections."""
 
-    def __init__(self, admin: Admin, namespace: str, *, finds_ids: bool = False) -> None:
+    def __init__(self, admin: Admin, namespace: str) -> None:
         self.admin = admin
         self.namespace = namespace
-        self.finds_ids = finds_ids
-        """Whether to spend two requests on the id of a change whose response cannot carry it."""
         self.terms = Terms()
         self.review: dict[str, str] = {}
         """The parameters of the review or the time; none for a direct write."""
         self.steps: dict[str, Any] = {}
         """The parameters of the rollout; none if all clients get the change at once."""
         self.headers: dict[str, str] = {}
+        self.receipts: list[Receipt] = []
+        """Those of the write that ``on`` has begun. Nacos and servers before 0.6.0 send none."""
         self._lack = ""
 
     @property
@@ -67,7 +73,9 @@ class Remote:
         other = copy(self)
         other.terms, other.review = terms, _read_review(terms)
         if other.review.get("review", "scheduled") != "scheduled" and self.admin.login is None:
-            raise SettingsError("a review needs a server with --auth on, and a login: give --username")
+            raise SettingsError(
+                f"a review needs a server with --auth on, and a login: give {option('--username', 'username')}"
+            )
         if other.message and not has_message and other.review.get("changeMessage") != other.message:
             warn("this kind of change stores a message only as that of a review or a time")
         if (steps := terms.get("steps")) is not None:
@@ -75,6 +83,8 @@ class Remote:
                 raise SettingsError("this kind of change cannot be made in steps")
             other.steps = (steps if isinstance(steps, Steps) else Steps(steps))._to_fields()
         other.headers = {FORCE_HEADER: "true"} if terms.get("force") else {}
+        other.headers[RECEIPT_HEADER] = str(round(_WARNINGS_SHARE * min(self.admin.timeout_seconds, 60) * 1000))
+        other.receipts = []
         checked: dict[ServerAddress, dict[str, str]] = {}
 
         async def find_headers(server: ServerAddress) -> dict[str, str]:
@@ -82,8 +92,22 @@ class Remote:
                 checked[server] = await Remote(self.admin.at(server), self.namespace)._encode_review(other.review)
             return other.headers | checked.get(server, {})
 
-        other.admin = self.admin.with_headers(find_headers)
+        other.admin = self.admin.with_headers(find_headers, other.keep_receipt)
         return other
+
+    def keep_receipt(self, data: object) -> None:
+        """Note what the server has said about a write."""
+        self.receipts.append(decode(data, Receipt))
+
+    def conclude(self, details: Answer | None, id: str = "") -> Change[Answer]:
+        """Return the result of a direct write, and report its warnings. ``id`` is the one in its answer, if any."""
+        if not self.receipts:
+            return Change(id, "done", details)
+        receipt = self.receipts[-1]
+        warn(*map(respell, receipt.warnings))
+        if receipt.state == "unchanged":
+            return Change("", "unchanged", details)
+        return Change(receipt.id or id, "done", details)
 
     async def _encode_review(self, review: dict[str, str]) -> dict[str, str]:
         lack = f"{self.admin.servers[0]} has no reviews: it is Nacos, or an older version"
@@ -120,21 +144,31 @@ class Remote:
         except NoSuchRoute as error:
             raise NotSupported(self._lack or await error.explain()) from None
 
-    async def read_change(self, id: str) -> ChangeDetails:
-        """Return the change with any form of id."""
-        if not id:
-            raise NotFound("the id of the change is empty: nothing was changed, or the server has not named it")
-        return await self.get(CHANGE_PATH, ChangeDetails, id=id)
+    async def read_change(self, change: AnyChange) -> ChangeDetails:
+        """Return a change."""
+        return await self.get(CHANGE_PATH, ChangeDetails, id=id_of(change))
 
-    async def find_request(self, id: str) -> int:
+    async def find_request(self, change: AnyChange) -> int:
         """Return the number of the request of a change. Raise ``ServerRefused`` if it has none."""
-        kind, _, number = id.partition("-")
+        kind, _, number = id_of(change).partition("-")
         if kind == "request" and number.isdecimal():  # 0.2.0 has requests, but no changes
             return int(number)
-        change = (await self.read_change(id)).change
-        if change.request_id is None:
-            raise ServerRefused(f"this change has no review and no time: its state is {change.state}")
-        return change.request_id
+        found = await self.read_meant_change(change)
+        if found.change.request_id is None:
+            raise ServerRefused(f"this change has no review and no time: its state is {found.change.state}")
+        return found.change.request_id
+
+    async def read_meant_change(self, change: AnyChange) -> ChangeDetails:
+        """Return a change that is to be altered. Raise ``ServerRefused`` for a number that could mean two."""
+        id = id_of(change)
+        if id.isdecimal():
+            meanings = {}
+            for name in list_readings(id):
+                with suppress(NotFound, AccessDenied):
+                    meanings[name] = (await self.read_change(name)).change.change_id
+            if doubt := explain_doubt(id, meanings):
+                raise ServerRefused(doubt)
+        return await self.read_change(id)
 
     def name_config(self, data_id: str, group: str) -> dict[str, str]:
         """Return the parameters that name a configuration."""
@@ -195,17 +229,20 @@ def _read_review(terms: Terms) -> dict[str, str]:
         terms.get("override"),
         terms.get("message", ""),
     )
-    numbers = encode(reviewAt=None if at is None else to_ms(at), reviewId=terms.get("request"))
+    request = terms.get("request")
+    numbers = encode(reviewAt=None if at is None else to_ms(at), reviewId=None if request is None else id_of(request))
     is_reviewed = review not in (None, False) or "reviewId" in numbers
     if override is not None:
         if is_reviewed or numbers or terms.get("draft"):
             raise SettingsError(
-                "--override changes at once: it takes neither --draft, --at nor --request, and no review"
+                respell("--override changes at once: it takes neither --draft, --at nor --request, and no review")
             )
         return {"review": "override", "changeMessage": override}
     if is_reviewed:
         text = message if review is True else review or ""
+        if review is True and not text and request is None:  # a new request needs a message
+            text = "no reason was given"
         return {"review": "draft" if terms.get("draft") else "open", "changeMessage": text, **numbers}
     if terms.get("draft"):
-        raise SettingsError("--draft belongs to --review MESSAGE")
+        raise SettingsError(respell("--draft belongs to --review MESSAGE"))
     return {"review": "scheduled", "changeMessage": message or "scheduled", **numbers} if numbers else {}

@@ -3,11 +3,12 @@
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from datetime import datetime
 from functools import wraps
-from typing import Any, Final, Generic, Literal, ParamSpec, TypeAlias, TypedDict, TypeVar
+from typing import Any, Final, Generic, Literal, ParamSpec, Protocol, TypeAlias, TypedDict, TypeVar
 
 import msgspec
 
-from nacos_core.client.errors import NoSuchRoute, NotSupported, ServerRefused
+from nacos_core.client.administration.notes import collect_warnings, respell
+from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
 
@@ -22,6 +23,31 @@ Confirm: TypeAlias = Callable[[Shown], bool | Awaitable[bool]]
 
 SUBMITTED: Final = 20202
 """The code with which a server has stored a change for a review or a later time."""
+
+
+class OfChange(Protocol):
+    """A result that belongs to a change."""
+
+    @property
+    def change_id(self) -> str | None:
+        """The id of that change."""
+
+
+AnyChange: TypeAlias = str | OfChange
+"""An id such as ``change-812``, or any result that belongs to a change."""
+
+
+def id_of(change: AnyChange) -> str:
+    """Return the id of a change. Raise ``NotFound`` for the result of a write that has none."""
+    if isinstance(change, str | int):
+        id = str(change).strip()
+    elif hasattr(change, "change_id"):
+        id = change.change_id or ""
+    else:
+        raise SettingsError(f"expected the id of a change, or a result that has one, got a {type(change).__name__}")
+    if not id:
+        raise NotFound("the id of the change is empty: nothing was changed, or the server has not named it")
+    return id
 
 
 class Steps(msgspec.Struct, frozen=True):
@@ -76,7 +102,7 @@ class Terms(TypedDict, total=False):
     """Change nothing yet, but ask a second person. A text is the message of the request."""
     draft: bool
     """Save the request without asking for its review."""
-    request: str | None
+    request: AnyChange | None
     """Put the change into this pending change of yours."""
     override: str | None
     """Change a protected namespace without a review, for this reason."""
@@ -128,24 +154,41 @@ class Change(msgspec.Struct, Generic[Details], frozen=True):
     """The number of its request, if it waits for a review or a time."""
     note: str = ""
     """What the server says about that request."""
+    warnings: tuple[str, ...] = ()
+    """What limits its effect, such as a gray release or a content that does not parse."""
+
+    @property
+    def change_id(self) -> str:
+        """The same as ``id``, under the name that all other results use."""
+        return self.id
 
 
 def submittable(
     write: Callable[Parameters, Coroutine[Any, Any, Change[Details]]],
 ) -> Callable[Parameters, Coroutine[Any, Any, Change[Details]]]:
-    """Let a write return a waiting change. The server reports that as an error, for the sake of old clients."""
+    """Complete the result of a write: with its warnings, and with the states that servers report as errors."""
 
     @wraps(write)
     async def call(*arguments: Parameters.args, **named: Parameters.kwargs) -> Change[Details]:
-        try:
-            return await write(*arguments, **named)
-        except NoSuchRoute as error:
-            raise NotSupported(await error.explain()) from None
-        except ServerRefused as error:
-            if error.code != SUBMITTED or not isinstance(error.data, dict):
-                raise
-            number = error.data["id"]
-            id = error.data.get("changeId") or f"request-{number}"
-            return Change(id, error.data["state"], request_id=number, note=str(error))
+        with collect_warnings() as warnings:
+            change = await _read_state(write(*arguments, **named))
+        return msgspec.structs.replace(change, warnings=tuple(dict.fromkeys((*warnings, *change.warnings))))
 
     return call
+
+
+async def _read_state(write: Awaitable[Change[Details]]) -> Change[Details]:
+    try:
+        return await write
+    except NoSuchRoute as error:
+        raise NotSupported(await error.explain()) from None
+    except Unchanged:
+        return Change("", "unchanged")
+    except ServerRefused as error:
+        if error.code != SUBMITTED or not isinstance(error.data, dict):
+            error.args = (respell(str(error)),)
+            raise
+        # A waiting change is an error, so that old clients do not take it for done.
+        number, warnings = error.data["id"], tuple(error.data.get("warnings", ()))
+        id = error.data.get("changeId") or f"request-{number}"
+        return Change(id, error.data["state"], request_id=number, note=str(error), warnings=warnings)

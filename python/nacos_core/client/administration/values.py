@@ -6,7 +6,7 @@ from typing import TypeVar, Unpack
 
 from nacos_core.client import values
 from nacos_core.client.administration import effects, rollouts
-from nacos_core.client.administration.notes import describe_setting, warn
+from nacos_core.client.administration.notes import describe_setting, respell, warn
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Confirm, Terms, submittable
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported
@@ -43,6 +43,7 @@ class Values:
         """Return the text of a secret. The audit log records this."""
         return await self._explain(values.reveal_value(self._remote.admin, self._namespace, name))
 
+    @submittable
     async def set(
         self,
         name: str,
@@ -113,7 +114,7 @@ class Values:
             if (await values.read_value(self._remote.admin, self._namespace, name)).value.is_secret:
                 raise SettingsError(f"{name} is a secret: use `{describe_setting(self._namespace, name)}`")
         if text and hiding.hide_value(name, text) != text:
-            warn(f"{name} looks like a secret, but is a plain value: use --secret")
+            warn(respell(f"{name} looks like a secret, but is a plain value: use --secret"))
 
     @submittable
     async def _change(
@@ -122,18 +123,20 @@ class Values:
         """Make a change. ``wanted`` has the members of a value in an apply."""
         remote, key = self._remote.on(terms, has_steps=True), {"namespaceId": self._namespace, "name": name}
         _check_dry_run(remote, dry_run)
+        is_computed = revision is not None or "sharedWith" in wanted  # sharing writes today's text again
+        base = encode(keepBase=is_computed or None)
         if remote.steps:
-            await effects.warn_of_values(remote, [(self._namespace, name)])
-            return await rollouts.start(remote, {"values": [{**key, "revision": revision, **wanted}]})
+            return await rollouts.start(remote, {"values": [{**key, "revision": revision, **wanted}]}, **base)
         fields = encode(**wanted, revision=revision, changeMessage=remote.message or None, dryRun=dry_run or None)
         write = values.remove_value if wanted == {"value": None} else values.set_value
-        done = await self._explain(write(remote.admin, self._namespace, name, fields))
+        done = await self._explain(write(remote.admin, self._namespace, name, fields | base))
         if "sharedWith" not in wanted and (done.apply_id is not None or dry_run):
-            warn(*effects.describe_hidden(done.users), *done.warnings)
+            warn(*done.warnings)
+            if not remote.receipts:
+                warn(*effects.describe_hidden(done.users))
         if done.apply_id is None:
             return Change("", "checked" if dry_run else "unchanged", done)
-        await effects.warn_of_outdated(remote, key)
-        return Change(done.change_id or f"apply-{done.apply_id}", "done", done)
+        return remote.conclude(done, done.change_id or f"apply-{done.apply_id}")
 
     async def _explain(self, request: Awaitable[Answer]) -> Answer:
         try:
@@ -144,7 +147,9 @@ class Values:
 
 def _check_dry_run(remote: Remote, dry_run: bool) -> None:
     if dry_run and (remote.review or remote.steps):
-        raise SettingsError("--dry-run changes nothing, and needs no review, time or steps: omit the options for it")
+        raise SettingsError(
+            respell("--dry-run changes nothing, and needs no review, time or steps: omit the options for it")
+        )
 
 
 class BlockingValues(FoundPart[Values]):

@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 from typing import Final, TypedDict, Unpack
 
+from nacos_core.client.administration import duplicates
+from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotFound, ServerRefused
@@ -41,7 +43,8 @@ class Webhooks:
     async def create(self, name: str, url: str, **settings: Unpack[WebhookSettings]) -> AddedWebhook:
         """Create a webhook. Its secret cannot be read again."""
         await anext(self.list(), None)  # so that no server without webhooks gets the secret of a robot
-        return await self._remote.post(_PATH, AddedWebhook, name=name, url=url, **await self._encode(settings))
+        async with duplicates.by_list(name, self.list):
+            return await self._remote.post(_PATH, AddedWebhook, name=name, url=url, **await self._encode(settings))
 
     async def update(self, name: str, *, url: str | None = None, **settings: Unpack[WebhookSettings]) -> None:
         """Change a webhook. Its secret and its waiting events stay."""
@@ -68,7 +71,7 @@ class Webhooks:
         if unknown := settings.keys() - WebhookSettings.__optional_keys__:
             raise TypeError(f"unknown argument {min(unknown)}")
         if settings.get("groups"):  # the version that has added this filter has also added that route
-            lack = "this server would ignore --groups: upgrade it"
+            lack = respell("this server would ignore --groups: upgrade it")
             await self._remote.lacking(lack).send("GET", "/nacos/v3/admin/core/storage")
         return {"robotSecret" if name == "robot_secret" else name: each for name, each in settings.items()}
 

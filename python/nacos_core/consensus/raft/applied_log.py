@@ -102,18 +102,21 @@ class AppliedLog(ABC):
                 self._apply_entry(index, payload, now)
 
     def _apply_writes(self, run: "EntryRun") -> bool:
-        """Apply the writes of one origin. Return False and apply nothing if some of them may not be new."""
+        """Apply the writes of one origin. Return False and apply nothing if they must go one by one."""
         if run.origin is None or run.stamps[0] < self.last_stamp_ms:
             return False
         node_id, incarnation, oldest_open = run.origin
         sequences = run.sequences
+        is_own = node_id == self.node_id and incarnation == self._incarnation
+        if is_own and sequences[0] <= self._writes.last_observed:
+            return False
         if node_id not in self._origin_ids or not self.sessions.begin_all(node_id, incarnation, sequences, oldest_open):
             return False
         assert run.last_index == self.last_applied + len(run), "entries must be applied in order"
         self.last_applied, self.last_stamp_ms = run.last_index, run.stamps[1]
         outcomes = self._state_machine.apply(run)
         self.sessions.remember_all(node_id, incarnation, sequences, outcomes)
-        if node_id == self.node_id and incarnation == self._incarnation:
+        if is_own:
             self._writes.applied_all(sequences, outcomes)
         return True
 
@@ -133,6 +136,7 @@ class AppliedLog(ABC):
         (outcome,) = self._state_machine.apply([(index, self.last_stamp_ms, entry.command)])
         self.sessions.remember(entry, outcome)
         if entry.origin_id == self.node_id and entry.incarnation == self._incarnation:
+            self._writes.notify_observer(entry.sequence)
             self._writes.applied(entry.sequence, outcome)
 
     def _know_configuration(self, index: int, configuration: Configuration) -> None:

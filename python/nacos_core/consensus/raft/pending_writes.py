@@ -29,6 +29,18 @@ Complete: TypeAlias = Callable[[Outcome | NacosCoreError], None]
 """Called with the outcome of a write, or with an error."""
 
 
+class Observed(msgspec.Struct, frozen=True):
+    """A ``Complete`` whose caller also wants to see the state right after its own entry."""
+
+    complete: Complete
+    on_applied: Callable[[], None]
+    """Must not raise. It is not called if the entry reaches this node inside a snapshot."""
+
+    def __call__(self, result: Outcome | NacosCoreError) -> None:
+        """Complete the write."""
+        self.complete(result)
+
+
 class PendingWrite(msgspec.Struct):
     """A write of this node that is not applied yet."""
 
@@ -64,6 +76,8 @@ class PendingWrites:
         """The pending writes; read-only for others."""
         self.unsent: dict[int, None] = {}
         """Those that ``take_unsent`` returns next; read-only for others."""
+        self.last_observed = 0
+        """The sequence number of the latest write with an ``Observed``."""
         self._next_sequence = 1
         self._waiting_bytes = 0
         self._extended_until = -inf
@@ -83,6 +97,8 @@ class PendingWrites:
         self._waiting_bytes += len(command)
         self.open[self._next_sequence] = write
         self.unsent[self._next_sequence] = None
+        if type(complete) is Observed:
+            self.last_observed = self._next_sequence
         self._next_sequence += 1
 
     def add_all(self, commands: Sequence[bytes], completes: Sequence[Complete], now: float) -> None:
@@ -157,6 +173,12 @@ class PendingWrites:
             write.sent_count -= 1
             if not write.sent_count:
                 self.applied(sequence, MemoryFull(reason))
+
+    def notify_observer(self, sequence: int) -> None:
+        """Report that the entry of a write is the last one that was applied."""
+        write = self.open.get(sequence)
+        if write is not None and type(write.complete) is Observed:
+            write.complete.on_applied()
 
     def applied(self, sequence: int, outcome: Outcome | NacosCoreError) -> None:
         """Complete a write; do nothing if it is no longer pending."""

@@ -1,7 +1,7 @@
 """The store of changes. While an entry of the log is applied, all that it causes is collected for one record."""
 
 from bisect import bisect_right, insort
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, TypedDict, Unpack
 
 import msgspec
@@ -71,6 +71,7 @@ class ChangeLog:
         self._configs, self._versions = state.hub.configs, state[VersionState]
         self._draft: _Draft | None = None
         self._after_id = 0
+        self._latest_names: Sequence[str] = ()
         self._records: dict[str, Record] = {}
         """By their first name."""
         self._keys: dict[str, str] = {}
@@ -99,6 +100,18 @@ class ChangeLog:
     def find_id(self, name: str) -> str:
         """Return the id that people see for a name such as ``request-3``."""
         return name if (record := self.find(name)) is None else record.id
+
+    def find_latest(self) -> tuple[str, State] | None:
+        """Return id and state of the change to which the entry that has just ended belongs; None if it has none."""
+        first_event = [f"change-{self._after_id + 1}"] if self._configs.last_event_id > self._after_id else []
+        names = [*self._latest_names, *first_event]
+        for name in names:
+            if (record := self.find(name)) is not None:
+                return record.id, record.state
+        if not names:
+            return None
+        # A single event has no record. Before ``is_numbering``, rollouts have none either.
+        return names[0], "running" if names[0].startswith("rollout-") else "done"
 
     def find_range(self, event_id: int) -> tuple[int, int, str] | None:
         """Return the range of a record that contains an event, with a name of that record."""
@@ -202,6 +215,7 @@ class ChangeLog:
     def begin_entry(self) -> None:
         """See ``EntryObserver``."""
         self._after_id, self._draft = self._configs.last_event_id, None
+        self._latest_names = ()
 
     def end_entry(self, now_ms: int) -> None:
         """See ``EntryObserver``."""
@@ -209,6 +223,7 @@ class ChangeLog:
         if draft is None and count < 2:  # the frequent case
             return
         draft, self._draft = draft or _Draft(), None
+        self._latest_names = draft.names
         if self.is_numbering:
             self._record(draft, count, now_ms)
         elif draft.origin is not None:

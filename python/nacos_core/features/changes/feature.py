@@ -1,8 +1,21 @@
 """The list of changes and their undoing. It reads ``change_log``, the history, requests and rollouts."""
 
+from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
-from nacos_core.features.changes.api import applies, changes, planned
-from nacos_core.server.feature import Feature
+from nacos_core.features.changes.api import applies, changes, planned, receipts
+from nacos_core.server.feature import Feature, Host
+from nacos_core.server.writes import Step
 
-FEATURE: Final = Feature(endpoints=[changes, applies, planned])
+
+def _steps(host: Host) -> Iterator[Step]:
+    yield Step(
+        "receipt",
+        partial(receipts.name_change, host.context),
+        passes_batch=receipts.passes_batch,
+        warn=partial(receipts.warn_of_outdated, host.context),
+    )
+
+
+FEATURE: Final = Feature(endpoints=[changes, applies, planned], steps=_steps)

@@ -31,17 +31,17 @@ from nacos_core.features.config.api import (
 from nacos_core.features.config.api.plain import take_plain_publications
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, FolderMarks
-from nacos_core.features.config.history import Retention, Setbacks
+from nacos_core.features.config.history import Setbacks
 from nacos_core.features.config.masking.tasks import MaskGuard, lacks_masks
 from nacos_core.features.config.promotion import api as promotion
 from nacos_core.features.config.promotion.tasks.comparer import Comparer
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.reports import ABILITY, ClientReports
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.config.tasks.history import run_retention
 from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
+from nacos_core.features.config.tasks.receipts import find_warnings
 from nacos_core.features.config.tasks.reports import ReportService
 from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
@@ -90,21 +90,12 @@ def _steps(host: Host) -> Iterator[Step]:
     validator, is_off = context.own(ContentValidator), host.settings.config_validation is Strictness.OFF
     yield Step("validation", None if is_off else validator.check, validator.check_all, passes_batch=passes_no_batch)
     yield Step("orphans", OrphanRemover(context).watch, passes_batch=passes_every_batch)
+    yield Step("receipt", None, warn=partial(find_warnings, context))
 
 
 async def _start(host: Host) -> None:
     take_plain_publications(host)
     settings, replica = host.settings, host.raft.replica
-    trim = partial(
-        run_retention,
-        hub=host.hub,
-        writes=host.proposer,
-        retention=Retention(settings.config_history_days, settings.config_history_count),
-        is_leader=lambda: replica.is_leader,
-        wall_clock=host.context.log_clock.deletion_ms,
-        setbacks=host.context.state[Setbacks],
-    )
-    host.keep_running("history", trim)
     defaults = QuotaSettings(settings, host.context.state[Quotas], host.proposer, replica)
     await defaults.start(host.tasks("quotas", restarts=True))
 

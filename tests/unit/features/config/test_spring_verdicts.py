@@ -11,14 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from nacos_core.features.config.validation.tasks.schema_process import _verdict
+from nacos_core.features.config.validation.tasks.schema_process import find_verdict
 
 CASES = [json.loads(line) for line in Path(__file__).with_name("spring_verdicts.jsonl").read_text().splitlines()]
 
 
 @pytest.fixture(scope="module")
 def reasons() -> list[str]:
-    return [_verdict(type, "", content.encode())[1] for type, content, _, _ in CASES]
+    return [find_verdict(type, "", content.encode())[1] for type, content, _, _ in CASES]
 
 
 def test_contents_are_refused_exactly_if_spring_refuses_them(reasons: list[str]) -> None:
@@ -38,4 +38,4 @@ def test_repeated_key_has_the_line_that_spring_names(reasons: list[str]) -> None
 
 def test_loadable_yaml_gets_a_verdict_against_a_schema() -> None:
     contents = [content.encode() for type, content, error, _ in CASES if type == "yaml" and not error]
-    assert {_verdict("yaml", "{}", each)[0] for each in contents} == {"fits", "content"}
+    assert {find_verdict("yaml", "{}", each)[0] for each in contents} == {"fits", "content"}

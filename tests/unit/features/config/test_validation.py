@@ -53,19 +53,19 @@ def cases(table: dict[str, list[str]]) -> list[Any]:
 
 @pytest.mark.parametrize(("type", "content"), cases(RIGHT))
 def test_valid_content_passes(type: str, content: str) -> None:
-    assert schema_process._verdict(type, "", content.encode()) == ("fits", "")
+    assert schema_process.find_verdict(type, "", content.encode()) == ("fits", "")
 
 
 @pytest.mark.parametrize(("type", "content"), cases(WRONG))
 def test_invalid_content_is_refused_with_the_reason(type: str, content: str) -> None:
-    verdict, why = schema_process._verdict(type, "", content.encode())
+    verdict, why = schema_process.find_verdict(type, "", content.encode())
     assert verdict == "type"
     assert 0 < len(why) < 400
 
 
 @given(st.text(), st.sampled_from(sorted(RIGHT)))
 def test_any_text_gets_a_verdict(content: str, type: str) -> None:
-    assert schema_process._verdict(type, "", content.encode(errors="replace"))[0] in ("fits", "type")
+    assert schema_process.find_verdict(type, "", content.encode(errors="replace"))[0] in ("fits", "type")
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_any_text_gets_a_verdict(content: str, type: str) -> None:
 )
 @pytest.mark.parametrize("schema", ["", "{}"])
 def test_syntax_error_names_the_line_and_quotes_nothing(type: str, content: str, line: int, schema: str) -> None:
-    verdict, why = schema_process._verdict(type, schema, content.encode())
+    verdict, why = schema_process.find_verdict(type, schema, content.encode())
     assert (verdict, f"at line {line}" in why, "unter" in why) == ("type", True, False), why
 
 
@@ -105,7 +105,7 @@ def test_syntax_error_names_the_line_and_quotes_nothing(type: str, content: str,
 )
 def test_schema_error_withholds_names_that_the_schema_lacks(type: str, content: str, rule: object, why: str) -> None:
     schema = json.dumps({"properties": {"db": rule}})
-    assert schema_process._verdict(type, schema, content.encode()) == ("content", f"at /db/*: {why} (see line 2)")
+    assert schema_process.find_verdict(type, schema, content.encode()) == ("content", f"at /db/*: {why} (see line 2)")
 
 
 @pytest.mark.parametrize(
@@ -128,7 +128,7 @@ def test_schema_error_withholds_names_that_the_schema_lacks(type: str, content: 
 def test_no_keyword_of_a_schema_quotes_the_content(rule: dict[str, object], draft: str) -> None:
     schema = json.dumps(rule | ({"$schema": draft} if draft else {}))
     for content in ('"7777!"', "7777", '["7777", "7777"]', '{"7777": "7777"}', '{"7777": 7777e7777}'):
-        assert "7777" not in schema_process._verdict("json", schema, content.encode())[1]
+        assert "7777" not in schema_process.find_verdict("json", schema, content.encode())[1]
 
 
 @asynccontextmanager

@@ -8,6 +8,8 @@ import anyio
 
 from nacos_core.features.config.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.features.config.validation.tasks import schema_protocol as protocol
+from nacos_core.features.config.validation.tasks.schema_process import find_verdict
+from nacos_core.system import helper_programs
 
 
 async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, ValidationResult, str]]:
@@ -19,16 +21,25 @@ async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, Valid
     return [each for each in found if each[1] is not ValidationResult.FITS]
 
 
+async def check_syntax(type: str, content: str) -> tuple[str, str]:
+    """Return the verdict on the syntax of one content, and its reason. Without a schema, that needs no process."""
+    if type not in TYPES:
+        return ValidationResult.FITS, ""
+    if len(content) > TYPES[type]:
+        return ValidationResult.UNKNOWN, "it is too long"
+    return await anyio.to_thread.run_sync(find_verdict, type, "", content.encode(), abandon_on_cancel=True)
+
+
 async def find_syntax_error(type: str, content: str) -> str:
     """Return why a content does not parse; an empty text if it does, or if that is unknown."""
-    if len(content) > TYPES.get(type, 0):
-        return ""
-    found = await find_invalid([Subject("", "", "", type, "", content.encode(), sets_schema=False)])
-    return "".join(why for _, verdict, why in found if verdict is ValidationResult.TYPE)
+    verdict, why = await check_syntax(type, content)
+    return why if verdict == ValidationResult.TYPE else ""
 
 
 async def _check(subjects: Sequence[Subject]) -> list[tuple[ValidationResult, str]]:
     """Return the results of one process, up to the subject at which it has ended."""
+    if not helper_programs.has_interpreter():
+        return [(ValidationResult.UNKNOWN, protocol.NO_INTERPRETER)] * len(subjects)
     command = protocol.build_command()
     requests = protocol.read_program() + b"".join(map(protocol.write_request, subjects))
     # Unlike ``anyio.run_process``, this keeps the output of a process that ends before it has read all requests.

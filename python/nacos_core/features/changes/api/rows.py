@@ -13,6 +13,13 @@ from nacos_core.features.rollouts.phrases import split_reason
 from nacos_core.results.changes import ChangedInstance, ChangedItem, ChangeRow
 from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
 from nacos_core.server.call import Call
+from nacos_core.server.context import Context, Request
+
+
+def build_viewer(context: Context, request: Request) -> Viewer:
+    """Return the rights of the user of a request to see requests for review."""
+    rights = partial(may, context, request)
+    return Viewer(request.user, rights, is_administrator(context, request), may_read_all(context, request))
 
 
 class Rights:
@@ -22,7 +29,7 @@ class Rights:
         context, request = call.context, call.request
         self.reviews = context.state[Reviews]
         self.may = partial(may, context, request)
-        self.viewer = Viewer(request.user, self.may, is_administrator(context, request), may_read_all(context, request))
+        self.viewer = build_viewer(context, request)
 
     def may_view(self, item: Item) -> bool:
         """Return whether the user may know of an item."""

@@ -182,6 +182,8 @@ def _publish(call: Call, asked: PublishedConfig) -> Deferred:
         message=asked.message,
     )
     command = admit_publication(call.context, call.request, publication, terms)
+    if call.draft is not None:
+        call.draft.sent_attributes = asked.attributes | {"type": asked.type}
     return call.propose(
         command, explain=partial(hide_usage, config_reader(call.context, call.request), command.namespace)
     )

@@ -14,11 +14,10 @@ from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import author_of, check, config_reader
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint
-from nacos_core.server.grpc_responses import CONFIG_ABSENT, succeed
+from nacos_core.server.grpc_responses import CONFIG_ABSENT
 from nacos_core.server.parameters import read_flag
 
 if TYPE_CHECKING:
-    from nacos_core.replication.proposals import Result
     from nacos_core.server.context import Context
 
 _FIELDS: Final = {each.v1_name or each.name: field for field, each in ATTRIBUTES.items()}
@@ -81,20 +80,20 @@ def publish_config(call: GrpcCall, asked: PublishedConfig) -> None:
         message=read_message(message) if message else "",
     )
     command = admit_publication(context, request, publication, terms)
-    context.writes.propose(command, partial(_answer_publication, call, command.namespace), request)
+    call.draft = context.writes.receipts.begin(request)
+    if call.draft is not None:
+        call.draft.sent_attributes = named
+    call.propose(command, explain=partial(_hide_usage, call, command.namespace))
 
 
-def _answer_publication(call: GrpcCall, namespace: str, result: "Result") -> None:
-    if isinstance(result, NacosCoreError):
-        call.fail(hide_usage(config_reader(call.context, call.request), namespace, result))
-    else:
-        succeed(call.context, call.request, call.response_type, call.request_id, None)
+def _hide_usage(call: GrpcCall, namespace: str, error: NacosCoreError) -> Exception:
+    return hide_usage(config_reader(call.context, call.request), namespace, error)
 
 
 def refuse_publication(context: "Context", request: GrpcRequest, error: NacosCoreError) -> None:
     """Answer a plain publication that has failed in the log."""
     call, asked = publish_config.begin(context, request)
-    _answer_publication(call, namespace_of(asked.tenant), error)
+    call.fail(_hide_usage(call, namespace_of(asked.tenant), error))
 
 
 # Nacos leaves the code of a failed removal 0.
@@ -104,4 +103,5 @@ def remove_config(call: GrpcCall, asked: RemovedConfig) -> None:
     key = (asked.tenant, asked.group or "", asked.data_id or "")
     user = author_of(call.context, call.request, None)
     message = read_message(asked.change_message)
+    call.draft = call.context.writes.receipts.begin(call.request)
     call.propose(build_remove_command(call.context, call.request, key, asked.tag or "", user, message))

@@ -267,7 +267,8 @@ def _validate(
                     raise _CheckFailed("content", _describe_violation(each, schema, content)) from None
 
 
-def _verdict(type: str, schema: str, content: bytes, mask: str = "") -> tuple[str, str]:
+def find_verdict(type: str, schema: str, content: bytes, mask: str = "") -> tuple[str, str]:
+    """Return a ``ValidationResult`` and its reason."""
     try:
         return _check(type, schema, content, mask)
     except _CheckFailed as error:
@@ -290,7 +291,7 @@ def main(cpu_seconds: float, memory_bytes: int) -> None:
     requests, answers = sys.stdin.buffer, sys.stdout.buffer
     while (request := _read(requests)) is not None:
         PLATFORM.set_work_timer(cpu_seconds)
-        answer = msgspec.msgpack.encode(_verdict(*msgspec.msgpack.decode(request)))
+        answer = msgspec.msgpack.encode(find_verdict(*msgspec.msgpack.decode(request)))
         PLATFORM.set_work_timer(0)
         answers.write(len(answer).to_bytes(_LENGTH_BYTES, "big") + answer)
         answers.flush()

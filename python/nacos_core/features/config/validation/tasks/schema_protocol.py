@@ -13,6 +13,7 @@ SCHEMA_CPU_SECONDS: Final = 1.0
 SCHEMA_MEMORY_BYTES: Final = 512 * 1024 * 1024
 """Address space of the validation process, or a third of the node's memory if that is less. It is in its container."""
 LENGTH_BYTES: Final = 4
+NO_INTERPRETER: Final = "there is no Python interpreter to start the validation process"
 
 read_answer = msgspec.msgpack.Decoder(tuple[ValidationResult, str]).decode
 

@@ -6,8 +6,9 @@ check. Each starts when it is first needed.
 """
 
 import logging
-import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
 from importlib.util import find_spec
 from subprocess import DEVNULL, PIPE
 from typing import TYPE_CHECKING, Final
@@ -31,6 +32,7 @@ from nacos_core.features.config.validation.tasks import schema_protocol as proto
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.options import Strictness
+from nacos_core.system import helper_programs
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.resources import memory_bytes_max
 
@@ -59,6 +61,7 @@ _STOPPING: Final = "the node is stopping"
 _LIBRARY_MISSING: Final = "this server has no library for schemas: install nacos-core[schema]"
 
 Done = Callable[[NacosCoreError | None], None]
+Check = Callable[["SchemaProcess"], Awaitable[NacosCoreError | None]]
 
 
 class _NoAnswer(Exception):
@@ -109,8 +112,8 @@ class SchemaProcess:
                 await self.close()
 
     async def _start(self) -> trio.Process:
-        if not sys.executable or getattr(sys, "frozen", False):
-            raise _NoAnswer("there is no Python interpreter to start the validation process")
+        if not helper_programs.has_interpreter():
+            raise _NoAnswer(protocol.NO_INTERPRETER)
         command = protocol.build_command(choose_memory_bytes())
         return await self._open_process(
             command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, **PLATFORM.apart_from_terminal
@@ -148,9 +151,7 @@ class _Queue:
 
     def __init__(self, process: SchemaProcess) -> None:
         self.process = process
-        self.add, self.waiting = trio.open_memory_channel[tuple[Sequence[ConfigEdit], Filler, Done]](
-            CHECKS_WAITING_COUNT_MAX
-        )
+        self.add, self.waiting = trio.open_memory_channel[tuple[Check, Done]](CHECKS_WAITING_COUNT_MAX)
         self.waiting_bytes = 0
 
 
@@ -199,7 +200,7 @@ class ContentValidator:
         try:
             if queue.waiting_bytes and queue.waiting_bytes + size > CHECKS_WAITING_BYTES_MAX:
                 raise trio.WouldBlock
-            queue.add.send_nowait((edits, filler, done))
+            queue.add.send_nowait((partial(self._verdict, edits, filler), done))
         except trio.WouldBlock:
             raise Overloaded("too many contents wait to be checked, please try again later") from None
         queue.waiting_bytes += size
@@ -229,7 +230,7 @@ class ContentValidator:
                 if number % SCHEMA_LOOKS_COUNT == 0:
                     await trio.lowlevel.checkpoint()
                 if (subject := self._plan(edit, filler)) is not None:
-                    await self._check(self._queue_of(subject), edit, filler)
+                    await self._check(self._queue_of(subject), partial(self._verdict, (edit,), filler))
             return
         raise _too_slow()
 
@@ -238,7 +239,22 @@ class ContentValidator:
             filler = find_filler(write.command, self._state)
             yield from ((edit, filler) for edit in find_config_edits(write.command, self._state))
 
-    async def _check(self, queue: _Queue, edit: ConfigEdit, filler: Filler) -> None:
+    async def inspect(self, subject: Subject, seconds: float) -> tuple[ValidationResult, str]:
+        """Return the verdict on a content that is published already, or ``UNKNOWN`` after ``seconds``."""
+        waiting = [subject]
+        result = ValidationResult.UNKNOWN, f"the check has not ended within {seconds:g} s"
+
+        async def check(process: SchemaProcess) -> None:
+            nonlocal result
+            if waiting:
+                result = await process.check(waiting[0])
+
+        with trio.move_on_after(seconds), suppress(NotReady):
+            await self._check(self._queue_of(subject), check)
+        waiting.clear()  # a check that has not begun must neither hold its content nor delay others
+        return result
+
+    async def _check(self, queue: _Queue, check: Check) -> None:
         self._refuse_if_stopped()
         is_done, results = trio.Event(), list[NacosCoreError | None]()
 
@@ -246,7 +262,7 @@ class ContentValidator:
             results.append(refused)
             is_done.set()
 
-        await queue.add.send(((edit,), filler, done))
+        await queue.add.send((check, done))
         await is_done.wait()
         if results[0] is not None:
             raise results[0]
@@ -264,8 +280,8 @@ class ContentValidator:
         done: Done | None = None
         self._is_stopped = False
         try:
-            async for edits, filler, done in queue.waiting:
-                self._deliver(done, await self._verdict(queue.process, edits, filler))
+            async for check, done in queue.waiting:
+                self._deliver(done, await check(queue.process))
                 done = None
                 self._process_events()
         finally:
@@ -276,7 +292,7 @@ class ContentValidator:
             self._drain(queue)
 
     async def _verdict(
-        self, process: SchemaProcess, edits: Sequence[ConfigEdit], filler: Filler
+        self, edits: Sequence[ConfigEdit], filler: Filler, process: SchemaProcess
     ) -> NacosCoreError | None:
         deadline = trio.current_time() + CHECKS_SECONDS
         for edit in edits:
