@@ -26,7 +26,7 @@ from nacos_core.features.config.releases import is_step
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.values.changes import ValueChange, check_together
 from nacos_core.features.values.filling import Filler, Filling
-from nacos_core.features.values.state import VALUES_VERSION, Values
+from nacos_core.features.values.state import FORMER_SECRETS_VERSION, VALUES_VERSION, Values
 from nacos_core.replication.commands import (
     ITEM_BYTES,
     Command,
@@ -41,7 +41,6 @@ from nacos_core.replication.commands import (
     refuse_invalid,
     walk,
 )
-from nacos_core.replication.retention import LASTING_VERSION
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, Hub
@@ -284,7 +283,7 @@ class ApplyWithValues(ApplyChanges, frozen=True, tag="config.apply.values"):
     """An apply that also changes named values, and fills in all templates that refer to them (reference/values.md)."""
 
     min_version = VALUES_VERSION
-    best_version = LASTING_VERSION
+    best_version = FORMER_SECRETS_VERSION
 
     values: list[ValueChange] = msgspec.field(default_factory=list)
 

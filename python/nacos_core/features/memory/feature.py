@@ -1,11 +1,14 @@
 """The limit of stored data (docs/reference/limits.md), and the past that gives way to it (reference/history.md)."""
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
+from nacos_core.features.config.history import Retention, Setbacks
 from nacos_core.features.memory import api
 from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.memory.tasks.admission import MemoryAdmission
+from nacos_core.features.memory.tasks.history import run_retention
 from nacos_core.features.memory.tasks.limits import MemberLimits
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
@@ -26,6 +29,19 @@ def _steps(host: Host) -> Iterator[Step]:
     yield Step("memory", admission.admit, stop=admission.stop, passes_batch=admission.passes_batch)
 
 
+async def _start(host: Host) -> None:
+    trim = partial(
+        run_retention,
+        state=host.context.state,
+        writes=host.proposer,
+        retention=Retention(host.settings.config_history_days, host.settings.config_history_count),
+        is_leader=lambda: host.raft.replica.is_leader,
+        wall_clock=host.context.log_clock.deletion_ms,
+        setbacks=host.context.state[Setbacks],
+    )
+    host.keep_running("history", trim)
+
+
 def _metrics(context: Context) -> Iterator[Family]:
     admission = context.own(MemoryAdmission)
     text = "Estimated memory of the stored data, without old records that give way to new data."
@@ -38,4 +54,6 @@ def _metrics(context: Context) -> Iterator[Family]:
     yield single("memory_refusals_total", "counter", text, admission.refusals_count)
 
 
-FEATURE: Final = Feature(commands=[ForgetPast], endpoints=[api], open=_open, steps=_steps, metrics=_metrics)
+FEATURE: Final = Feature(
+    commands=[ForgetPast], endpoints=[api], open=_open, steps=_steps, start=_start, metrics=_metrics
+)

@@ -45,7 +45,8 @@ class Survey:
     def __init__(self, state: "StateMachine", since_ms: int) -> None:
         self._frozen, self._since_ms, self._is_lasting = state.freeze(), since_ms, state[Reach].is_lasting
         self._changes = list(state[ChangeLog])
-        self._values = state[Values].save().values
+        saved = state[Values].save()
+        self._values = saved.values + saved.former_secrets
         self._requests = state[Reviews].closed()
 
     def measure(self) -> Usage:
@@ -64,11 +65,17 @@ class Survey:
             expiry_ms=min((each.record.time_ms for each in listed if each.expires), default=None),
         )
 
-    def plan(self, missing_bytes: int, needed_ids: Collection[int]) -> list[ForgetPast]:
-        """Return commands that delete the expired records, and free this many bytes. The needed events stay."""
-        listed = self._list()
-        event_ids, positions = self._rank(listed).select(missing_bytes)
-        event_ids = [each for each in event_ids if each not in needed_ids]
+    def plan(
+        self, missing_bytes: int, needed_ids: Collection[int], needed_numbers: Collection[int] = ()
+    ) -> list[ForgetPast]:
+        """Return commands that delete the expired records, and free this many bytes.
+
+        Args:
+            needed_ids, needed_numbers: the events and the changes that stay.
+        """
+        needed_names = {each.key for each in self._changes if each.number in needed_numbers}
+        listed = [each for each in self._list() if each.id not in needed_names]
+        event_ids, positions = _select(self._rank(listed), missing_bytes, needed_ids)
         expired = (at for at, each in enumerate(listed) if each.expires and each.record.time_ms < self._since_ms)
         commands = [ForgetPast(some) for some in _split(event_ids)]
         for some in _split(sorted({*positions, *expired})):
@@ -89,6 +96,17 @@ class Survey:
         if self._is_lasting:
             listed += (*_list_changes(self._changes), *_list_versions(self._values), *_list_removed(self._values))
         return listed
+
+
+def _select(past: _core.Past, missing_bytes: int, needed_ids: Collection[int]) -> tuple[list[int], list[int]]:
+    """Return the events and the positions of other records that give way. Needed events must not shield the rest."""
+    all_bytes = sum(past.count_bytes())
+    while True:
+        selected, positions = past.select(missing_bytes)
+        event_ids = [each for each in selected if each not in needed_ids]
+        if event_ids or positions or not 0 < missing_bytes < all_bytes:
+            return event_ids, positions
+        missing_bytes *= 2
 
 
 def free_as_released(state: "StateMachine", missing_bytes: int) -> Iterator[Command]:

@@ -84,9 +84,10 @@ def build_reversal(values: Values, log: ChangeLog, item: ValueItem, revision: in
         base = value.current.revision
     if not item.base:  # it did not exist before: the change has added it, or found nothing to remove
         return ValueChange(item.namespace, item.name, None, is_secret, (), base)
-    if value is None or (old := value.find_version(item.base)) is None:
+    holder = values.find_by_revision(reference, item.base)
+    if holder is None or (old := holder.find_version(item.base)) is None:
         raise ConfigRefused(f"the old text of {reference} is no longer kept")
-    return ValueChange(item.namespace, item.name, old.text, is_secret, old.shared_with, base)
+    return ValueChange(item.namespace, item.name, old.text, holder.is_secret, old.shared_with, base)
 
 
 def _is_back_at(value: Value, revision: int, log: ChangeLog) -> bool:

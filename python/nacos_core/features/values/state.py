@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 VALUES_VERSION: Final = 3
 """The first cluster version that has values and templates."""
+FORMER_SECRETS_VERSION: Final = 6
+"""The first cluster version that keeps a removed secret when a plain value takes its name."""
 VERSIONS_COUNT_MAX: Final = 100
 """Versions of one value, the current one included. Masking searches for each text of a secret."""
 VERSIONS_KEPT_COUNT: Final = 10
@@ -90,6 +92,7 @@ class SavedValues(msgspec.Struct):
 
     values: list[Value] = []
     tried_secrets: list[Value] = []
+    former_secrets: list[Value] = []
 
 
 class Values:
@@ -101,6 +104,8 @@ class Values:
         self._versions = versions
         self._present: dict[str, Value] = {}
         self._removed: dict[str, Value] = {}
+        self._former: dict[str, Value] = {}
+        """Removed secrets whose names plain values have taken. Only masking and undos see them."""
         self._tried: list[Value] = []
         self._secret_texts: dict[str, frozenset[str]] = {}
         """A cache, by namespace."""
@@ -152,19 +157,38 @@ class Values:
         """Return a value that exists, or was removed lately."""
         return self._present.get(reference) or self._removed.get(reference)
 
+    def list_remembered(self, reference: str) -> list[Value]:
+        """Return the result of ``remembered``, and the secret that had its name before a plain value."""
+        return [each for each in (self.remembered(reference), self._former.get(reference)) if each is not None]
+
+    def find_by_revision(self, reference: str, revision: int) -> Value | None:
+        """Return the one of ``list_remembered`` that has a revision."""
+        return next((each for each in self.list_remembered(reference) if each.find_version(revision)), None)
+
     def put(self, values: list[Value]) -> None:
         """Store changed values."""
         for value in values:
             self._present.pop(value.reference, None)
-            self._removed.pop(value.reference, None)
+            removed = self._removed.pop(value.reference, None)
+            if removed is not None and removed.is_secret and not value.is_secret:
+                self._keep_former(removed)
             (self._removed if value.is_removed else self._present)[value.reference] = value
         if len(self._removed) > REMOVED_KEPT_COUNT and not self._is_lasting:
             by_age = sorted(self._removed.values(), key=lambda each: (each.current.revision, each.reference))
             self._removed = {each.reference: each for each in by_age[-REMOVED_KEPT_COUNT:]}
         self._secret_texts = {}
 
+    def _keep_former(self, secret: Value) -> None:
+        if self._versions is not None and self._versions.used >= FORMER_SECRETS_VERSION:
+            earlier = self._former.get(secret.reference)
+            versions = secret.versions + (earlier.versions if earlier else ())
+            self._former[secret.reference] = msgspec.structs.replace(secret, versions=versions[:VERSIONS_COUNT_MAX])
+
     def forget(self, reference: str, revision: int) -> Version | None:
         """Delete an old version, or a value with the revision of its removal. Return the change that needed it."""
+        if reference in self._former and self._former[reference].current.revision == revision:
+            self._secret_texts = {}
+            return self._former.pop(reference).current
         value = self.remembered(reference)
         if value is None or (old := value.find_version(revision)) is None:
             return None
@@ -190,7 +214,7 @@ class Values:
         Those of other namespaces are left out: hiding them would let a writer here test guesses of them.
         """
         if namespace not in self._secret_texts:
-            known = (*self._present.values(), *self._removed.values(), *self._tried)
+            known = (*self._present.values(), *self._removed.values(), *self._former.values(), *self._tried)
             secrets = (each for each in known if each.is_secret)
             texts = frozenset(
                 version.text
@@ -205,9 +229,10 @@ class Values:
 
     def save(self) -> SavedValues:
         """See ``snapshot.Stored``."""
-        return SavedValues([*self._present.values(), *self._removed.values()], self._tried)
+        return SavedValues([*self._present.values(), *self._removed.values()], self._tried, [*self._former.values()])
 
     def restore(self, saved: SavedValues) -> None:
         """See ``snapshot.Stored``."""
         self._present, self._removed, self._tried = {}, {}, saved.tried_secrets
+        self._former = {each.reference: each for each in saved.former_secrets}
         self.put(saved.values)

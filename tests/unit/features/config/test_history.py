@@ -13,7 +13,7 @@ from nacos_core import _core, limits
 from nacos_core.errors import NotReady
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory
 from nacos_core.features.config.history import HISTORY_TRIM_MS, Retention
-from nacos_core.features.config.tasks.history import run_retention
+from nacos_core.features.memory.tasks.history import run_retention
 from nacos_core.node.features import ROUTES, make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome
@@ -242,7 +242,7 @@ async def test_only_the_leader_trims_old_events(
 
         async def run() -> None:
             await run_retention(
-                hub=world.hub,
+                state=world.machine,
                 writes=writes,  # type: ignore[arg-type]
                 retention=Retention(),
                 is_leader=lambda: leads,

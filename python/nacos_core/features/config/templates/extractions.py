@@ -48,7 +48,7 @@ def find_suspect(state: "StateMachine", event: "HistoryEvent", *, may_read: bool
     if latest is None or not latest.values:
         return None
     dropped = set(list_stored_references(key, latest)) - set(list_stored_references(key, event.config))
-    secrets = [each for each in map(state[Values].remembered, dropped) if each is not None and each.is_secret]
+    secrets = [each for name in dropped for each in state[Values].list_remembered(name) if each.is_secret]
     if event.config.values and not secrets:
         return None
     versions = (it for each in secrets for it in each.versions if key[0] in (each.namespace, *it.shared_with))
@@ -63,7 +63,8 @@ def find_retired(state: "StateMachine", command: ApplyChanges, edit: ConfigEdit)
     references = set(list_stored_references(edit.key, current)) - {each.reference for each in command.values}
     found = []
     for value in filter(None, map(values.get, sorted(references))):
-        texts = (each.text.encode() for each in value.versions if each.text and each.text != value.current.text)
+        versions = (it for each in values.list_remembered(value.reference) for it in each.versions)
+        texts = (each.text.encode() for each in versions if each.text and each.text != value.current.text)
         retired = (each for each in texts if len(each) >= _RETIRED_BYTES_MIN and each not in current.content)
         if value.is_secret and any(each in edit.content for each in retired):
             found.append(f"the value {value.reference}, whose retired text {'/'.join(edit.key)} would get back")

@@ -19,6 +19,7 @@ from nacos_core.errors import NacosCoreError, Overloaded
 from nacos_core.features.change_log.reach import Reach
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.memory.commands import ForgetPast
+from nacos_core.features.memory.needs import Needs
 from nacos_core.features.memory.past import Survey, free_as_released
 from nacos_core.features.memory.rules import Usage
 from nacos_core.features.memory.tasks.transition import Transition
@@ -246,8 +247,11 @@ class MemoryAdmission:
         growing = (each.write.command for each in self._waiting if each.growth.bytes_count)
         rollbacks = [part for each in growing for part in walk(each, self._state) if isinstance(part, RollbackConfig)]
         missing_bytes += sum(each.growth(self._state).bytes_count for each in rollbacks)  # their events must stay
+        needs = Needs(self._state, self._find_start())
+        needs.event_ids.update(each.event_id for each in rollbacks)
+        await self._host.context.background.run_steps(needs.add_releases(self._state.hub.configs.gray_keys()))
         survey = Survey(self._state, self._find_start())
-        return await self._compute(partial(survey.plan, missing_bytes, {each.event_id for each in rollbacks}))
+        return await self._compute(partial(survey.plan, missing_bytes, needs.event_ids, needs.change_numbers))
 
     def _refuse(self, growth: Growth) -> None:
         error = self.limits.room.refuse(self.usage, growth)

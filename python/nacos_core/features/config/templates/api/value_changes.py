@@ -7,7 +7,8 @@ from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.masking.hiding import MASK
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
-from nacos_core.features.values.state import Values, reference_of
+from nacos_core.features.values.state import FORMER_SECRETS_VERSION, Values, reference_of
+from nacos_core.replication.versions import VersionState, explain_unfinished
 from nacos_core.server.authorization import ANY, Action, check, may
 from nacos_core.server.call import Call
 
@@ -73,7 +74,20 @@ def build_change(call: Call, wanted: WantedValue) -> ValueChange:
         check_key(each, "", "")
     if (text or "").strip().partition(" (")[0] == MASK and (old is not None or is_secret):
         raise ConfigRefused(f"the text for {change.reference} is the mask of a hidden secret: send the real text")
+    _check_former_secret(call, change)
     return change
+
+
+def _check_former_secret(call: Call, change: ValueChange) -> None:
+    """Refuse a plain value in the place of a removed secret while members of 0.5.0 would erase that secret."""
+    state, founding_version = call.context.state, call.context.cluster.founding_version
+    old = state[Values].remembered(change.reference)
+    replaces_secret = old is not None and old.is_secret and not change.is_secret
+    if replaces_secret and not state[VersionState].allows(FORMER_SECRETS_VERSION, founding_version):
+        raise ConfigRefused(
+            f"{change.reference} was a secret: set it as a secret, or choose another name. A plain value would end "
+            f"the masking of its texts, because {explain_unfinished(FORMER_SECRETS_VERSION)}"
+        )
 
 
 def check_change(call: Call, change: ValueChange) -> None:
