@@ -199,9 +199,9 @@ def test_copies_do_not_overwrite_an_encrypted_config(node: NodeThread, encrypted
         lambda policy: encrypted.upload(path, archive, policy=policy),
         lambda policy: encrypted.clone(path, entries, policy=policy),
     ):
-        copied = copy_result(path, copy("OVERWRITE"))
-        assert (copied["succCount"], len(copied["failData"])) == (1, 1)
-        encrypted.check_encrypted(copied["failData"][0]["message"])
+        before, answer = encrypted.listed(), copy("OVERWRITE")
+        assert (answer.status, encrypted.listed()) == (400, before)
+        encrypted.check_encrypted(answer.text)
         assert "failData" not in copy_result(path, copy("SKIP"))
     preview = encrypted.post(f"{CONSOLE}/import/preview", {"namespaceId": encrypted.namespace}, "zip", archive)
     (refused,) = (each for each in preview.json["data"]["configs"] if each["state"] == "refused")

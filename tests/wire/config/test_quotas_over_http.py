@@ -120,36 +120,31 @@ def test_promotion_and_rollback_respect_the_quota(strict: NodeThread) -> None:
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_clone_lists_the_configs_over_the_quota(strict: NodeThread, path: str) -> None:
+def test_clone_over_the_quota_writes_nothing(strict: NodeThread, path: str) -> None:
     source, target = ConfigNamespace(strict), ConfigNamespace(strict)
     for data_id in ("a", "b", "c"):
         source.publish(data_id, "1")
     for data_id in ("a", "x"):
         target.publish(data_id, "mine")
     clones = [clone_entry(path, item) for item in source.listed()]
-    text = f"namespace '{target.namespace}' has 3 configurations, and its quota is 3"
-    a, c = {"dataId": "a", "group": "G"}, {"dataId": "c", "group": "G"}
-    copied = copy_result(path, target.clone(path, clones, policy="SKIP"))
-    assert copied == {"succCount": 1, "skipCount": 1, "failData": [c | {"message": text}], "skipData": [a]}
-    copied = copy_result(path, target.clone(path, clones, policy="OVERWRITE"))
-    assert copied == {"succCount": 2, "skipCount": 0, "failData": [c | {"message": text}]}
-    assert target.contents() == {"a": "1", "b": "1", "x": "mine"}
+    for policy in ("SKIP", "OVERWRITE"):
+        answer = target.clone(path, clones, policy=policy)
+        assert (answer.status, "its quota is 3" in answer.text) == (400, True)
+    assert target.contents() == {"a": "mine", "x": "mine"}
+    assert copy_result(path, target.clone(path, clones[:2], policy="SKIP"))["succCount"] == 1
 
 
 @pytest.mark.parametrize("path", PATHS)
-def test_import_over_the_quota_follows_its_policy(strict: NodeThread, path: str) -> None:
+def test_import_over_the_quota_writes_nothing(strict: NodeThread, path: str) -> None:
     packed = io.BytesIO()
     with zipfile.ZipFile(packed, "w") as archive:
         for data_id in ("a", "b", "c", "large", "d"):
             archive.writestr(f"G/{data_id}", "x" * 21 if data_id == "large" else "1")
     target = ConfigNamespace(strict)
     target.publish("x", "mine")
-    copied = copy_result(path, target.upload(path, packed.getvalue(), policy="ABORT"))
-    assert (copied["succCount"], [item["dataId"] for item in copied["failData"]]) == (2, ["c"])
-    assert [item["dataId"] for item in copied["skipData"]] == ["large", "d"], "ABORT skips the remaining files"
-    copied = copy_result(path, target.upload(path, packed.getvalue(), policy="OVERWRITE"))
-    assert (copied["succCount"], [item["dataId"] for item in copied["failData"]]) == (2, ["c", "large", "d"])
-    assert set(target.contents()) == {"x", "a", "b"}
+    for policy in ("ABORT", "OVERWRITE"):
+        assert target.upload(path, packed.getvalue(), policy=policy).status == 400
+    assert set(target.contents()) == {"x"}
 
 
 @pytest.mark.parametrize("policy", ["ABORT", "SKIP"])

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from nacos_core.client.admin import _parse_response
 from nacos_core.client.errors import ServerRefused
+from nacos_core.client.http_responses import parse_response
 from nacos_core.errors import MemoryFull, NotReady, OutcomeUnknown
 from support import stopped
 from support.reviews import CONFIG, KEY, User, upload_of
@@ -108,7 +108,7 @@ def test_write_that_stops_in_the_middle_names_each_outcome(user, fail, write, er
     assert named["written"] == find_written(user) != []
     assert (len(named["unknown"]), sorted(sum(named.values(), []))) == (is_unknown, NAMES)  # noqa: RUF017
     with pytest.raises(OutcomeUnknown if is_unknown else ServerRefused) as raised:
-        _parse_response(answer.status, answer.content)
+        parse_response(answer.status, answer.content)
     assert all(text in str(raised.value) for text in (*NAMES, str(error)))
 
 

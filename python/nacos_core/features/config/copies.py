@@ -69,7 +69,7 @@ def planned(
     """Yield the commands that ``write`` would apply now."""
     for command in commands:
         if policy is Policy.OVERWRITE or not find_md5(*command.key):
-            yield msgspec.structs.replace(command, create_only=False)
+            yield msgspec.structs.replace(command, create_only=policy is not Policy.OVERWRITE)
         elif policy is Policy.ABORT:
             return
 

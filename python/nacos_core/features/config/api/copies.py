@@ -6,8 +6,8 @@ As in Nacos, a copy that cannot be made has status 200, and the code says why.
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
-from nacos_core.errors import ConfigRefused
+from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.errors import CommandRefused, ConfigRefused, OverQuota, read_refusal
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.bulk_writes import apply_bulk
 from nacos_core.features.config.copies import Policy
@@ -104,10 +104,10 @@ def check_write(call: Call, command: "PublishConfig") -> None:
 async def write_copies(
     call: Call, kind: BulkKind, asked: CopyTarget, commands: "list[PublishConfig]", policy: Policy
 ) -> BulkResult:
-    """Publish the copies. Those that would remove a protection are reported as failed.
+    """Publish the copies. Only a concurrent write can make some of them fail.
 
     Raises:
-        ConfigRefused: a content is invalid. Nothing was written.
+        ConfigRefused, CommandRefused: a content is invalid, or one of the copies would be refused. Nothing was written.
         Submitted: the sender has asked for a review.
     """
     context, request = call.context, call.request
@@ -115,9 +115,29 @@ async def write_copies(
     try:
         if wants_review(request):  # the reviewer sees what the policy would write now; this always raises
             await context.writes.apply_all(copies.planned(commands, policy, context.hub.configs.md5), request, 1)
+        await _check_together(call, copies.planned(commands, policy, context.hub.configs.md5))
         return await copies.write(commands, policy, _Runner(call, kind, asked.author), explain)
-    except ConfigRefused as error:
+    except (ConfigRefused, OverQuota) as error:
         raise explain(error) from None
+
+
+async def _check_together(call: Call, commands: "Iterable[PublishConfig]") -> None:
+    """Raise the refusal that a copy would get only after the earlier ones were written."""
+    wanted: list[tuple[str, str, str, bytes]] = []
+    templates: set[Key] = set()
+
+    def add(command: "PublishConfig") -> None:
+        if command.values:
+            templates.add(command.key)
+        elif command.key in templates and not command.create_only:
+            why = "would get a template and then a plain content: choose one of them"
+            raise CommandRefused(f"{'/'.join(command.key)} {why}. Nothing was written")
+        wanted.append((*command.key, command.content))
+
+    await call.context.background.for_each(commands, add)
+    if refusal := call.context.hub.configs.check_quotas(wanted):
+        kind, text = refusal
+        raise read_refusal(kind, f"{text}. Nothing was written")
 
 
 class _Runner:

@@ -94,6 +94,7 @@ async def _compare(call: Call, asked: Import, packed: bytes) -> ImportPreview:
         command = msgspec.structs.replace(command, create_only=False)
         if lost := check_protections(call.context.hub, command):
             found.append(ImportedConfig(each.group, each.data_id, "refused", str(lost)))
+            refusals.append(str(lost))
             return
         if why := _explain_values(call, command):
             found.append(ImportedConfig(each.group, each.data_id, "refused", why))

@@ -29,22 +29,20 @@ class Protections:
         return True
 
     async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
-        """Leave out the parts of a bulk write that would remove a protection.
+        """Refuse a bulk write as a whole. The log would refuse a part only after others were written.
 
         Raises:
-            CommandRefused: a part cannot be filled in, or would replace a template. The log would refuse it only after
-                other parts were written.
+            CommandRefused, ConfigRefused: a part would remove a protection or a template, or cannot be filled in.
         """
-        await self._background.for_each(writes, self._mark)
+        await self._background.for_each(writes, self._check_part)
 
-    def _mark(self, write: "Write") -> None:
+    def _check_part(self, write: "Write") -> None:
+        command = write.command.unwrap()  # in a protected namespace, it has got a permit
+        if not isinstance(command, ConfigEdit):  # an apply is one command, and fills in its own edits
+            self.check(write)
+            return
         try:
             self.check(write)
-        except ConfigRefused as error:
-            write.refusal = error.with_traceback(None)
-            return
-        if isinstance(write.command, ConfigEdit):  # an apply is one command, and checks its own edits
-            try:
-                check_fillings([write.command], self._state)
-            except CommandRefused as error:
-                raise CommandRefused(f"{error}. Nothing was written") from None
+            check_fillings([command], self._state)
+        except (CommandRefused, ConfigRefused) as error:
+            raise CommandRefused(f"{error}. Nothing was written") from None
