@@ -155,7 +155,10 @@ def test_next_commit_replaces_only_the_own_open_apply(server, ann, options):
     (first,) = ann.list_open()
     assert ann.commit(a="sale: on", b="new: 1").apply(*options).code == 0
     (second,) = ann.list_open()
-    refused = Pipeline(server, ann.folder, "bob").commit(a="sale: off").apply()
+    bob = Pipeline(server, ann.folder, "bob").commit(a="sale: off")
+    (shown,) = bob.run("config", "plan", bob.folder, "--json").json()["openChanges"]
+    assert (shown["effect"], "only an apply by ann ends it" in shown["explanation"]) == ("blocking", True)
+    refused = bob.apply()
     assert (first != second, refused.code, second in refused.err, ann.list_open()) == (True, 1, True, [second])
 
 

@@ -40,6 +40,8 @@ class OpenChange(PlannedChange):
     """A pending request or an active rollout, and what an apply does with it."""
 
     effect: Effect = "left"
+    is_ended_by_author: bool = False
+    """It belongs to another user, for whom its effect would be ``replaced``."""
 
     @property
     def id(self) -> str:
@@ -69,6 +71,8 @@ class OpenChange(PlannedChange):
         """Return its part of a plan."""
         names = self.items[0].name + (f" and {len(self.items) - 1} more" if self.items[1:] else "")
         text = f"{self.id} ({names}) is {describe_state(self.change)}: {_EFFECTS[self.effect]}"
+        if self.is_ended_by_author:  # a pipeline plans as another user than it applies
+            text += f"; only an apply by {self.change.user or 'its author'} ends it"
         return AffectedChange(**msgspec.structs.asdict(self.change), effect=self.effect, explanation=text)
 
 
@@ -124,8 +128,9 @@ def compare(
         elif each.versions.keys() == keys and not differs(each) and _has_terms(each, terms):
             each.effect = "repeated"
         elif differs(each) or not keys.isdisjoint(each.versions):
-            is_own = each.is_own or terms is None  # a pipeline plans as another user
-            if is_own and not each.has_hidden_items and all(map(is_in_scope, each.versions)):
+            is_covered = not each.has_hidden_items and all(map(is_in_scope, each.versions))
+            each.is_ended_by_author = is_covered and not each.is_own
+            if is_covered and each.is_own:
                 each.effect = "replaced"
             elif differs(each):
                 each.effect = "blocking"
