@@ -108,11 +108,13 @@ def test_editor_saves_a_draft_that_is_renewed_and_submitted(
     page.get_by_label("Reason").fill("new host")
     page.get_by_role("button", name="Save as draft").click()
     expect(page.locator("pre .added")).to_have_text("+host: x")
-    admin.publish("port: 2\n", namespaceId=namespace, review="override", changeMessage="outage")
+    admin.publish(
+        "port: 1\n", desc="only an attribute", namespaceId=namespace, review="override", changeMessage="outage"
+    )
     page.reload()
     expect(page.get_by_text("Must be renewed")).to_be_visible()
     page.get_by_role("button", name="Renew").click()
-    expect(page.locator("pre .removed")).to_have_text("-port: 2")
+    expect(page.get_by_text("Must be renewed")).to_be_hidden()
     page.get_by_role("button", name="Request review").click()
     expect(page.get_by_text("Open", exact=True)).to_be_visible()
 

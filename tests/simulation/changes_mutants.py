@@ -59,7 +59,7 @@ def protect_nothing(patch: pytest.MonkeyPatch) -> None:
 
 
 def approve_any_revision(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(review, "_check_revision", lambda request, seen: None)
+    patch.setattr(review, "_check_revision", lambda state, request, seen: None)
 
 
 def let_authors_approve(patch: pytest.MonkeyPatch) -> None:

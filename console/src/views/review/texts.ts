@@ -38,8 +38,8 @@ export const t = textsOf({
     "此差异生成后资源已被修改。{author} 需撤回此申请，并重新提交变更。",
   ],
   staleText: [
-    "A configuration has changed since this difference was computed. {author} must renew the request, and check that the new difference does not undo that change.",
-    "此差异生成后配置已被修改。{author} 需更新基准，并确认新的差异不会撤销该修改。",
+    "A configuration has changed since this difference was computed. {author} must renew the request, and check that the new difference does not undo that change. An edit of a content that has changed must be made again.",
+    "此差异生成后配置已被修改。{author} 需更新基准，并确认新的差异不会撤销该修改。若编辑所依据的内容已变，则需重新编辑。",
   ],
   submit: ["Request review", "提交审核"],
   time: ["Apply at", "生效时间"],

@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING
 
 from nacos_core import limits
 from nacos_core.features.changes.model import Change, Item
-from nacos_core.features.review.edits import Edit, Version, find_edits, find_value_edit, read_value, read_version
+from nacos_core.features.config.versions import Version, read_version
+from nacos_core.features.review.edits import Edit, find_edits, find_value_edit, read_value
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.changes import ValueChange
@@ -57,8 +58,9 @@ def _build(item: Item, before: Version | None, after: Version | None, release: s
 
 def _read_value(state: "StateMachine", change: Change, item: Item) -> Edit | None:
     name = item.key[::2]
-    value = state[Values].remembered(reference_of(*name))
     base = next((each.base for each in change.record.values if (each.namespace, each.name) == name), 0)
+    values, reference = state[Values], reference_of(*name)
+    value = values.find_by_revision(reference, base or change.record.apply_number) or values.remembered(reference)
     tried = change.rollout.tried_values if change.rollout else ()
     wanted = next((each for each in tried if (each.namespace, each.name) == name), None)
     if value is not None and (made := value.find_version(change.record.apply_number)):

@@ -10,8 +10,10 @@ from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.config import change_sets
 from nacos_core.features.config.change_sets import ApplyChanges, UndoChange, revision_of
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate, RemoveGray
+from nacos_core.features.config.contents import NO_CONTENT_MD5
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, RestoreInstances, read_edits
+from nacos_core.features.review.bases import list_ended_releases
 from nacos_core.features.rollouts.commands import AbortRollout
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.changes import build_reversal
@@ -91,6 +93,7 @@ class Undo:
         except ConfigRefused:
             why = f"its old versions exceed the {change_sets.CHANGES_BYTES_MAX >> 20} MiB of one step"
             raise Obstacle("too-large", change, why) from None
+        self.check_outdated(list_ended_releases(self._state, command))
         return command
 
     def check_outdated(self, names: Sequence[str]) -> None:
@@ -155,7 +158,7 @@ class Undo:
             rule,
             old.content,
             old.type,
-            cas_md5=release.config.md5 if release else "",
+            cas_md5=release.config.md5 if release else NO_CONTENT_MD5,
             encrypted_data_key=old.encrypted_data_key,
             application=old.application,
             source_user=self._user,

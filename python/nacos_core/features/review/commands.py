@@ -14,12 +14,13 @@ from nacos_core.features.change_log.records import RECORDS_VERSION
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
+from nacos_core.features.review.bases import Base, check_bases, check_due, check_renewal
 from nacos_core.features.review.conflicts import check_schedule
 from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits
 from nacos_core.features.review.merging import check_conditions, merge
 from nacos_core.features.review.planned import PLANNED_VERSION, rebase
 from nacos_core.features.review.resources import ResourceChange
-from nacos_core.features.review.state import PENDING, RESOURCES_VERSION, Protection, Request, Reviews
+from nacos_core.features.review.state import BASES_VERSION, PENDING, RESOURCES_VERSION, Protection, Request, Reviews
 from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.replication.commands import (
@@ -213,7 +214,7 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
     There they replace the changes of the same configurations. An empty message and a time of None keep the old values.
     """
 
-    best_version = RECORDS_VERSION
+    best_version = BASES_VERSION
 
     id: int
     user: str
@@ -221,6 +222,8 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
     at_ms: int | None
     is_draft: bool
     changes: list[bytes]
+    bases: tuple[Base, ...] = ()
+    """Members of 0.5.0 ignore this field. So before ``BASES_VERSION``, only the proposer checks the bases."""
 
     def parts(self, state: "StateMachine") -> Parts:
         return _REQUESTS, *map(state.decode_command, self.changes)
@@ -237,7 +240,13 @@ class SaveRequest(ReviewCommand, frozen=True, tag="review.save"):
         for each in new:
             if (refusal := check_conditions(state, each)) is not None:
                 return refusal
+        bases = self.bases if state[VersionState].used >= BASES_VERSION else ()
+        if refusal := check_bases(state, _with_time(old, self), new, bases):
+            return refusal
         commands, edits = merge(state, _with_time(old, self), new)
+        replaced = {each.key for each in find_edits(state, new)} if old.computed_keys else set()
+        computed = (set(old.computed_keys) - replaced) | {each.key for each in bases}
+        old = replace(old, computed_keys=tuple(sorted(computed & {each.key for each in edits})))
         return _find_refusal(state, commands) or _revise(state, old, self, commands, edits, now_ms)
 
     def _find_or_create(self, state: "StateMachine", now_ms: int) -> Request:
@@ -267,7 +276,8 @@ class SaveResourceRequest(SaveRequest, frozen=True, tag="review.save.ai"):
         old, command = self._find_or_create(state, now_ms), self._change
         for kept in state[Reviews].decode(old):
             if not isinstance(kept, ChangeResource) or kept.key != command.key:
-                raise CommandRefused(f"request {old.id} is about another resource or configuration: open a new request")
+                name = state[Reviews].show_id(old.id)
+                raise CommandRefused(f"{name} is about another resource or configuration: open a new request")
         change = ResourceChange(state, command)
         if change.is_outdated:
             return Refusal("cas", "")
@@ -299,13 +309,16 @@ class ReviseRequest(ReviewCommand, frozen=True, tag="review.revise"):
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         old = _find_own(state, self.id, self.user)
-        _check_revision(old, self.revision)
+        _check_revision(state, old, self.revision)
         commands, edits = state[Reviews].decode(old), old.edits
         if self.renews:
             if not all(isinstance(each, config.ConfigEdit) for each in commands):
-                text = f"repeat its operation with the option --request {old.id}, or the parameter reviewId"
-                raise CommandRefused(f"request {old.id} was computed from the old state: {text}")
+                name = state[Reviews].show_id(old.id)
+                id = name if state[VersionState].used >= BASES_VERSION else old.id
+                text = f"repeat its operation with the option --request {id}, or the parameter reviewId"
+                raise CommandRefused(f"{name} was computed from the old state: {text}")
             commands, edits = merge(state, replace(_with_time(old, self), commands=[], edits=[]), commands)
+            check_renewal(state, _with_time(old, self), edits)
         return _revise(state, old, self, commands, edits, now_ms)
 
     def describe(self) -> tuple[str, str]:
@@ -361,7 +374,7 @@ class _Decision(ReviewCommand, frozen=True):
 
     def _decide(self, state: "StateMachine", stage: Stage, now_ms: int, allowed: tuple[str, ...]) -> Request:
         request = _find(state, self.id, allowed)
-        _check_revision(request, self.revision)
+        _check_revision(state, request, self.revision)
         return replace(request, stage=stage, reviewer=self.user, comment=self.comment, changed_ms=now_ms)
 
 
@@ -376,7 +389,7 @@ class ApproveRequest(_Decision, frozen=True, tag="review.approve"):
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         request = self._decide(state, "scheduled", now_ms, ("open",))
         if state[Reviews].is_stale(request, is_due=request.at_ms <= now_ms):
-            why = state[Reviews].explain_stale(request, f"the base of request {request.id}")
+            why = state[Reviews].explain_stale(request, f"the base of {state[Reviews].show_id(request.id)}")
             raise CommandRefused(f"{why}: {request.author} must renew it")
         if request.at_ms <= now_ms:
             return _carry_out(state, request, index, now_ms) or "applied"
@@ -518,7 +531,8 @@ def _find(state: "StateMachine", id: int, allowed: tuple[str, ...]) -> Request:
     if request is None:
         raise CommandRefused(f"there is no request {id}")
     if request.stage not in allowed:
-        raise CommandRefused(f"request {id} is {'a draft' if request.stage == 'draft' else request.stage}")
+        stage = "a draft" if request.stage == "draft" else request.stage
+        raise CommandRefused(f"{state[Reviews].show_id(id)} is {stage}")
     return request
 
 
@@ -529,9 +543,10 @@ def _find_own(state: "StateMachine", id: int, user: str) -> Request:
     return _find(state, id, PENDING)
 
 
-def _check_revision(request: Request, seen: int) -> None:
+def _check_revision(state: "StateMachine", request: Request, seen: int) -> None:
     if seen != request.revision:
-        raise CommandRefused(f"request {request.id} has revision {request.revision}, not {seen}: read it again")
+        name = state[Reviews].show_id(request.id)
+        raise CommandRefused(f"{name} has revision {request.revision}, not {seen}: read it again")
 
 
 def _with_time(old: Request, asked: SaveRequest | ReviseRequest) -> Request:
@@ -585,6 +600,10 @@ def _find_refusal(state: "StateMachine", commands: list[Command]) -> Refusal | N
 
 def _carry_out(state: "StateMachine", request: Request, index: int, now_ms: int) -> NotApplied | Incomplete | None:
     """Apply the commands of an approved request. Return the problem, if there was one."""
+    try:
+        check_due(state, request)
+    except CommandRefused as error:
+        return Refusal("refused", str(error))
     commands = state[Reviews].decode(request)
     if request.at_ms and state[VersionState].used >= PLANNED_VERSION:
         commands = [rebase(state, each) for each in commands]

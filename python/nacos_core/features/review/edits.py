@@ -9,10 +9,10 @@ from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.attributes import ATTRIBUTES, Omitted, by_api_name
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.releases import find_release, find_unchanged
 from nacos_core.features.config.templates.value_uses import list_new_references
+from nacos_core.features.config.versions import DATA_KEY, Version, build_version, predict_publication, read_version
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Value, Values
 from nacos_core.replication.commands import Command, walk
@@ -29,8 +29,6 @@ REQUESTS_BYTES_MAX: Final = 64 * 1024 * 1024
 
 USED_VALUES_VERSION: Final = 4
 """The first cluster version whose requests record the values that they use."""
-
-DATA_KEY: Final = "encryptedDataKey"
 
 _ACTIONS: Final[dict[type, Action]] = {
     config.PublishConfig: "publish",
@@ -51,14 +49,6 @@ class ReviewCommand(Command, frozen=True):
 
     min_version = 2
     has_authorized_parts = True
-
-
-class Version(msgspec.Struct, frozen=True, array_like=True):
-    """All that is stored of a configuration, except its times and authors."""
-
-    content: bytes
-    fields: dict[str, str]
-    """Type, attributes, and the rule of a gray release, by their names in the API. None of them is empty."""
 
 
 class Edit(msgspec.Struct, frozen=True, array_like=True):
@@ -104,6 +94,14 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
     def is_empty(self) -> bool:
         """Whether nothing changes."""
         return self.before == self.after and self.action not in ("gray.promote", "value.fill")  # they do more
+
+    @property
+    def has_effect(self) -> bool:
+        """Whether more changes than the revision of a plain value. A secret always counts: nobody may test a guess."""
+        before, after = self.before, self.after
+        if not self.is_of_value or before is None or after is None or "secret" in after.fields:
+            return not self.is_empty
+        return after != Version(before.content, before.fields | {"revision": after.fields["revision"]})
 
     @property
     def bytes_count(self) -> int:
@@ -190,7 +188,7 @@ def _build_value(text: str | None, is_secret: bool, shared_with: tuple[str, ...]
     if text is None:
         return None
     fields = {"secret": "true" if is_secret else "", "sharedWith": ",".join(shared_with), "revision": str(revision)}
-    return _build(b"" if is_secret else text.encode(), None, {**fields})
+    return build_version(b"" if is_secret else text.encode(), None, {**fields})
 
 
 def find_value_edit(before: Version | None, change: ValueChange) -> Edit:
@@ -209,10 +207,12 @@ def _find_edit(configs: "Configs", command: config.ConfigEdit, planned: Mapping[
     name, after = "", None
     match command:
         case config.PublishConfig():
-            after = _publish(formal, command)
+            after = predict_publication(formal, command)
         case config.DescribeConfig() if formal is not None:
             given = {"desc": command.description, "configTags": command.tags}
-            after = _build(formal.content, formal, {name: text for name, text in given.items() if text is not None})
+            after = build_version(
+                formal.content, formal, {name: text for name, text in given.items() if text is not None}
+            )
         case config.RollbackConfig():
             event = configs.history_event(command.event_id)
             if event is None or event.gray or (event.namespace, event.group, event.data_id) != command.key:
@@ -222,19 +222,6 @@ def _find_edit(configs: "Configs", command: config.ConfigEdit, planned: Mapping[
             name = command.name
             before, after = _change_gray(find_release(configs, command.key, name), formal, command)
     return Edit(command.key, _ACTIONS[type(command)], name, before, after)
-
-
-def _publish(old: Version | None, command: config.PublishConfig) -> Version:
-    fields: dict[str, str | None] = {DATA_KEY: command.encrypted_data_key}
-    for field, attribute in ATTRIBUTES.items():
-        value = getattr(command, field)
-        if old is None or not (command.omitted & attribute.omitted if attribute.omitted else value is None):
-            fields[attribute.name] = value
-    keeps_schema = old is not None and "schema" in old.fields and command.schema is None
-    keeps_type = command.omitted & Omitted.TYPE and command.values is None
-    if old is None or not (keeps_type or (keeps_schema and command.type == DEFAULT_TYPE)):
-        fields["type"] = command.type
-    return _build(command.content, old, fields)
 
 
 def _change_gray(
@@ -247,7 +234,7 @@ def _change_gray(
             raise CommandRefused(f"there is no gray release '{command.name}' of {command.data_id}")
         view = release.config
         own = {"type": view.type, DATA_KEY: view.encrypted_data_key, "values": view.values}
-        return formal, _build(view.content, formal or read_version(view), own)
+        return formal, build_version(view.content, formal or read_version(view), own)
     before = formal if release is None else _release(formal, release.config, release)
     return before, formal if isinstance(command, config.RemoveGray) else _release(formal, command, command)
 
@@ -263,17 +250,4 @@ def _release(
         "grayPriority": str(terms.priority),
         "grayAppName": own.application,
     }
-    return _build(own.content, formal, fields)
-
-
-def read_version(view: "ConfigView | None") -> Version | None:
-    """Return a stored configuration as a version."""
-    if view is None:
-        return None
-    fields = {"type": view.type, DATA_KEY: view.encrypted_data_key, **by_api_name(view.attributes())}
-    return _build(view.content, None, fields)
-
-
-def _build(content: bytes, old: Version | None, fields: dict[str, str | None]) -> Version:
-    merged = fields if old is None else {**old.fields, **fields}
-    return Version(content, {name: text for name, text in sorted(merged.items()) if text})
+    return build_version(own.content, formal, fields)

@@ -6,12 +6,13 @@ from typing import Final
 
 from nacos_core.features.review import commands
 from nacos_core.features.review.api import protections, requests, resuming
+from nacos_core.features.review.api.base_guard import BaseGuard
 from nacos_core.features.review.api.gate import ReviewGate
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
 from nacos_core.features.values.state import Values
 from nacos_core.server.feature import Feature, Host
-from nacos_core.server.writes import Step
+from nacos_core.server.writes import Step, passes_every_batch
 
 
 def _open(host: Host) -> None:
@@ -22,6 +23,8 @@ def _open(host: Host) -> None:
 def _steps(host: Host) -> Iterator[Step]:
     gate = ReviewGate(host.context)
     yield Step("review", gate.check, gate.check_all, passes_batch=gate.passes_batch)
+    bases = BaseGuard(host.context)  # a plain publication has no condition
+    yield Step("protections", bases.check, bases.check_all, passes_batch=passes_every_batch)
 
 
 async def _start(host: Host) -> None:

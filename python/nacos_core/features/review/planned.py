@@ -16,7 +16,8 @@ from nacos_core.features.config.attributes import IS_TEMPLATE
 from nacos_core.features.config.change_sets import ApplyChanges, revision_of
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues
 from nacos_core.features.config.releases import is_step
-from nacos_core.features.review.edits import Edit, Version, find_edits
+from nacos_core.features.config.versions import Version
+from nacos_core.features.review.edits import Edit, find_edits
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.filling import has_references

@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.features.ai import state as ai
-from nacos_core.features.review.edits import Edit, Version, find_edits
+from nacos_core.features.config.versions import Version
+from nacos_core.features.review.edits import Edit, find_edits
 
 if TYPE_CHECKING:
     from nacos_core.features.ai.commands import ChangeResource

@@ -35,6 +35,8 @@ REQUEST_KEPT_MS: Final = 90 * 86_400_000
 """A request is deleted this long after its last change, unless it is scheduled."""
 RESOURCES_VERSION: Final = 3
 """The first cluster version that reviews resources of the AI registry, instead of their configurations."""
+BASES_VERSION: Final = 6
+"""The first cluster version whose requests know which contents were computed, and whose refusals name changes."""
 _HELD: Final = "held since a forced promotion: withdraw it, or release it with `nacos-core cluster resume`"
 """The start of the comment that marks a held schedule. Snapshots store it, so it must not change."""
 _DOUBTED: Final = "it was open at a forced promotion: the former primary may have changed, rejected or withdrawn it"
@@ -85,6 +87,8 @@ class Request(msgspec.Struct, frozen=True, array_like=True):
     comment: str = ""
     """Of the reviewer, or why a scheduled request was not applied."""
     bytes_count: int = 0
+    computed_keys: tuple[Key, ...] = ()
+    """The edits that suit only their base (``bases``). It stays empty before ``BASES_VERSION``."""
 
     @property
     def name(self) -> str:
@@ -183,6 +187,11 @@ class Reviews:
         """Return the request with this id."""
         return self._requests.get(id)
 
+    def show_id(self, id: int) -> str:
+        """Return the name of a request in a refusal. Members store refusals, so they must agree on the text."""
+        record = self._state[ChangeLog].find(f"request-{id}")
+        return record.id if record and self._state[VersionState].used >= BASES_VERSION else f"request {id}"
+
     def closed(self) -> list[Request]:
         """Return the closed requests in the order in which they were closed."""
         return sorted((each for each in self if each.stage not in PENDING), key=lambda it: (it.changed_ms, it.id))
@@ -202,7 +211,7 @@ class Reviews:
     def list_scheduled(self) -> "list[tuple[str, Command]]":
         """Return the commands of the scheduled requests that a changed value does not outdate, with their names."""
         waiting = (each for each in self if each.stage == "scheduled" and not any(it.used_values for it in each.edits))
-        return [(f"request {each.id}", it) for each in waiting for it in self.decode(each)]
+        return [(self.show_id(each.id), it) for each in waiting for it in self.decode(each)]
 
     def decode(self, request: Request) -> "list[Command]":
         """Return the commands of a request."""

@@ -14,7 +14,7 @@ def show_values(values: Values, edit: Edit, own: dict[str, bool], *, reads: bool
     """
     shown = []
     for reference, revision in edit.used_values:
-        value = values.remembered(reference)
+        value = values.find_by_revision(reference, revision) or values.remembered(reference)
         version = None if value is None else value.find_version(revision)
         namespace, _, name = reference.partition("/")
         is_secret, text = own.get(reference, value is not None and value.is_secret), None

@@ -49,6 +49,8 @@ from nacos_core.results.rollouts import Ending
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
+_CHANGE_IDS_VERSION: Final = 6
+"""Members store refusals, so those name a rollout by its change only from this cluster version on."""
 ENDINGS: Final = {"finished": "has finished", "taken-back": "was taken back", "aborted": "was aborted"}
 
 
@@ -295,7 +297,9 @@ class ContinueRollout(_ByPerson, frozen=True, tag="rollout.continue"):
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if rollout.phase == "running":
-            raise CommandRefused(f"rollout {rollout.id} is running: it is neither paused nor waiting for a person")
+            shows_id = state[VersionState].used >= _CHANGE_IDS_VERSION
+            name = state[ChangeLog].find_id(rollout.name) if shows_id else f"rollout {rollout.id}"
+            raise CommandRefused(f"{name} is running: it is neither paused nor waiting for a person")
         return replace(rollout, phase="running", reason="", is_cleared=rollout.phase == "waiting")
 
 

@@ -24,6 +24,7 @@ from nacos_core.client.administration.terms import Change, Confirm
 from nacos_core.client.answers import decode
 from nacos_core.client.any_server.server import open_server, run_all
 from nacos_core.client.errors import AccessDenied, NotFound
+from nacos_core.client.spelling import option
 from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
 from nacos_core.errors import ConfigRefused, OutcomeUnknown, SettingsError
@@ -90,7 +91,7 @@ async def extract(
     if not plan.current and (missing := await explain_missing(remote, remote.namespace)):
         raise NotFound(missing)
     if plan.left:
-        remedy = "remove their causes and run this again, or accept them with --skip"
+        remedy = f"remove their causes and run this again, or accept them with {option('--skip', 'skip')}"
         warn(f"{count_of(len(plan.left), 'secret')} cannot be moved: {remedy}")
     shown = _describe(plan)
     if (confirm and not await ask(confirm, shown)) or is_dry_run:
@@ -99,7 +100,7 @@ async def extract(
         return Change("", "unchanged", shown)
     applied = await _apply(remote, plan)
     shown.apply_id = applied.id
-    return Change(applied.change_id or f"apply-{applied.id}", "done", shown)
+    return remote.conclude(shown, applied.change_id or f"apply-{applied.id}")
 
 
 def _describe(plan: _Plan) -> Extraction:
@@ -223,7 +224,8 @@ def _choose(
                 plan.skipped_count += 1
                 continue
             if place.is_doubtful and not any(old == place.label for old, _ in renames):
-                remedy = place.obstacle or f"`--rename GROUP/DATA_ID:LINE={proposal.name}` moves it"
+                rename = option("--rename GROUP/DATA_ID:LINE=%s", "rename={'GROUP/DATA_ID:LINE': '%s'}") % proposal.name
+                remedy = place.obstacle or f"`{rename}` moves it"
                 place.obstacle = f"it has the text of {proposal.name}, but a harmless key; {remedy}"
             if place.obstacle:
                 plan.left.append(place)
@@ -232,13 +234,15 @@ def _choose(
             is_new = existing.get(place.text) != reference
             target = chosen.setdefault(reference, Proposal(reference, is_new))
             if is_new and (reference[0] or reference[1] in taken):
-                raise SettingsError(f"--rename cannot give {place.label} the name {target.name}, which is taken")
+                rename = option("--rename", "rename")
+                raise SettingsError(f"{rename} cannot give {place.label} the name {target.name}, which is taken")
             if target.places and target.places[0].text != place.text:
                 raise SettingsError(f"{target.places[0].label} and {place.label} differ: both cannot be {target.name}")
             target.places.append(place)
     # After a run, its options match nothing. Before it, a mistake in them must not move a secret that should stay.
     if (unused and chosen) or (unused.intersection(choice.only) and proposed):
-        raise SettingsError(f"{min(unused)} matches no secret: use a name or a place as --dry-run prints it")
+        shown = option("--dry-run prints", "dry_run returns")
+        raise SettingsError(f"{min(unused)} matches no secret: use a name or a place as {shown} it")
     plan.proposals = list(chosen.values())
 
 
@@ -277,7 +281,7 @@ async def _apply(remote: Remote, plan: _Plan) -> ApplySummary:
         for each in plan.proposals
         if each.is_new
     ]
-    query = {"changeMessage": remote.reason or "move secrets into values"}
+    query = {"changeMessage": remote.reason or "move secrets into values", "keepBase": "true"}
     try:
         applied = await admin.send_json(APPLY_PATH, query, msgspec.json.encode({"publish": publish, "values": created}))
     except OutcomeUnknown as error:

@@ -5,7 +5,8 @@ from nacos_core.features.changes.api.undoing import read_index
 from nacos_core.features.changes.edits import pair_edits
 from nacos_core.features.changes.model import Change
 from nacos_core.features.config.folders import ApplyFolder
-from nacos_core.features.review.edits import DATA_KEY, Edit
+from nacos_core.features.config.versions import DATA_KEY
+from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollouts

@@ -27,7 +27,7 @@ from nacos_core.results.rollouts import StartedChange
 from nacos_core.server.authorization import ANY, check, check_administrator, config_reader
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
-from nacos_core.server.parameters import Body, Parameters, composed, flag
+from nacos_core.server.parameters import Body, Parameters, composed, flag, optional_flag
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import CONFLICT, VALIDATION
 from nacos_core.server.review_terms import wants_review
@@ -62,6 +62,8 @@ class WantedConfig(ReadConfig, rename="camel", forbid_unknown_fields=True, kw_on
     encrypted_data_key: str = ""
     attributes: dict[str, str] = {}
     """By the names of the parameters of a publication."""
+    cas_md5: str = ""
+    """Only with a review or a time: the MD5 of the planned content from which this one was computed."""
 
 
 class ChangeSet(msgspec.Struct, rename="camel", forbid_unknown_fields=True):
@@ -92,6 +94,9 @@ class Apply(Parameters):
     body: bytes = composed(lambda call: call.request.body, body=Body(ChangeSet))
     is_of_folder: bool = flag(
         "folder", "The changes come from a folder, so its next plan does not report them as drift."
+    )
+    keeps_base: bool | None = optional_flag(
+        "keepBase", "The contents were computed from the present ones: refuse them if they would revert an open change."
     )
     message: str = MESSAGE
     author: str | None = AUTHOR
@@ -158,12 +163,15 @@ async def _build_apply(call: Call, asked: Apply, wanted: ChangeSet) -> ApplyChan
     def publish(each: WantedConfig) -> None:
         if unknown := sorted(each.attributes.keys() - _ATTRIBUTE_NAMES):
             raise ConfigRefused(f"unknown attribute {unknown[0]!r}: use {', '.join(sorted(_ATTRIBUTE_NAMES))}")
+        if each.cas_md5 and not wants_review(request):
+            raise ConfigRefused("'casMd5' needs a review or a time: the condition of a direct apply is 'revision'")
         attributes = {field: each.attributes.get(attribute.name) for field, attribute in ATTRIBUTES.items()}
         part = build.build_publish(
             *each.key,
             each.content,
             each.type,
             attributes,
+            cas_md5=each.cas_md5,
             encrypted_data_key=each.encrypted_data_key,
             source_user=user,
             source_ip=ip,

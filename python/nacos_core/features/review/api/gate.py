@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, Overloaded
+from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded, read_refusal
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.commands import ChangeResource
@@ -24,7 +24,9 @@ from nacos_core.features.config.templates.unknown_namespaces import warn_of_name
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.features.review.api.base_guard import find_bases
 from nacos_core.features.review.api.later_rights import find_exempt_namespaces
+from nacos_core.features.review.bases import Base, check_bases, without_planned_md5
 from nacos_core.features.review.commands import (
     Override,
     Permit,
@@ -33,9 +35,10 @@ from nacos_core.features.review.commands import (
     ScheduleRequest,
 )
 from nacos_core.features.review.edits import USED_VALUES_VERSION, find_edits, find_plain, find_running, permission_key
-from nacos_core.features.review.merging import REQUEST_CHANGES_COUNT_MAX
+from nacos_core.features.review.merging import NOTHING_TO_REVIEW, REQUEST_CHANGES_COUNT_MAX, check_conditions
 from nacos_core.features.review.planned import PLANNED_VERSION, list_used_keys
-from nacos_core.features.review.state import RESOURCES_VERSION, Protection, Reach, Reviews, explain_protection
+from nacos_core.features.review.state import PENDING, RESOURCES_VERSION, Protection, Reach, Reviews, explain_protection
+from nacos_core.features.review.state import Request as StoredRequest
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Value
 from nacos_core.replication.commands import Command, encode
@@ -192,12 +195,15 @@ class ReviewGate:
             for key in list_used_keys(find_edits(context.state, changes)) & planned.keys():
                 why = explain_unfinished(PLANNED_VERSION)
                 raise ConfigRefused(f"{planned[key]} changes {key[2]} too. No change can build on it, because {why}")
-        encoded = list(map(encode, changes[: REQUEST_CHANGES_COUNT_MAX + 1]))
-        if len(encoded) > REQUEST_CHANGES_COUNT_MAX or sum(map(len, encoded)) > REQUEST_BYTES_MAX:
+        if len(changes) > REQUEST_CHANGES_COUNT_MAX or sum(len(encode(each)) for each in changes) > REQUEST_BYTES_MAX:
             limits = f"{REQUEST_CHANGES_COUNT_MAX} configurations and {REQUEST_BYTES_MAX // 1024**2} MiB"
             raise ConfigRefused(f"a request has at most {limits}: split the change")
+        bases: list[Base] = []
+        await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
+        self._foresee(id, user, at_ms, changes or commands[:1], bases)
+        encoded = [encode(without_planned_md5(context.state, each)) for each in changes]
         save = SaveResourceRequest if changes and isinstance(changes[0], ChangeResource) else SaveRequest
-        saving = save(id, user, message, at_ms, stage != "open", encoded)
+        saving = save(id, user, message, at_ms, stage != "open", encoded, tuple(bases))
         command = ScheduleRequest(saving, find_exempt_namespaces(context, user)) if stage == "scheduled" else saving
         saved = await context.writes.proposer("client").apply(command)
         assert isinstance(saved, int), "refusals are raised"
@@ -210,10 +216,29 @@ class ReviewGate:
         else:
             news = f"waits for a second person: nacos-core changes show {change_id}"
         name = change_id if stage == "scheduled" else f"request {saved}"  # scripts of earlier versions read the number
-        notes = [*self._describe_time(saved), *(text for each in writes for text in each.warnings)]
-        notes += (text for each in changes for text in warn_of_namespaces(context.state, each))
-        warnings = "".join(f" ({text})" for text in notes)
-        return Submitted(saved, stage, change_id, f"{name} {news}{self._warn_of_releases(saved)}{warnings}")
+        of_releases = self._warn_of_releases(saved)
+        others = [text for each in writes for text in each.warnings]
+        others += (text for each in changes for text in warn_of_namespaces(context.state, each))
+        notes = "".join(f" ({text})" for text in (*of_releases, *self._describe_time(saved), *others))
+        return Submitted(saved, stage, change_id, f"{name} {news}{notes}", warnings=[*of_releases, *others])
+
+    def _foresee(self, id: int, user: str, at_ms: int | None, commands: list[Command], bases: list[Base]) -> None:
+        """Refuse commands that would revert another change, or that change nothing.
+
+        The members check the bases again when they store the request, but only once the upgrade is finished.
+        """
+        state = self._context.state
+        request = self._reviews.get(id) if id else StoredRequest(self._reviews.last_id + 1, user, "", 0)
+        if request is None or request.author != user or request.stage not in PENDING:
+            return  # the members refuse that
+        if at_ms is not None:
+            request = msgspec.structs.replace(request, at_ms=at_ms)
+        if refusal := check_bases(state, request, commands, bases):
+            raise read_refusal(refusal.kind, refusal.text)
+        if id or any(isinstance(each, ChangeResource) or check_conditions(state, each) for each in commands):
+            return
+        if not any(each.has_effect for each in self._reviews.project(request, commands)[1]):
+            raise NothingChanges(NOTHING_TO_REVIEW)
 
     def _list_planned(self, own_id: int) -> dict[Key, str]:
         """Return the configurations and values of the schedules and rollouts, each with the id of such a change."""
@@ -230,11 +255,11 @@ class ReviewGate:
         earlier = dict.fromkeys(self._context.state[ChangeLog].find_id(plan[key].name) for key in plan if key in keys)
         return [f"due at {timestamp(saved.at_ms)}" + (f"; it builds on {', '.join(earlier)}" if earlier else "")]
 
-    def _warn_of_releases(self, id: int) -> str:
+    def _warn_of_releases(self, id: int) -> list[str]:
         saved = self._context.state[Reviews].get(id)
         edits = [each for each in saved.edits if each.action != "remove"] if saved else []
         count = sum(map(len, find_running(self._context.hub.configs, edits)))
-        return f" (the clients of {count} gray release{'s' * (count > 1)} will not get the change)" if count else ""
+        return [f"the clients of {count} gray release{'s' * (count > 1)} will not get the change"] if count else []
 
 
 async def check_references(context: "Context", request: "Request", commands: Sequence[Command]) -> None:

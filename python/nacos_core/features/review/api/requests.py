@@ -162,7 +162,7 @@ async def revise_request(call: Call, asked: Revision) -> Deferred:
     if asked.is_draft or at_ms <= context.log_clock.agreed_ms():
         raise ConfigRefused("a change without a review is no draft, and needs a 'scheduledTime' in the future")
     if not asked.renews and context.state[Reviews].is_stale(request):
-        why = context.state[Reviews].explain_stale(request, f"the base of request {request.id}")
+        why = context.state[Reviews].explain_stale(request, f"the base of {_id_of(call, request)}")
         raise RequestError(409, CONFLICT, f"{why}: renew it")
     draft = msgspec.structs.replace(command, at_ms=at_ms, is_draft=True)
     return _propose(call, request, ScheduleRequest(draft, find_exempt_namespaces(context, user)))
@@ -174,7 +174,7 @@ async def _check_rollbacks(call: Call, request: Request, commands: "list[Command
     for each in commands:
         event = state.hub.configs.history_event(each.event_id) if isinstance(each, RollbackConfig) else None
         if event is not None and (suspect := find_suspect(state, event, may_read=True)):
-            remedy = f"repeat the rollback with --no-values --request {request.id}"
+            remedy = f"repeat the rollback with --no-values --request {_id_of(call, request)}"
             await call.compute(len(event.config.content), suspect.check, remedy)
 
 
@@ -189,12 +189,12 @@ async def approve_request(call: Call, asked: Approval) -> Deferred:
     """Approve the request of another person. It is applied at once, or at its time."""
     request, user = await _find_latest(call, asked.id)
     if why := _find_why_not_reviewer(call, request):
-        raise Denied(f"{REFUSED} User '{user}' cannot approve request {request.id}: {why}.")
+        raise Denied(f"{REFUSED} User '{user}' cannot approve {_id_of(call, request)}: {why}.")
     if asked.revision > request.revision:  # the rights were checked for the known one
-        raise RequestError(409, CONFLICT, f"request {request.id} has no revision {asked.revision}")
+        raise RequestError(409, CONFLICT, f"{_id_of(call, request)} has no revision {asked.revision}")
     check_not_early(call.context, request.at_ms)
     if request.stage == "open" and (why := find_author_obstacle(call.context, request)):
-        raise RequestError(409, CONFLICT, f"request {request.id} cannot be approved: {why}")
+        raise RequestError(409, CONFLICT, f"{_id_of(call, request)} cannot be approved: {why}")
 
     def record(stage: "Result") -> None:
         if stage == "applied":
@@ -216,7 +216,7 @@ async def reject_request(call: Call, asked: Closing) -> Deferred:
     """Reject an open or scheduled request. This needs the right to write its configurations."""
     request, user = await _find_latest(call, asked.id)
     if not _may_all(call, request, "w"):
-        raise Denied(f"{REFUSED} User '{user}' may not write the configurations of request {request.id}.")
+        raise Denied(f"{REFUSED} User '{user}' may not write the configurations of {_id_of(call, request)}.")
     return _propose(call, request, RejectRequest(request.id, user, request.revision, read_message(asked.comment)))
 
 
@@ -242,8 +242,8 @@ def _propose(
             namespace = request.namespaces[0] if len(request.namespaces) == 1 else ANY
             return hide_usage(config_reader(call.context, call.request), namespace, error)
         if isinstance(error, CasMismatch):
-            remedy = f"{request.author} must repeat its operation with --request {request.id}"
-            return RequestError(409, CONFLICT, f"the base of request {request.id} has changed: {remedy}")
+            remedy = f"{request.author} must repeat its operation with --request {_id_of(call, request)}"
+            return RequestError(409, CONFLICT, f"the base of {_id_of(call, request)} has changed: {remedy}")
         return RequestError(409, CONFLICT, str(error)) if isinstance(error, CommandRefused) else error
 
     return call.propose(command, show, explain)
@@ -264,6 +264,10 @@ async def _find_latest(call: Call, id: int, *, needs_user: bool = True) -> tuple
     user = require_user(call.context, call.request) if needs_user or call.context.authenticator is not None else ""
     await call.context.writes.confirm()
     return _find(call, id, "w"), user
+
+
+def _id_of(call: Call, request: Request) -> str:
+    return call.context.state[ChangeLog].find_id(request.name)
 
 
 def _is_administrator(call: Call) -> bool:
@@ -328,5 +332,5 @@ def _summarize(call: Call, request: Request) -> ReviewRequest:
         scheduled_time=request.at_ms,
         reviewer=request.reviewer,
         comment=request.comment,
-        change_id=call.context.state[ChangeLog].find_id(request.name),
+        change_id=_id_of(call, request),
     )

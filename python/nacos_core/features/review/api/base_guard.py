@@ -1,0 +1,58 @@
+"""Finds the bases of a write, and refuses a direct one that would revert a rollout (``bases``)."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from nacos_core._core import HttpRequest
+from nacos_core.errors import ConfigRefused
+from nacos_core.features.change_log.commands import PartOf
+from nacos_core.features.config.commands import ConfigEdit
+from nacos_core.features.review.bases import Base, check_rollouts, list_bases
+from nacos_core.features.review.merging import check_conditions
+from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.server.review_terms import wants_review
+
+if TYPE_CHECKING:
+    from nacos_core.server.context import Context
+    from nacos_core.server.writes import Request, Write
+
+_CONSOLE_APPLIES: Final = ("/v3/console/cs/apply", "/v3/console/change/rollout")
+
+
+def find_bases(write: "Write") -> list[Base]:
+    """Return the bases of a write. Raise ``ConfigRefused`` if the parameter ``keepBase`` is invalid."""
+    command, request = write.command.unwrap(), write.request
+    part = write.label(command) if write.label else None
+    if isinstance(part, PartOf) and part.undoes and isinstance(command, ConfigEdit):  # the undo of a gray release
+        return [Base(command.key)]
+    if not isinstance(request, HttpRequest):
+        return list(list_bases(command, is_computed=None))
+
+    if said := request.parameters.get("keepBase", "").lower():
+        if said not in ("true", "false"):
+            raise ConfigRefused(f"parameter 'keepBase' is {said[:40]!r}, it must be true or false")
+        return list(list_bases(command, is_computed=said == "true"))
+    if request.path.endswith(_CONSOLE_APPLIES):  # the console edits contents, but people type values whole
+        return [each for each in list_bases(command, is_computed=True) if each.key[1]]
+    return list(list_bases(command, is_computed=None))
+
+
+class BaseGuard:
+    """A step of the stage ``protections``. The gate checks the writes that are stored for later."""
+
+    def __init__(self, context: "Context") -> None:
+        self._state, self._background = context.state, context.background
+        self._rollouts = context.state[Rollouts]
+
+    def check(self, write: "Write") -> bool:
+        """Raise ``CommandRefused`` if a computed write would abort a rollout."""
+        if self._rollouts.active and (bases := find_bases(write)):
+            command = write.command.unwrap()
+            if check_conditions(self._state, command) is None:  # otherwise it gets the refusal that clients know
+                check_rollouts(self._state, [command], [each.key for each in bases])
+        return True
+
+    async def check_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:
+        """See ``Step.check_all``."""
+        if self._rollouts.active and not (request is not None and wants_review(request)):
+            await self._background.for_each(writes, self.check)
