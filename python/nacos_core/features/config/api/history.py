@@ -183,7 +183,8 @@ async def roll_back(call: Call, asked: RollBack) -> Deferred:
             await call.compute(len(event.config.content), suspect.check)
 
     def explain(error: NacosCoreError) -> Exception:
-        if type(error) is CommandRefused:  # the event was removed from the history since it was found above
+        has_expired = call.context.hub.configs.history_event(asked.id) is None  # since it was found above
+        if has_expired and type(error) is CommandRefused:
             return RequestError(404, responses.NOT_FOUND, str(error))
         return error
 
