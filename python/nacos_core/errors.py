@@ -170,6 +170,11 @@ class CasMismatch(CommandRefused, ServerRefused):
     def __init__(self, message: str = "Cas publish fail, server md5 may have changed.", code: int = 0) -> None:
         super().__init__(message, code)
 
+    @classmethod
+    def after(cls, change_id: str, data_id: str, *, is_removed: bool) -> "CasMismatch":
+        """Build the error that names the other change. It begins with the text of Nacos, which programs look for."""
+        return cls(f"{cls()} {data_id} was {'removed' if is_removed else 'last changed'} by {change_id}")
+
 
 class TooManyGrays(CommandRefused):
     """A configuration has the maximum number of gray releases. The message names the limit."""

@@ -198,6 +198,8 @@ class ConfigClient:
         try:
             await self._requests.request("ConfigPublishRequest", fields, GrpcResponse, is_repeatable=False)
         except ClientError as error:
+            if isinstance(error, CasMismatch) and not create_only:
+                raise
             if cas_md5 and (isinstance(error, CasMismatch) or _NACOS_MISMATCH in str(error)):
                 raise (AlreadyExists if create_only else CasMismatch) from None
             raise

@@ -165,6 +165,17 @@ def test_receipt_confirms_no_guess_to_a_user_who_may_only_write():
     assert [(each.id, each.state, each.warnings) for each in results] == [("", "done", ())] * 2
 
 
+@pytest.mark.parametrize("terms", [{}, {"steps": [50]}, {"at": tomorrow()}])
+def test_failed_condition_names_the_change_or_the_removal(client, terms):
+    md5 = client.config.set("a", "1", cas_md5="1" * 32).details
+    for write in (lambda: client.config.set("a", "2"), lambda: client.config.unset("a")):
+        other = write()
+        with pytest.raises(nacos_core.CasMismatch, match=f"by {other.id}$"):
+            client.config.set("a", "3", cas_md5=md5, **terms)
+    client.config.publish("a", "as in Nacos", cas_md5=md5)
+    assert client.config.get("a").content == "as in Nacos"
+
+
 def test_any_result_of_a_change_names_it(client):
     client.config.set("other", "1")
     client.config.set("a", "1")

@@ -133,7 +133,8 @@ class Configurations(ConfigClient):
     ) -> Change[str]:
         """Publish as an operator: with terms, an id and warnings. The details are the MD5.
 
-        The other arguments are those of ``publish``. For many configurations, use ``apply``.
+        The other arguments are those of ``publish``, but ``cas_md5`` also fails if the configuration was removed.
+        For many configurations, use ``apply``.
         """
         from nacos_core.client.administration.one_config import Publication
         from nacos_core.features.config.rules import known_type

@@ -15,7 +15,7 @@ from nacos_core.client.config import ConfigClient
 from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
 from nacos_core.common.content_types import DEFAULT_TYPE, format_of, type_of_name
 from nacos_core.common.items import Page
-from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.names import DEFAULT_NAMESPACE, KEEP_BASE_HEADER
 from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
 from nacos_core.features.config import warnings
 from nacos_core.features.config.templates.references import find_reference, list_references
@@ -117,6 +117,8 @@ class OneConfig:
 
     async def publish(self, wanted: Publication) -> Change[str]:
         """Publish a version, and warn of all that keeps it from its clients."""
+        if wanted.cas_md5:
+            self._remote.headers[KEEP_BASE_HEADER] = "true"
         if self._remote.steps:
             return await self._publish_in_steps(wanted)
         remote = self._remote
@@ -181,8 +183,8 @@ class OneConfig:
         if wanted.cas_md5 and wanted.cas_md5 != (current and current["md5"]):
             if self._remote.review.keys() & {"reviewAt", "reviewId"}:  # it may be that of a planned content
                 condition = {"casMd5": wanted.cas_md5}
-            elif current:
-                raise CasMismatch
+            else:
+                await self._refuse_mismatch(exists=bool(current))
         described = encode(desc=wanted.description, appName=wanted.application, configTags=wanted.tags)
         version = encode(content=wanted.content, type=wanted.type or "", encryptedDataKey=wanted.encrypted_data_key)
         attributes = described | encode(schema=wanted.schema, values=wanted.values)
@@ -191,6 +193,14 @@ class OneConfig:
         if wanted.values is None:
             await effects.warn_if_unfilled(self._remote, self._key, wanted.content, RELEASE)
         return change
+
+    async def _refuse_mismatch(self, *, exists: bool) -> None:
+        """Raise ``CasMismatch`` with the last change, unless the configuration has never existed."""
+        if event_ids := [each["id"] for each in await self._list_changes() or () if not each["grayName"]]:
+            last = await self._remote.read_change(f"event-{max(event_ids)}")
+            raise CasMismatch.after(last.change_id, self._data_id, is_removed=not exists)
+        if exists:
+            raise CasMismatch
 
     async def remove(self) -> Change[None]:
         """Remove the configuration. With steps, the server explains why a removal alone has none."""

@@ -7,6 +7,7 @@ from typing import Final
 from nacos_core.features.review import commands
 from nacos_core.features.review.api import protections, requests, resuming
 from nacos_core.features.review.api.base_guard import BaseGuard
+from nacos_core.features.review.api.conditions import StrictConditions
 from nacos_core.features.review.api.gate import ReviewGate
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
@@ -21,6 +22,8 @@ def _open(host: Host) -> None:
 
 
 def _steps(host: Host) -> Iterator[Step]:
+    conditions = StrictConditions(host.context.state)
+    yield Step("review", conditions.check, conditions.check_all, passes_batch=passes_every_batch)
     gate = ReviewGate(host.context)
     yield Step("review", gate.check, gate.check_all, passes_batch=gate.passes_batch)
     bases = BaseGuard(host.context)  # a plain publication has no condition

@@ -1,0 +1,66 @@
+"""Makes the ``casMd5`` of an operator stricter than that of Nacos, which suits any configuration that is absent."""
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from nacos_core import limits
+from nacos_core.common.names import KEEP_BASE_HEADER, Key
+from nacos_core.errors import CasMismatch
+from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.contents import NO_CONTENT_MD5
+from nacos_core.features.review.api.base_guard import find_bases
+from nacos_core.features.review.state import PENDING, Reviews
+from nacos_core.server.review_terms import wants_review
+
+if TYPE_CHECKING:
+    from nacos_core.replication.proposals import Result
+    from nacos_core.replication.state_machine import StateMachine
+    from nacos_core.server.writes import Request, Write
+
+
+class StrictConditions:
+    """A step of the stage ``review``. It comes before the gate, which may keep the write."""
+
+    def __init__(self, state: "StateMachine") -> None:
+        self._state, self._configs = state, state.hub.configs
+
+    def check(self, write: "Write") -> bool:
+        """Raise ``CasMismatch`` if the content from which a write was computed has been removed."""
+        request = write.request
+        if request is None or KEEP_BASE_HEADER not in request.headers:
+            return True
+        for base in find_bases(write):
+            is_absent = base.md5 not in ("", NO_CONTENT_MD5) and not self._configs.md5(*base.key)
+            if is_absent and not self._may_be_planned(request, base.key) and (refusal := self._blame(base.key)):
+                raise refusal
+        if isinstance(write.command, PublishConfig) and write.command.cas_md5 not in ("", NO_CONTENT_MD5):
+            self._explain_mismatch(write, write.command.key)
+        return True
+
+    async def check_all(self, request: "Request | None", writes: Sequence["Write"]) -> None:
+        """See ``Step.check_all``. Only a write in steps has a condition, and it is one command."""
+        if writes:
+            self.check(writes[0])
+
+    def _may_be_planned(self, request: "Request", key: Key) -> bool:
+        """Return whether the MD5 may be that of a planned content. The gate compares those."""
+        pending = (each for each in self._state[Reviews] if each.stage in PENDING)
+        creations = (edit for each in pending for edit in each.edits if edit.before is None)
+        return wants_review(request) and any(edit.key == key for edit in creations)
+
+    def _explain_mismatch(self, write: "Write", key: Key) -> None:
+        complete = write.complete
+
+        def explain(result: "Result") -> None:
+            complete((self._blame(key) or result) if isinstance(result, CasMismatch) else result)
+
+        write.complete = explain
+
+    def _blame(self, key: Key) -> CasMismatch | None:
+        """Return the refusal that names the last change of a formal version; None if the history has none."""
+        for event in self._configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]:
+            if event.gray is None:
+                id = self._state[ChangeLog].find_id(f"change-{event.id}")
+                return CasMismatch.after(id, key[2], is_removed=event.operation == "D")
+        return None
