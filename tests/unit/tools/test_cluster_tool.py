@@ -13,6 +13,7 @@ import nacos_core
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.node import run_node
+from nacos_core.replication.versions import RELEASES
 from nacos_core.settings import Settings
 from nacos_core.tools.cluster import command as tool
 from nacos_core.tools.shared import exit_codes
@@ -228,3 +229,13 @@ async def test_linearizable_read_over_http(cluster: EmbeddedCluster) -> None:
     query = {"dataId": "none", "group": "G", "linearizable": "true"}
     request = partial(call_http, cluster.nodes[0].http_port or 0, "GET", "/nacos/v1/cs/configs", query)
     assert (await trio.to_thread.run_sync(request)).status == 404
+
+
+async def test_finish_upgrade_at_an_older_member_is_refused(
+    cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await leader_of_all(cluster)
+    assert await run_at(cluster, "finish-upgrade") == 0
+    monkeypatch.setattr("nacos_core.client.administration.cluster.RELEASES", (*RELEASES, "99.0.0"))
+    assert await run_at(cluster, "finish-upgrade") == exit_codes.REFUSED
+    assert "the upgrade to 99.0.0 is not finished" in capsys.readouterr().err

@@ -12,10 +12,12 @@ from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.overview import collect
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.answers import decode
-from nacos_core.client.errors import NotSupported
+from nacos_core.client.errors import NotSupported, ServerRefused
+from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.errors import OutcomeUnknown, SettingsError
 from nacos_core.features.backup.unmerged_list import REVOCATIONS
+from nacos_core.replication.versions import RELEASES
 from nacos_core.results.cluster import (
     ClusterEncryption,
     ClusterStatus,
@@ -79,8 +81,18 @@ class Cluster:
         await self._remote.send("POST", f"{_CORE}/raft/transfer", member=member or None)
 
     async def finish_upgrade(self) -> Upgrade:
-        """Allow the features of the new version, once all members have it. This ends the way back."""
-        await self._upgrades.send("GET", f"{_PATH}/upgrade")
+        """Allow the features of the new version, once all members have it. This ends the way back.
+
+        Raises:
+            ServerRefused: a member is older than another one, or has only an earlier upgrade, which is finished.
+        """
+        found = await self._upgrades.get(f"{_PATH}/upgrade", Upgrade)
+        if found.release in RELEASES[:-1]:
+            # An older member reports only on the upgrade to its own release, and does not name newer members.
+            unfinished = f"the upgrade to {RELEASES[-1]} is not finished, because this member runs {found.release}"
+            if found.is_finished and len(await self._remote.send("GET", f"{_PATH}/node/list")) > 1:
+                raise ServerRefused(f"{unfinished}: upgrade all members first")
+            warn(unfinished)
         return await self._upgrades.post(f"{_PATH}/upgrade/finish", Upgrade)
 
     async def resume(self) -> None:
@@ -90,15 +102,17 @@ class Cluster:
     async def promote(self, site: str, *, force: bool = False, dry_run: bool = False) -> Promotion:
         """Make a site the primary. ``force`` goes on without the other site and the changes that only it has."""
         if not site.strip():
-            raise SettingsError("SITE must name a site: `nacos-core cluster list` shows them")
+            listing = option("`nacos-core cluster list`", "cluster.status()")
+            raise SettingsError(f"{option('SITE', 'site')} must name a site: {listing} shows them")
         try:
             found = await self._sites.send("POST", f"{_PATH}/sites/promote", site=site, force=force, dryRun=dry_run)
         except OutcomeUnknown as error:
-            if dry_run or not force or "--force" in str(error):  # the server may have given this advice
+            if dry_run or not force:
                 raise
+            again = option(f"`nacos-core cluster promote {site} --force`", "this call")
             raise OutcomeUnknown(
-                f"{error}. An interrupted promotion does not go on by itself: when the members of {site} run, repeat "
-                f"`nacos-core cluster promote {site} --force`"
+                f"{error}. An interrupted promotion does not go on by itself: when the members of {site} run, "
+                f"repeat {again}"
             ) from None
         if found["source"] is not None and "openWork" not in found:
             warn("this server has 0.4.0, which does not hold scheduled changes and rollouts")
