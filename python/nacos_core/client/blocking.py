@@ -269,11 +269,13 @@ class BlockingNamingClient(_Part[Services]):
     watch = blocking_iterator(Services.watch)
     names = blocking_items(Services.names)
     stored = blocking_items(Services.stored)
+    update = blocking(Services.update)
     remove_unreachable = blocking(Services.remove_unreachable)
     history = blocking(Services.history)
     callers = blocking(Services.callers)
     dismiss = blocking(Services.dismiss)
     drain = blocking(Services.drain)
+    served_only_by = blocking_items(Services.served_only_by)
     undrain = blocking(Services.undrain)
     nearest = blocking(Services.nearest)
     set_nearest = blocking(Services.set_nearest)
@@ -454,7 +456,7 @@ def connect(
         application: name of this program, which the server shows in its lists of listeners and subscribers.
         labels: properties of this program, such as ``{"zone": "a"}``, by which gray releases can select it.
         context: the name of a context of ``nacos-core login``; True: the current one. It gives what neither the other
-            arguments nor the environment give.
+            arguments nor the environment give. A variable must not contradict the server or namespace of a named one.
 
     Raises:
         SettingsError: an argument is invalid.

@@ -1,16 +1,19 @@
 """``client.naming``: the methods for operators, beside those for applications."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from copy import copy
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
+from urllib.parse import quote
 
 import msgspec
 
+from nacos_core.client.administration.terms import Change, submittable
 from nacos_core.client.errors import DrainUnconfirmed, NoSuchRoute, NotFound, ServerRefused
 from nacos_core.client.naming import NamingClient
+from nacos_core.client.spelling import option
 from nacos_core.common.items import Items, Page, one_page
-from nacos_core.common.names import DEFAULT_GROUP, namespace_of
+from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.errors import SettingsError
 from nacos_core.features.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT
 from nacos_core.features.naming.model import Instance
@@ -33,6 +36,17 @@ class StoredInstance(Instance, frozen=True, kw_only=True):
 
 class _Details(msgspec.Struct, rename="camel"):
     cluster_map: dict[str, object]
+
+
+class _Target(msgspec.Struct):
+    """An enabled instance in the list for Prometheus, which is the only one across services."""
+
+    targets: list[str]
+    labels: dict[str, str]
+
+    @property
+    def service(self) -> Key:
+        return self.labels["__meta_namespaceId"], self.labels["__meta_groupName"], self.labels["__meta_serviceName"]
 
 
 class Services(NamingClient):
@@ -71,6 +85,38 @@ class Services(NamingClient):
         for cluster in sorted(known.keys() & (wanted or known)):  # Nacos lists one at a time, and refuses unknown ones
             found += decode(await services.load_cluster(server, self._namespace, key, cluster), list[StoredInstance])
         return found
+
+    @submittable
+    async def update(
+        self,
+        service: str,
+        ip: str,
+        port: int,
+        *,
+        group: str = DEFAULT_GROUP,
+        cluster: str | None = None,
+        weight: float | None = None,
+        enabled: bool | None = None,
+        metadata: Mapping[str, str] | None = None,
+    ) -> Change[None]:
+        """Change an instance that any client has registered. The given fields override those of its registration.
+
+        Args:
+            cluster: None for the one in which the address is registered.
+            metadata: replaces the metadata of earlier updates. Other keys of the registration stay.
+
+        Raises:
+            NotFound: the instance is not registered.
+        """
+        if weight is None and enabled is None and metadata is None:
+            raise SettingsError("nothing to update: give weight, enabled or metadata")
+        instance = {**self._name(service, group), "ip": ip, "port": port, "clusterName": cluster}
+        pairs = None if metadata is None else msgspec.json.encode(dict(metadata)).decode()
+        remote = self._session.remote.on({})
+        await remote.send(
+            "PUT", f"{_PATH}/instance/partial", **instance, weight=weight, enabled=enabled, metadata=pairs
+        )
+        return remote.conclude(None)
 
     async def remove_unreachable(self, service: str, ip: str, port: int, *, group: str = DEFAULT_GROUP) -> None:
         """Remove an ephemeral instance whose site cannot be reached."""
@@ -145,6 +191,30 @@ class Services(NamingClient):
             raise DrainUnconfirmed(report)
         return report
 
+    @one_page
+    async def served_only_by(
+        self, ip: str, port: int, *, service: str | None = None, group: str | None = None, namespace: str | None = None
+    ) -> Sequence[Key]:
+        """Iterate over namespace, group and name of the services that this ``drain`` would leave without instances."""
+        if service is None:
+            keys = [key for key in await self._find_services_at(ip, port, namespace) if not group or key[1] == group]
+        else:
+            keys = [
+                (self._namespace if namespace is None else namespace_of(namespace), group or DEFAULT_GROUP, service)
+            ]
+        return [key for key in keys if await self._list_serving(key) == {(ip, port)}]
+
+    async def _find_services_at(self, ip: str, port: int, namespace: str | None) -> Sequence[Key]:
+        below = "" if namespace is None else f"/namespaceId/{quote(namespace_of(namespace), safe='')}"
+        address = f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
+        found = await self._session.remote.get(f"/nacos/prometheus{below}", list[_Target])
+        return sorted({each.service for each in found if address in each.targets})
+
+    async def _list_serving(self, key: Key) -> set[tuple[str, int]]:
+        name = {"namespaceId": key[0], "groupName": key[1], "serviceName": key[2]}
+        found = await self._session.remote.get(f"{_PATH}/instance/list", list[Instance], **name)
+        return {(each.ip, each.port) for each in found if each.healthy and each.enabled and each.weight > 0}
+
     async def undrain(
         self, ip: str, port: int, *, service: str | None = None, group: str | None = None, namespace: str | None = None
     ) -> str:
@@ -166,7 +236,8 @@ class Services(NamingClient):
         if service is not None:
             return {"namespaceId": self._namespace, "groupName": group, "serviceName": service}
         if group != DEFAULT_GROUP:
-            raise SettingsError("a minimum applies to a service or a whole namespace: name a service, or omit --group")
+            remedy = f"name a service, or omit {option('--group', 'group')}"
+            raise SettingsError(f"a minimum applies to a service or a whole namespace: {remedy}")
         return {"namespaceId": self._namespace}
 
     def _name_address(
