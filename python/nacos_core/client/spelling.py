@@ -2,22 +2,22 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from contextvars import ContextVar
 from typing import Final
 
-_IS_COMMAND: Final = ContextVar("is_command", default=False)
+_RUNNING_COMMANDS: Final[set[object]] = set()
+"""A command owns its process. A context variable would not reach the thread of its client."""
 
 
 @contextmanager
 def as_command() -> Iterator[None]:
-    """Let the calls inside the block word their messages for the user of a command."""
-    token = _IS_COMMAND.set(True)
+    """Word all messages for the user of a command while the block runs."""
+    _RUNNING_COMMANDS.add(command := object())
     try:
         yield
     finally:
-        _IS_COMMAND.reset(token)
+        _RUNNING_COMMANDS.remove(command)
 
 
 def option(in_command: str, in_python: str) -> str:
     """Return one of two spellings, such as ``--dry-run`` and ``dry_run``."""
-    return in_command if _IS_COMMAND.get() else in_python
+    return in_command if _RUNNING_COMMANDS else in_python

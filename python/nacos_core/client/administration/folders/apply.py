@@ -1,5 +1,6 @@
 """Plans and applies a folder (docs/reference/git.md)."""
 
+import shlex
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -25,8 +26,8 @@ from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Namespace
 from nacos_core.client.any_server.server import Server, open_server
 from nacos_core.client.errors import PlanRefused, ServerRefused
+from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
-from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.rules import read_message
@@ -73,7 +74,8 @@ class Run:
     async def apply(self, confirm: Confirm[applies.Plan] | None, *, one_by_one: bool) -> Change[ApplySummary]:
         """Compare the folder with the server, and remove the differences."""
         if one_by_one and (self._remote.review or self._remote.steps):
-            raise SettingsError("a review, a time or a rollout concerns the whole apply: omit --one-by-one")
+            remedy = f"omit {option('--one-by-one', 'one_by_one')}"
+            raise SettingsError(f"a review, a time or a rollout concerns the whole apply: {remedy}")
         prepared = await self._prepare(self._remote.terms)
         shown = prepared.shown
         shown.is_atomic &= not one_by_one
@@ -105,12 +107,9 @@ class Run:
         if not found.has_changes:
             return Change("", "unchanged")
         if self._remote.steps:
-            try:
+            if _gives_new_content(found) or not found.is_atomic:  # a server without applies refuses steps, too
                 return await rollouts.start(self._remote, _build_set(found), **query)
-            except ServerRefused as error:
-                if NOTHING_TO_ROLL_OUT not in str(error):
-                    raise
-                warn("no client gets a new content, so this apply takes no steps")
+            warn("no client gets a new content, so this apply takes no steps")
         if not prepared.shown.is_atomic:
             await _apply_one_by_one(self._message, server, found)
             if is_recorded:
@@ -161,7 +160,8 @@ class Run:
         if self._scope.get("check", True):
             shown.errors, shown.warnings = await config_plan.find_mistakes(found)
         if shown.errors:
-            shown.errors.append(f"{len(shown.errors)} of the new contents failed the checks; --no-check skips them")
+            remedy = f"{option('--no-check', 'check=False')} skips them"
+            shown.errors.append(f"{len(shown.errors)} of the new contents failed the checks; {remedy}")
         shown.errors += self._list_errors(folder, found, drift, [] if terms is None else opened)
         shown.warnings += self._list_warnings(folder, found)
         if found.steps and server.is_own:
@@ -182,35 +182,44 @@ class Run:
             if is_stored:
                 yield f"{folder.paths[key]} is blank, but the server has a content for it. {BLANK_REMEDY}"
         removed = [step.key for step in found.steps if step.new is None]
-        yield from (f"--prune is refused: {why}" for why in checkout.find_doubts(folder, removed))
+        yield from (f"{option('--prune', 'prune')} is refused: {why}" for why in checkout.find_doubts(folder, removed))
         accepted = self._scope.get("accept_drift", "").strip()
         if drift.is_doubtful and (self._scope.get("stop_on_drift") or accepted) and accepted != drift.code:
             yield self._explain_stop(drift, accepted)
 
     def _explain_stop(self, drift: Drift, accepted: str) -> str:
-        why = "the code of --accept-drift is for other changes" if accepted else "--stop-on-drift"
-        keep = f"run `nacos-core config export --folder {self._root} --prune` and commit the files concerned"
-        undo = f"apply with --accept-drift {drift.code}"
+        why = option("--stop-on-drift", "stop_on_drift")
+        if accepted:
+            why = f"the code of {option('--accept-drift', 'accept_drift')} is for other changes"
+        export = f"nacos-core config export --folder {shlex.quote(str(self._root))} --prune"
+        if (only := self._scope.get("namespace")) is not None:
+            export += f" --namespace {namespace_of(only)}"
+        keep = option(f"run `{export}`", "call export_folder with prune=True") + " and commit the files concerned"
+        undo = "apply with " + option(f"--accept-drift {drift.code}", f"accept_drift={drift.code!r}")
         if drift.obstacle:
             return f"stopped ({why}): check the differences, then {undo}"
         return f"stopped ({why}). To keep the changes of the server, {keep}. To undo them, {undo}"
 
     def _list_warnings(self, folder: SeedFolder, found: Plan) -> Iterator[str]:
         own = self._remote.namespace
-        if (
-            self._scope.get("namespace") is None
-            and own != DEFAULT_NAMESPACE
-            and any(it.key[0] != own for it in found.steps)
-        ):
-            yield f"a client's namespace or NACOS_CORE_NAMESPACE does not limit a folder to {own}: --namespace does"
+        changed = {each.key[0] for each in found.steps} | {each.key[0] for each in found.values.steps}
+        if self._scope.get("namespace") is None and own != DEFAULT_NAMESPACE and changed - {own}:
+            source = option("a context or NACOS_CORE_NAMESPACE", "the namespace of the client")
+            yield f"{source} does not limit a folder to {own}: {option('--namespace', 'the argument namespace')} does"
         for key, is_stored in found.blank.items():
             if not is_stored:
                 yield f"{folder.paths[key]} is blank and is skipped. {BLANK_REMEDY}"
         yield from (*_find_accidents(found), *config_plan.find_unmarked(found, folder), *found.values.warnings)
         kept = found.kept if self._prunes else {}
-        yield from (f"--prune keeps {'/'.join(key)}: {why}" for key, why in kept.items())
+        yield from (f"{option('--prune', 'prune')} keeps {'/'.join(key)}: {why}" for key, why in kept.items())
         for key in sorted(folder.items.keys() - folder.paths.keys() - kept.keys()):
             yield f"the metadata lists {'/'.join(key)}, but there is no such file"
+
+
+def _gives_new_content(found: Plan) -> bool:
+    """Return whether a rollout has anything to release. ``users_count`` includes templates that the user cannot see."""
+    refills = (old.users_count and old.value != new.text for _, old, new in found.values.steps if old and new)
+    return any(step.new for step in found.steps) or any(refills)
 
 
 async def _record(server: Server, revisions: dict[Key, str]) -> None:
@@ -228,10 +237,12 @@ def _find_accidents(found: Plan) -> Iterator[str]:
             yield f"{step.name} looks like a backup of an editor or of Git"
         contents = {each.content for each in (step.old and step.old.config, step.new) if each}
         if len(set(map(to_lf, contents))) < len(contents):
-            remedy = "`* -text` in .gitattributes keeps them, and `--line-ends auto` ignores them"
+            auto = option("--line-ends auto", "line_ends='auto'")
+            remedy = f"`* -text` in .gitattributes keeps them, and `{auto}` ignores them"
             yield f"{step.name} differs only in its line ends: {remedy}"
     if count := found.other_line_ends_count:
-        yield f"the line ends of {count} of the files are converted: `--line-ends exact` keeps them"
+        exact = option("--line-ends exact", "line_ends='exact'")
+        yield f"the line ends of {count} of the files are converted: `{exact}` keeps them"
 
 
 async def _find_releases(server: Server, found: Plan, rolled: set[Key]) -> list[str]:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from nacos_core.client.administration.git_ignore import Ignored, shorten
+from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.windows_names import is_reserved
 from nacos_core.errors import SettingsError
@@ -22,7 +23,7 @@ def check_root(root: Path) -> None:
     """Raise ``SettingsError`` for the folder of one namespace, whose configurations would count as those of public."""
     for path in (Path(os.path.abspath(root)), root.resolve()):
         if path.parent.name == "namespaces" and not (path / "namespaces").exists():
-            remedy = f"name {path.parents[1]}, with --namespace {path.name}"
+            remedy = f"name {path.parents[1]}, with " + option(f"--namespace {path.name}", f"namespace={path.name!r}")
             raise SettingsError(f"{root} is the folder of one namespace, and would be taken for public: {remedy}")
 
 

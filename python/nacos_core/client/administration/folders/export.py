@@ -16,6 +16,7 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import Server, open_server
 from nacos_core.client.errors import AccessDenied, NotFound
+from nacos_core.client.spelling import option
 from nacos_core.client.values import list_values
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.windows_names import is_reserved
@@ -133,7 +134,7 @@ def _find_obstacle(folder: SeedFolder, namespace: str, namespaces: Collection[st
     if is_reserved(namespace):
         return "Windows cannot have a folder with this name"
     twins = [each for each in (*folder.seeds.namespaces, *namespaces) if each.lower() == namespace.lower()]
-    return "" if twins[0] == namespace else f"Windows takes its folder for that of {twins[0]}: use another --folder"
+    return "" if twins[0] == namespace else f"Windows takes its folder for that of {twins[0]}: use another folder"
 
 
 def _is_valid(key: Key, config: Config) -> bool:
@@ -195,7 +196,7 @@ def _write_values(folder: SeedFolder, namespace: str, values: dict[str, SeedValu
     old = {key[1]: each for key, each in folder.seeds.values.items() if key[0] == namespace}
     new = values if prunes else old | values
     for name in sorted(new.keys() - values.keys()):
-        warn(f"the value {namespace}/{name} is only in the folder: --prune deletes it")
+        warn(f"the value {namespace}/{name} is only in the folder: {option('--prune', 'prune=True')} deletes it")
     if new != old:
         _write(folder.value_paths.get(namespace, locate_values(folder.path, namespace)), "".join(write_values(new)))
 
@@ -216,7 +217,7 @@ def _write_configs(
     kept = set(undecided)
     for key in sorted(old_paths.keys() - configs.keys() - kept):
         if not prunes or ignored.find_source(old_paths[key]):
-            remedy = "Git ignores its file, so it stays" if prunes else "--prune deletes it"
+            remedy = "Git ignores its file, so it stays" if prunes else f"{option('--prune', 'prune=True')} deletes it"
             warn(f"{'/'.join(key)} is only in the folder: {remedy}")
             kept.add(key)
     paths = _choose_paths(base, configs, {key: old_paths[key] for key in old_paths if key in configs or key in kept})

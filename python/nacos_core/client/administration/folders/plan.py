@@ -20,6 +20,7 @@ from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Config, DecryptedConfig, split_tags, stored_type
 from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, NotSupported, ServerRefused
+from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.content_types import type_of_name, type_of_new_template
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
@@ -293,7 +294,8 @@ async def _add_values(
         return
     plan.values = values = await config_values.compare_values(server.admin, folder, namespaces, prunes=prunes)
     if group:  # a value can fill in configurations of all groups
-        values.warnings += [f"the value {each.name} differs, but --group changes no values" for each in values.steps]
+        limit = option("--group", "the argument group")
+        values.warnings += [f"the value {each.name} differs, but {limit} changes no values" for each in values.steps]
         values.steps, values.missing_secrets, values.unchanged = [], [], {}
     unchanged = {key: each.config for key, each in plan.unchanged.items()}
     await config_values.fill_in(server.admin, values, folder, changed, unchanged)
