@@ -8,6 +8,8 @@ from typing import Final
 import msgspec
 
 from nacos_core.client.servers import parse_servers
+from nacos_core.client.spelling import option
+from nacos_core.common.names import namespace_of
 from nacos_core.common.suggestions import guess_of
 from nacos_core.errors import SettingsError
 from nacos_core.system.atomic_file import replace_atomically
@@ -37,6 +39,22 @@ class Context(msgspec.Struct, frozen=True, rename="camel"):
     def owns(self, servers: str) -> bool:
         """Return whether all these servers are its own, with the same scheme, port and path."""
         return set(parse_servers(servers)) <= set(parse_servers(self.server))
+
+
+def explain_conflict(context: Context, source: str, servers: str) -> str:
+    """Return the refusal for a context whose servers are not those of an option or a variable."""
+    others = ",".join(each.url for each in parse_servers(servers))  # without a login in the address
+    return f"the context {context.name} is for {context.server}, but {source} names {others}: remove one of the two"
+
+
+def check_namespace(context: Context) -> None:
+    """Raise ``SettingsError`` if a variable would lead away from the namespace of a context that the user has named."""
+    other = os.environ.get("NACOS_CORE_NAMESPACE")
+    if context.namespace and other and namespace_of(other) != namespace_of(context.namespace):
+        raise SettingsError(
+            f"the context {context.name} is for the namespace {context.namespace}, but NACOS_CORE_NAMESPACE names "
+            f"{other}: unset it, or choose with {option('--namespace', 'the argument namespace')}"
+        )
 
 
 def find_folder() -> Path:

@@ -124,7 +124,7 @@ async def open_client(
         application: name of this program, which the server shows in its lists of listeners and subscribers.
         labels: properties of this program, such as ``{"zone": "a"}``, by which gray releases can select it.
         context: the name of a context of ``nacos-core login``; True: the current one. It gives what neither the other
-            arguments nor the environment give.
+            arguments nor the environment give. A variable must not contradict the server or namespace of a named one.
 
     Raises:
         SettingsError: an argument is invalid.
@@ -138,7 +138,9 @@ async def open_client(
     named = (
         environment.read("SERVER") if servers is None else servers if isinstance(servers, str) else ",".join(servers)
     )
-    saved = _load_context(context, named)
+    saved = _load_context(context, named, is_inherited=servers is None)
+    if isinstance(context, str) and namespace is None:
+        contexts.check_namespace(saved)
     servers = saved.server if named is None else named
     addresses = parse_servers(servers, grpc_port_offset)
     if any(each.is_secure for each in addresses):
@@ -220,14 +222,20 @@ async def run_client(
                 connected.cancel()
 
 
-def _load_context(wanted: str | bool, servers: str | None) -> contexts.Context:
-    """Return the context if it is for these servers, and otherwise one with the defaults."""
+def _load_context(wanted: str | bool, servers: str | None, *, is_inherited: bool) -> contexts.Context:
+    """Return the context if it is for these servers, and otherwise one with the defaults.
+
+    Args:
+        is_inherited: the servers come from the environment, so the author of the program has not chosen them.
+    """
     if wanted:
         if not (name := contexts.find_chosen() if wanted is True else wanted):
             raise SettingsError("there is no current context: run `nacos-core login` or `nacos-core context use`")
         found = contexts.load(name)
         if servers is None or found.owns(servers):
             return found
+        if is_inherited and (wanted is not True or os.environ.get(contexts.VARIABLE)):
+            raise SettingsError(contexts.explain_conflict(found, "NACOS_CORE_SERVER", servers))
         _logger.warning("ignoring the context %s, because an argument or a variable names another server", name)
     return contexts.Context("", environment.DEFAULT_SERVER)
 

@@ -108,6 +108,7 @@ def main(out: Printer, user: str | None, namespace: Sequence[str], **options: An
     from nacos_core.tools.shared.signals import until_signalled
 
     target = remote.Server.take(options)
+    out.target = target.build_target()
     out.hint(f"target: {target.describe()}")
     args = _Options(target, *_read_login(out, user), [namespace_of(each) for each in namespace], **options)
     check_choice({"--finished": args.finished, "--templates": args.templates})
@@ -256,8 +257,8 @@ async def _open_source(args: _Options, stack: AsyncExitStack, report: Report) ->
                 break
         except AccessDenied as error:
             advice = "log in with" if args.source_password is None else "check"
-            address = "" if admin.servers[0].url in str(error) else f"{args.source}: "
-            raise SettingsError(f"{address}{error} ({advice} --source-username and {_PASSWORD})") from None
+            remedy = f"{advice} --source-username and {_PASSWORD}"
+            raise SettingsError(f"{admin.servers[0].url}: {error} ({remedy})") from None
         return source
     from nacos_core.migration import export_archive, files
     from nacos_core.migration.database import HISTORY_TABLE, TABLES, Database

@@ -5,13 +5,12 @@ import re
 import subprocess
 import sys
 from datetime import UTC, datetime, timedelta
-from types import SimpleNamespace
 
 import pytest
 
 import nacos_core.testing
 from nacos_core.client.administration import rollouts as steps
-from nacos_core.tools.shared import printer, remote
+from nacos_core.tools.shared import printer
 from process.changes.test_changes_command import log_in
 from process.rollouts.test_rollout_commands import APPLICATIONS
 from support import stopped
@@ -204,7 +203,6 @@ def test_user_who_may_only_write_a_value_follows_its_steps(server, team, admin, 
 
 def test_writes_name_their_changes_for_timeline_and_undo(admin, monkeypatch):
     assert admin.run("config", "set", "app", "d=${{ pw }}").err == "", "scripts get no new output"
-    monkeypatch.setattr(remote, "sys", SimpleNamespace(stderr=SimpleNamespace(isatty=lambda: True)))
     monkeypatch.setattr(printer.Printer, "hint", printer.Printer.note)
     published = admin.run("config", "set", "app", "c=${{ pw }}")
     assert re.fullmatch(r"[0-9a-f]{32}\n", published.out)
@@ -212,7 +210,7 @@ def test_writes_name_their_changes_for_timeline_and_undo(admin, monkeypatch):
     admin.ok("config", "set", "app2", "1")
     assert "filled in app " in admin.ok("changes", "show", ids[1])
     ids.append(admin.run("config", "remove", "app", "--json").json()["changeId"])
-    assert admin.run("config", "remove", "app", "--json").json() == {"removed": True}
+    assert admin.run("config", "remove", "app", "--json").json() == {"removed": True, "state": "unchanged"}
     assert [each.split()[0] for each in admin.ok("changes", "--config", "app").splitlines()[1:4]] == ids[::-1]
     assert admin.run("changes", "--config", "app", "--group", "other", "--json").json() == []
     assert "changed since" in admin.refused("changes", "undo", ids[0], "--dry-run")

@@ -59,7 +59,12 @@ def test_release_is_started_widened_and_promoted(commands: Commands) -> None:
     assert commands.succeed("gray", "list", "a.yaml").splitlines()[1].split()[:5] == [
         *("percent", "percent", "100", "7", md5)
     ]
-    assert commands.json("gray", "promote", "a.yaml") == {"grayName": "percent", "md5": md5}
+    assert commands.json("gray", "promote", "a.yaml") == {
+        "grayName": "percent",
+        "md5": md5,
+        "state": "done",
+        "changeId": "change-4",
+    }
     assert (commands.succeed("get", "a.yaml"), commands.json("gray", "list", "a.yaml")) == ("v: 2", [])
     rows = [line.split("  ") for line in commands.succeed("history", "a.yaml").splitlines()[1:]]
     assert [next(filter(None, row[1:])).strip() for row in rows] == [
@@ -98,6 +103,7 @@ def test_formal_change_during_a_release_is_reported_and_protected(commands: Comm
 def test_import_that_overwrites_names_the_running_releases(commands: Commands, tmp_path: Path) -> None:
     archive = str(tmp_path / "archive.zip")
     assert commands.run("export", archive)[0] == 0
+    commands.succeed("set", "a.yaml", "v: 3")
     commands.succeed("gray", "start", "a.yaml", "v: 2", "--percent", "20")
     for policy, is_named in (("skip", False), ("overwrite", True)):
         code, _, errors = commands.run("import", archive, "--policy", policy)

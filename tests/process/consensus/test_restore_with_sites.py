@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
 
-PROMOTION = "`nacos-core cluster promote b --force`"
+PROMOTION = "`nacos-core cluster promote b --force"
 
 
 def keep_only(cluster: ClusterProcess, node: NodeProcess, command: str = "restore") -> None:

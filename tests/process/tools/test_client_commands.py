@@ -194,10 +194,9 @@ def test_quota_errors_contain_the_limit(start_thread, tmp_path: Path) -> None:
             archive.writestr(f"G/app-{number}", "1")
     over = "namespace 'public' has 2 configurations, and its quota is 2"
     imported = tool.run("config", "import", "three.zip")
-    assert (imported.returncode, imported.stdout.splitlines()) == (
-        1,
-        ["2 published", f"not published: app-2 G: {over}"],
-    )
+    assert (imported.returncode, imported.stdout, "quota is 2" in imported.stderr) == (1, "", True), imported
+    for number in range(2):
+        tool.run_ok("config", "set", f"app-{number}", "1", "--group", "G", "--create-only")
     refused = tool.run("config", "set", "app-2", "1", "--group", "G")
     assert refused.returncode == 1
     assert over in refused.stderr
@@ -268,10 +267,10 @@ def test_commands_print_json(tool: Tool) -> None:
     newest, _ = tool.json("config", "history", "a")
     changed = tool.json("config", "diff", "a", newest["id"])["diff"].splitlines()
     assert {"-1", "+2"} <= set(changed)
-    assert tool.json("config", "rollback", "a", newest["id"]) == {"md5": first, "changeId": "change-3"}
+    assert tool.json("config", "rollback", "a", newest["id"]) == {"md5": first, "state": "done", "changeId": "change-3"}
     size = tool.json("config", "export", "all.zip")["bytes"]
     assert size == (tool.folder / "all.zip").stat().st_size
-    assert tool.json("config", "remove", "a") == {"removed": True, "changeId": "change-4"}
+    assert tool.json("config", "remove", "a") == {"removed": True, "state": "done", "changeId": "change-4"}
     server = tool.environment["NACOS_CORE_SERVER"]
     kept = tool.json("naming", "register", "db", "10.0.0.1:80", "--persistent")
     assert kept == {"registered": "10.0.0.1:80", "service": "db", "server": server}

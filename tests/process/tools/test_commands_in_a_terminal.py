@@ -53,7 +53,7 @@ def test_terminals_get_sentences_and_scripts_get_values(start_thread, tmp_path: 
     assert tool.run_ok("config", "set", "a", "hello") == f"{md5}\n"
     target, result = run_in_terminal(tool, "config", "set", "a", "hello").splitlines()
     assert re.fullmatch(r"target: http://127.0.0.1:\d+, namespace public", target)
-    assert result == f"published a of group DEFAULT_GROUP, md5 {md5}"
+    assert result == f"a of group DEFAULT_GROUP is unchanged, md5 {md5}"
     assert tool.run_ok("config", "get", "a") == "hello"
     assert run_in_terminal(tool, "config", "get", "a") == "hello\n"
     assert "type the content" in run_in_terminal(tool, "config", "set", "a", typed=b"typed\n\x04")

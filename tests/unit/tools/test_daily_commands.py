@@ -140,7 +140,7 @@ def test_edit_keeps_the_text_that_it_does_not_publish(server, editor, cause):
         return "a: mine" + ": [" * (cause == "not valid yaml")
 
     server.config.publish("a.yaml", "a: 1")
-    editor += [type_text, lambda text: text.removesuffix(": [")]
+    editor += [type_text, lambda text: re.search("a: mine", text)[0]]
     commands = Commands(server.url)
     done = commands.run("config", "edit", "a.yaml", stdin=b"n\n", is_terminal=True)
     assert (done.code, cause in done.err) == (1, True)

@@ -36,7 +36,11 @@ def as_application(handler: Handler) -> Handler:
         from nacos_core.client.labels import connection_labels
         from nacos_core.client.session import Session
 
-        server = Server.take(options)
+        may_write = bool(options.get("register"))
+        server = Server.take(options, may_write=may_write)
+        if may_write:
+            server.check_namespace(namespace)
+        out.target = server.build_target(namespace, options["group"])
         if server.uses_token and server.context and server.context.expires_ms and not options.get("once"):
             end = format_time(server.context.expires_ms)
             out.note(f"the session of the context ends at {end}: for longer work, use an access token")

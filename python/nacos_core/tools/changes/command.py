@@ -11,10 +11,12 @@ import nacos_core
 from nacos_core.client.administration.notes import PENDING, describe_state, format_time
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.tools.changes import review
-from nacos_core.tools.changes.following import Reporter, and_more, code_of, describe_request, settle
+from nacos_core.tools.changes.following import Reporter, and_more, describe_request, settle
+from nacos_core.tools.changes.reversal import print_reversed
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, combine, flag, option
 from nacos_core.tools.shared.exit_codes import DONE
+from nacos_core.tools.shared.questions import beside_question, require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import connected, live_names, namespace_option, require_namespace
 from nacos_core.tools.shared.writing import WAITING_EPILOG, force_option, in_steps, wait_option
 
@@ -105,9 +107,9 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
     with suppress(nacos_core.NotSupported):  # servers up to 0.4.0 have only those of requests
         difference = client.changes.diff(id)
     lines["undo"] = found.obstacle.text if found.obstacle else f"nacos-core changes undo {id}"
-    out.result(
-        out.merge(found, difference=difference), *(f"{name}: {text}" for name, text in lines.items() if text), ""
-    )
+    out.result(out.merge(found, difference=difference))
+    review.print_named(out, lines.items())
+    out.text("")
     _print_items(out, change)
     review.print_changes(out, difference.changes)
     if difference.missing and not out.is_json:
@@ -116,21 +118,44 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
 
 @main.command("undo")
 @flag("--dry-run", help="change nothing: check it, and list what it takes back")
+@yes_option
 @force_option
 @in_steps()
 @_of_one
-def undo(out: Printer, client: BlockingClient, id: str, dry_run: bool, terms: Terms) -> None:
+def undo(out: Printer, client: BlockingClient, id: str, dry_run: bool, yes: bool, terms: Terms) -> None:
     """Take a change back as a whole, or abort its rollout."""
+    # The server gets the id as it was typed, so that it can refuse a number that could mean two changes.
+    if not dry_run and should_ask(out, yes):
+        confirm_undo(out, client, id, terms)
     change = client.changes.get(id).change
-    id = change.change_id
-    done = settle(out, client, client.changes.undo(id, dry_run=dry_run, **terms))
+    undone = client.changes.undo(id, dry_run=dry_run, **terms)
+    done, id = settle(out, client, undone), change.change_id
     if dry_run:
         _print_items(out, change)
         out.result({"id": None, "changeId": None, "change": change}, f"{id} can be taken back. Nothing was changed.")
+    elif undone.state == "unchanged":
+        out.result(done, f"All is as it was before {id}. Nothing was changed.")
     elif done.change_id == id:
         out.result(done, f"Aborted {id}. Its clients return to the formal version.")
     else:
         out.result(done, f"Took back {id} as {done.change_id}.")
+
+
+def confirm_undo(out: Printer, client: BlockingClient, id: str, terms: Terms) -> None:
+    """Check an undo, show its effect, and end the command unless the person agrees."""
+    checked: Terms = {**terms, "steps": None}
+    client.changes.undo(id, dry_run=True, **checked)
+    change = client.changes.get(id).change
+    with beside_question(out) as screen:
+        screen.heading(f"{change.change_id}: {_describe_change(change)}")
+        lines = {"when": format_time(change.time), "who": _describe_people(change), "why": change.message}
+        review.print_named(screen, lines.items())
+        _print_items(screen, change)
+        try:
+            print_reversed(screen, client.changes.diff(change.change_id).changes)
+        except (nacos_core.NotSupported, nacos_core.AccessDenied) as error:
+            out.note(f"cannot show the difference: {error}")
+    require_consent(out, f"{'Abort' if change.is_open else 'Take back'} {change.change_id}?")
 
 
 @main.command("wait", epilog=WAITING_EPILOG)
@@ -138,7 +163,7 @@ def undo(out: Printer, client: BlockingClient, id: str, dry_run: bool, terms: Te
 def wait(out: Printer, client: BlockingClient, id: str) -> int:
     """Follow a change through its review, time and steps."""
     out.is_stream = True
-    return code_of(partial(client.changes.wait, id, progress=Reporter(out)))
+    return Reporter(out).follow(id, partial(client.changes.wait, id))
 
 
 @main.command("pause")
@@ -155,10 +180,10 @@ def resume(out: Printer, client: BlockingClient, id: str, wait: bool) -> int:
     """Resume paused steps, or allow the next step if it waits for a person."""
     out.is_stream, report = wait, Reporter(out)
     report(client.changes.resume(id))
-    return code_of(partial(client.changes.wait, id, progress=report)) if wait else DONE
+    return report.follow(id, partial(client.changes.wait, id)) if wait else DONE
 
 
-review.add_decisions(main, _of_one, lambda request: request.change_id)
+review.add_decisions(main, _of_one, lambda _, request: request.change_id)
 
 
 def build_row(change: ChangeRow) -> tuple[str, ...]:

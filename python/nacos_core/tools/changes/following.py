@@ -27,12 +27,14 @@ _RESTING: Final = ("finished", "taken-back", "aborted", "waiting")
 def settle(out: Printer, client: BlockingClient, change: Change[Details]) -> Details:
     """Return the details of a write that has ended. Any other one is printed or followed, and ends the command."""
     if change.request_id is not None:
-        note = change.note.replace(f"request {change.request_id}", change.id, 1) if out.is_for_person else change.note
-        out.result({"request": describe_submitted(change)}, note)
+        report_submitted(out, change)
+    elif change.state == "unchanged" and change.details is None:  # such as steps that would release nothing
+        out.result(describe_outcome(change), "Nothing was changed: all is as this change would leave it.")
+        raise Finished(DONE)
     elif change.state != "running":
         return cast("Details", change.details)
     if out.is_stream:
-        raise Finished(code_of(partial(client.changes.wait, change, progress=Reporter(out))))
+        raise Finished(Reporter(out).follow(change.id, partial(client.changes.wait, change)))
     if change.state == "running":
         try:
             Reporter(out)(client.changes.status(change.id))
@@ -46,25 +48,38 @@ def settle(out: Printer, client: BlockingClient, change: Change[Details]) -> Det
 
 def report_change(out: Printer, change: Change[object], fields: dict[str, object], text: str) -> None:
     """Print the result of a write that has ended, with its id if that is known."""
-    out.result(fields | ({"changeId": change.id} if change.id else {}), text)
+    out.result(fields | describe_outcome(change), text)
+    hint_at_undo(out, change)
+
+
+def describe_outcome(change: Change[object]) -> dict[str, object]:
+    """Return the fields that the JSON of a write gets beside its details."""
+    return {"state": change.state, "changeId": change.id} if change.id else {"state": change.state}
+
+
+def hint_at_undo(out: Printer, change: Change[object]) -> None:
+    """Show a person the command that takes a write back."""
     if change.id and not out.is_json:
         out.hint(f"`nacos-core changes undo {change.id}` takes it back")
 
 
-def describe_submitted(change: Change[object]) -> dict[str, object]:
-    """Return the JSON of a change that waits for a review or a time."""
-    return {"id": change.request_id, "state": change.state, "changeId": change.id}
+def report_write(
+    out: Printer, change: Change[object], fields: dict[str, object], *, piped: str, done: str, unchanged: str
+) -> None:
+    """Do as ``report_change`` for a command whose scripts read ``piped``. A person gets one of the two sentences."""
+    sentence = unchanged if change.state == "unchanged" else done
+    report_change(out, change, fields, sentence if out.is_for_person else piped)
+    if change.state == "unchanged" and not out.is_for_person:
+        out.hint(unchanged)
 
 
-def code_of(wait: Callable[[], object]) -> int:
-    """Wait for a change, and return the exit code. Its last line has the reason."""
-    try:
-        wait()
-    except nacos_core.ChangeFailed:
-        return NOT_AS_PLANNED
-    except nacos_core.NeedsPerson:
-        return NEEDS_PERSON
-    return DONE
+def report_submitted(out: Printer, change: Change[object], *details: object) -> None:
+    """Print a change that waits for a review or a time. Scripts read the number of its request, and people its id."""
+    request = {"id": change.request_id, "state": change.state, "changeId": change.id}
+    note = change.note.replace(f"request {change.request_id}", change.id, 1) if out.is_for_person else change.note
+    out.result(out.merge(*details, request=request), note)
+    if not out.is_for_person:
+        out.hint(f"id: {change.id}")
 
 
 class Reporter:
@@ -72,6 +87,18 @@ class Reporter:
 
     def __init__(self, out: Printer, name: str = "") -> None:
         self._out, self._name, self._shown = out, name, ""
+        self._id, self._state = "", ""
+
+    def follow(self, id: str, wait: Callable[..., object]) -> int:
+        """Let ``wait`` report its ``progress`` here, and return the exit code. The last line has the reason."""
+        try:
+            with self._out.noting_interrupt(lambda: _describe_unwatched(self._id or id, self._state)):
+                wait(progress=self)
+        except nacos_core.ChangeFailed:
+            return NOT_AS_PLANNED
+        except nacos_core.NeedsPerson:
+            return NEEDS_PERSON
+        return DONE
 
     def __call__(self, status: Status) -> None:
         """Print a status."""
@@ -79,6 +106,7 @@ class Reporter:
         from nacos_core.results.rollouts import RolloutStatus
 
         id = status.change_id
+        self._id, self._state = id, status.state
         if isinstance(status, RolloutStatus):
             name = self._name or f"{id} ({and_more(status.data_id, status.configs_count)})"
             self._print(status, describe_rollout(status, name))
@@ -92,6 +120,18 @@ class Reporter:
         if (line := ": ".join(filter(None, words))) != self._shown:
             self._shown = line
             self._out.result(value, line)
+
+
+def _describe_unwatched(id: str, state: str) -> str:
+    """Return what a change does after its wait was interrupted. The state is empty if none has arrived yet."""
+    withdraw, abort = f"`nacos-core changes withdraw {id}` cancels it", f"`nacos-core changes undo {id}` stops it"
+    if state in PENDING:
+        remedy = withdraw
+    elif state:
+        remedy = f"{abort} and takes it back, and `nacos-core changes pause {id}` holds its steps"
+    else:
+        remedy = f"{withdraw} before it begins, and {abort} later"
+    return f"only the wait has ended: {id} goes on at the server. {remedy}"
 
 
 def and_more(first: str, count: int) -> str:

@@ -15,7 +15,7 @@ from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.writing import TIME_HELP, force_option
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
     from datetime import datetime
 
     from nacos_core import BlockingClient
@@ -52,7 +52,8 @@ def list_requests(out: Printer, client: BlockingClient, only: str, state: str) -
 
     def row(each: ReviewRequest) -> tuple[object, ...]:
         names = and_more(each.first_data_id, each.changes_count)
-        return each.id, describe_request(each), each.author, ",".join(each.namespaces), names, each.message
+        id = each.change_id if out.is_for_person else each.id
+        return id, describe_request(each), each.author, ",".join(each.namespaces), names, each.message
 
     out.items(
         client._older.list_requests(state, only), ("ID", "STATE", "AUTHOR", "NAMESPACE", "CHANGES", "MESSAGE"), row
@@ -66,14 +67,20 @@ def show(out: Printer, client: BlockingClient, id: str, reveal: bool) -> None:
     """Print a request with its difference."""
     shown = client.changes.review(id, reveal=reveal)
     out.result(shown)
-    _print(out, shown, f"request {shown.request.id}")
+    _print(out, shown, _name_by_number(out, shown.request))
 
 
-def add_decisions(group: Group, of_one: Callable[[Handler], Handler], name_of: Callable[[ReviewRequest], str]) -> None:
+def _name_by_number(out: Printer, request: ReviewRequest) -> str:
+    return request.change_id if out.is_for_person else f"request {request.id}"
+
+
+def add_decisions(
+    group: Group, of_one: Callable[[Handler], Handler], name_of: Callable[[Printer, ReviewRequest], str]
+) -> None:
     """Add the commands that decide a request. ``of_one`` gives them a client and an id."""
 
     def report(out: Printer, request: ReviewRequest) -> None:
-        out.result(request, f"{name_of(request)}: {describe_request(request)}")
+        out.result(request, f"{name_of(out, request)}: {describe_request(request)}")
 
     @group.command("approve")
     @option("--revision", type=int, help=_REVISION_HELP)
@@ -83,7 +90,7 @@ def add_decisions(group: Group, of_one: Callable[[Handler], Handler], name_of: C
     def approve(out: Printer, client: BlockingClient, id: str, revision: int | None, force: bool, comment: str) -> None:
         """Approve the request of another person, which applies or schedules it."""
         shown = client.changes.review(id)
-        name = name_of(shown.request)
+        name = name_of(out, shown.request)
         if revision is None:
             revision = _confirm(out, shown, name)
         else:  # a release may have begun since the user has read the request
@@ -124,7 +131,7 @@ def add_decisions(group: Group, of_one: Callable[[Handler], Handler], name_of: C
         """Compare a request with the present configurations and values, and print the new difference."""
         request = client.changes.renew(id, message=message)
         out.result(request)
-        _print(out, client.changes.review(id), name_of(request))
+        _print(out, client.changes.review(id), name_of(out, request))
 
     @group.command("schedule")
     @option("--at", metavar="TIME", type=kinds.moment, help=TIME_HELP)
@@ -136,7 +143,7 @@ def add_decisions(group: Group, of_one: Callable[[Handler], Handler], name_of: C
         report(out, client.changes.schedule(id, at=at))
 
 
-add_decisions(main, _by_number, lambda request: f"request {request.id}")
+add_decisions(main, _by_number, _name_by_number)
 
 
 def _confirm(out: Printer, shown: ShownRequest, name: str) -> int:
@@ -176,18 +183,26 @@ def print_difference(out: Printer, shown: ShownRequest, lines: list[tuple[str, s
     """Print named lines and a request."""
     lines += (("also", each) for each in shown.notes)
     lines += (("warning", each) for each in _describe_releases(shown))
-    out.text(*(f"{name + ':':{width}} {text}" for name, text in lines if text))
+    print_named(out, lines, width)
     print_changes(out, shown.changes)
+
+
+def print_named(out: Printer, lines: Iterable[tuple[str, str]], width: int = 1) -> None:
+    """Print the lines that have a text, each after its name."""
+    for name, text in lines:
+        if text:
+            write = out.verbatim if name in ("why", "message") else out.text
+            write(f"{name + ':':{width}} {text}")
 
 
 def print_changes(out: Printer, changes: list[ReviewedChange]) -> None:
     """Print the difference of each item."""
     for each in changes:
         out.text("", _describe_change(each) + (" (removed)" if not each.remains else "" if each.existed else " (new)"))
-        out.text(*(f"{it.name}: {it.before or '(none)'} -> {it.after or '(none)'}" for it in each.fields))
+        out.verbatim(*(f"{it.name}: {it.before or '(none)'} -> {it.after or '(none)'}" for it in each.fields))
         for value in each.used_values:
             text = "(secret)" if value.is_secret else "(not shown)" if value.value is None else repr(value.value)
-            out.text(
+            out.verbatim(
                 f"uses {value.namespace_id}/{value.name}: {text}" + ", which has changed since" * value.has_changed
             )
         out.patch(each.difference.split("\n")[:-1])

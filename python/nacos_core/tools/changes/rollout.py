@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import nacos_core
 from nacos_core.client.administration.notes import format_time
 from nacos_core.common.rollout_defaults import STEPS_DEFAULT
-from nacos_core.tools.changes.following import Reporter, code_of, describe_step, describe_submitted
+from nacos_core.tools.changes.following import Reporter, describe_step, report_submitted, settle
 from nacos_core.tools.config.content import content_options, data_id_argument, take_content
 from nacos_core.tools.shared.commands import Group, combine
 from nacos_core.tools.shared.exit_codes import DONE, NEEDS_PERSON
@@ -37,9 +37,9 @@ def start(out: Printer, client: BlockingClient, data_id: str, group: str, terms:
     """Start a rollout."""
     content = take_content(out, data_id, version)
     change = client._older.start_rollout(data_id, group, content, terms, **version)
-    if change.details:
-        return _report(out, client, change.details, waits=out.is_stream)
-    out.result({"request": describe_submitted(change)}, change.note)
+    if change.request_id is None:
+        return _report(out, client, change.details or settle(out, client, change), waits=out.is_stream)
+    report_submitted(out, change)
     return NEEDS_PERSON if out.is_stream else DONE
 
 
@@ -49,7 +49,7 @@ def list_rollouts(out: Printer, client: BlockingClient, group: str) -> None:
     """List the active and the latest rollouts; --namespace '*' lists all."""
 
     def row(each: RolloutStatus) -> tuple[object, ...]:
-        names = each.id, each.namespace_id, each.group_name, each.data_id
+        names = each.change_id if out.is_for_person else each.id, each.namespace_id, each.group_name, each.data_id
         reason = "; ".join(filter(None, (each.reason, each.evidence.summary)))
         return *names, each.state, describe_step(each), format_time(each.start_time), reason
 
@@ -76,6 +76,9 @@ _add("abort", "End a rollout; its clients return to the formal version.")
 
 
 def _report(out: Printer, client: BlockingClient, rollout: RolloutStatus, *, waits: bool) -> int:
-    out.is_stream, report = waits, Reporter(out, f"rollout {rollout.id} of {rollout.data_id}")
+    out.is_stream, report = (
+        waits,
+        Reporter(out, "" if out.is_for_person else f"rollout {rollout.id} of {rollout.data_id}"),
+    )
     report(rollout)
-    return code_of(partial(client._older.follow_rollout, rollout, report)) if waits else DONE
+    return report.follow(rollout.change_id, partial(client._older.follow_rollout, rollout)) if waits else DONE

@@ -36,7 +36,9 @@ def promote(out: Printer, client: BlockingClient, site: str, force: bool, dry_ru
         _print_open_work(out, plan)
         if not (dry_run or yes) and out.can_ask() and not out.ask(f"Promote {site} without these changes?"):
             raise nacos_core.NacosCoreError("nothing was changed")
-    done = plan if plan and dry_run else client.cluster.promote(site, force=force)
+    unwatched = "a promotion that has begun cannot be stopped: `nacos-core cluster list` shows how far it is"
+    with out.noting_interrupt(lambda: f"only the wait has ended, and {unwatched}"):
+        done = plan if plan and dry_run else client.cluster.promote(site, force=force)
     if plan and done.open_work != plan.open_work:  # another member had newer data
         _print_open_work(out, done)
     text = f"{site} {'would become' if dry_run else 'is'} the primary site"

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+import nacos_core
 from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.errors import ConfigRefused
+from nacos_core.tools.changes.command import confirm_undo
 from nacos_core.tools.changes.following import settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, option
+from nacos_core.tools.shared.questions import require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.writing import force_option, message_option, reviewed
 
@@ -44,17 +47,29 @@ def list_applies(out: Printer, client: BlockingClient, apply: str | None, only: 
 @argument("apply", type=_NUMBER)
 @namespace_option("only", help="refuse if it has changes outside of this namespace")
 @option("--group", help="refuse if it has changes outside of this group")
+@yes_option
 @message_option
 @force_option
 @reviewed
 @connected()
-def undo(out: Printer, client: BlockingClient, apply: str, only: str | None, group: str | None, terms: Terms) -> None:
+def undo(
+    out: Printer, client: BlockingClient, apply: str, only: str | None, group: str | None, yes: bool, terms: Terms
+) -> None:
     """Take an apply back as a whole."""
     found = client._older.get_apply(apply)
     if others := _keep_named(found, only, group):
         raise ConfigRefused(f"apply {apply} also changed {others[0]}, and is only taken back as a whole")
+    if should_ask(out, yes):
+        try:
+            confirm_undo(out, client, f"apply-{found.summary.id}", terms)
+        except nacos_core.NotSupported:  # 0.2.0 has applies, but no changes
+            out.note(f"apply {apply} has changed:", *_list_names(found))
+            require_consent(out, "Take it back?")
     done = settle(out, client, client._older.undo_apply(found, terms))
-    out.result(done, f"Took back apply {apply} as apply {done.id}: {_count(done)}.")
+    if out.is_for_person and done.change_id:
+        out.text(f"Took back {found.summary.change_id} as {done.change_id}: {_count(done)}.")
+    else:
+        out.result(done, f"Took back apply {apply} as apply {done.id}: {_count(done)}.")
 
 
 def _keep_named(found: ApplyDetails, namespace: str | None, group: str | None) -> list[str]:

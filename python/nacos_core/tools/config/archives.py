@@ -9,7 +9,7 @@ import click
 
 import nacos_core
 from nacos_core.errors import SettingsError
-from nacos_core.tools.changes.following import settle
+from nacos_core.tools.changes.following import describe_outcome, hint_at_undo, settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, REFUSED
@@ -74,7 +74,7 @@ def export(
 @option("--policy", type=_POLICIES, default="abort", help="handling of configurations that already exist (abort)")
 @force_option
 @reviewed
-@in_group(hints_change=True)
+@in_group()
 def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: Policy, terms: Terms) -> int:
     """Publish the configurations of an archive."""
     from nacos_core.results.config import BulkResult
@@ -83,13 +83,15 @@ def load(out: Printer, client: BlockingClient, file: Path, group: str, policy: P
         with out.progress("import") as bar:
             change = client.config.import_archive(file, policy=policy, progress=bar, **terms)
         done = settle(out, client, change)
-        if change.id:
-            out.hint(f"id: {change.id}")
+        outcome = describe_outcome(change)
+        hint_at_undo(out, change)
+        if change.state == "unchanged":
+            out.hint("nothing was changed")
     except nacos_core.ServerRefused as error:
         if not isinstance(error.data, BulkResult):
             raise
-        done = error.data
-    out.result(done, f"{done.succ_count} published")
+        done, outcome = error.data, {}
+    out.result(out.merge(done, outcome), f"{done.succ_count} published")
     hint = "it is there already (--policy skip or overwrite goes on)" if policy == "abort" else ""
     _print_some(out, "skipped", [(f"{it.data_id} {it.group}", it.message) for it in done.skip_data])
     _print_some(out, "not published", [(f"{it.data_id} {it.group}", it.message or hint) for it in done.fail_data])

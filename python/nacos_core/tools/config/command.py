@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
-import sys
 from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
 from nacos_core.client.administration.notes import format_time
-from nacos_core.tools.changes.following import report_change, settle
+from nacos_core.tools.changes.following import report_write, settle
 from nacos_core.tools.config import applies, archives, delivery, edit, folders, gray, promotion
-from nacos_core.tools.config.content import content_options, data_id_argument, read_schema, take_content
+from nacos_core.tools.config.content import (
+    content_options,
+    data_id_argument,
+    print_difference,
+    read_schema,
+    take_content,
+)
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import Group, argument, check_choice, flag, option
+from nacos_core.tools.shared.questions import beside_question, require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import explain_missing_namespace, in_group, require_namespace
 from nacos_core.tools.shared.writing import force_option, in_steps
 
@@ -70,7 +76,7 @@ def get(out: Printer, client: BlockingClient, data_id: str, group: str, event: s
 @main.command("set")
 @data_id_argument
 @content_options("unchanged; for a new configuration, derived from its name")
-@option("--cas", "cas_md5", metavar="MD5", default="", help="only if the content has this MD5 or does not exist")
+@option("--cas", "cas_md5", metavar="MD5", default="", help="only if the content has this MD5, or has never existed")
 @flag("--create-only", help="publish only if the configuration does not exist")
 @option("--description", help="description; an empty one removes it")
 @option("--application", help="name of the application; an empty one removes it")
@@ -79,7 +85,7 @@ def get(out: Printer, client: BlockingClient, data_id: str, group: str, event: s
 @flag("--no-schema", help="remove the attached schema (default: keep it)")
 @force_option
 @in_steps()
-@in_group(names_change=True)
+@in_group()
 def publish(
     out: Printer,
     client: BlockingClient,
@@ -96,18 +102,22 @@ def publish(
     version["schema"] = "" if no_schema else schema and read_schema(schema)
     change = client.config.set(data_id, content, group=group, **version, **terms)
     md5 = settle(out, client, change)
-    text = f"published {data_id} of group {group}, md5 {md5}" if sys.stdout.isatty() else md5  # scripts read the MD5
-    report_change(out, change, {"md5": md5}, text)
+    name = f"{data_id} of group {group}"
+    done, unchanged = f"published {name}, md5 {md5}", f"{name} is unchanged, md5 {md5}"
+    report_write(out, change, {"md5": md5}, piped=md5, done=done, unchanged=unchanged)
 
 
 @main.command("remove")
 @data_id_argument
 @in_steps(is_listed=False)
-@in_group(names_change=True)
+@in_group()
 def remove(out: Printer, client: BlockingClient, data_id: str, group: str, terms: Terms) -> None:
     """Remove a configuration; succeeds if it does not exist."""
-    settle(out, client, change := client.config.unset(data_id, group=group, **terms))
-    report_change(out, change, {"removed": True}, "done")
+    change = client.config.unset(data_id, group=group, **terms)
+    if change.state != "unchanged":
+        settle(out, client, change)
+    unchanged = f"{client.namespace} has no {data_id} of group {group}: nothing was changed"
+    report_write(out, change, {"removed": True}, piped="done", done="done", unchanged=unchanged)
 
 
 @main.command("list")
@@ -169,20 +179,46 @@ def history(out: Printer, client: BlockingClient, data_id: str, group: str, coun
 
 @main.command("rollback")
 @data_id_argument
-@argument("event", type=_EVENT)
+@argument("event", type=_EVENT, help=f"as in `config history`. It restores {_EVENT_HELP}")
+@yes_option
 @flag("--no-values", help="also restore a version from before values were extracted, with the passwords of its time")
 @force_option
 @in_steps()
-@in_group(names_change=True)
+@in_group()
 def roll_back(
-    out: Printer, client: BlockingClient, data_id: str, group: str, event: str, no_values: bool, terms: Terms
+    out: Printer, client: BlockingClient, data_id: str, group: str, event: str, no_values: bool, yes: bool, terms: Terms
 ) -> None:
-    """Publish the version that `get --event` prints."""
+    """Publish the version from before a change, which also drops all later changes.
+
+    If change-56 has raised a pool from 11 to 12, its rollback publishes 11. `get --event` prints that version.
+    """
+    if should_ask(out, yes):
+        _confirm_rollback(out, client, data_id, group, event)
     change = client.config.roll_back(data_id, event, group=group, values=not no_values, **terms)
     md5 = settle(out, client, change)  # the first release removes a configuration on rollback to its first event
-    report_change(
-        out, change, {"md5": md5}, md5 or f"this server removed {data_id}: it did not exist before event {event}"
-    )
+    piped = md5 or f"this server removed {data_id}: it did not exist before event {event}"
+    done = f"rolled back {data_id} of group {group}, md5 {md5}" if md5 else piped
+    unchanged = f"{data_id} of group {group} is unchanged: it has that version already"
+    report_write(out, change, {"md5": md5}, piped=piped, done=done, unchanged=unchanged)
+
+
+def _confirm_rollback(out: Printer, client: BlockingClient, data_id: str, group: str, event: str) -> None:
+    name = f"event {event}" if event.isdecimal() else event
+    try:
+        old, current = client.config.event(data_id, event, group=group), client.config.stored(data_id, group=group)
+    except nacos_core.AccessDenied as error:  # the user may still have the permission to write
+        out.note(f"cannot show the difference: {error}")
+        require_consent(out, f"Roll back {name} of {data_id}?")
+        return
+    version = f"as {name} created it" if old.operation == "I" else f"as it was before {name}"
+    content, type = (current.content, current.type) if current else ("", None)
+    with beside_question(out) as screen:
+        print_difference(screen, data_id, type, content, old.content or "", version)
+        if content == old.content:
+            screen.text("The content stays the same. Only its attributes may change.")
+    require_consent(out, f"Publish {data_id} {version}?")
+    if client.config.stored(data_id, group=group) != current:
+        raise nacos_core.NacosCoreError(f"another writer has changed {data_id} meanwhile: nothing was rolled back")
 
 
 @main.command("diff")

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import json
+import os
+import re
 import sys
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from nacos_core.client.administration.files import decode_text, read_bytes
-from nacos_core.common.content_types import ALL_TYPES, TYPE_ALIASES
+from nacos_core.common.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES, format_of
 from nacos_core.errors import ConfigRefused, SettingsError
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, combine, option
+from nacos_core.tools.shared.questions import require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import live_names
 
 if TYPE_CHECKING:
@@ -23,6 +26,7 @@ if TYPE_CHECKING:
     from nacos_core.tools.shared.printer import Printer
     from nacos_core.tools.shared.remote import Handler
 
+_RELATIVE_PATH: Final = re.compile(r"\.\.?[/\\]\S+")
 _DATA_IDS: Final = live_names(lambda client, typed: (each.data_id for each in client.config.list(f"{typed}*")))
 
 data_id_argument: Final = argument("data_id", shell_complete=_DATA_IDS)
@@ -38,12 +42,13 @@ def content_options(default_type: str) -> Callable[[Handler], Handler]:
         option("--type", metavar="TYPE", type=click.Choice([*sorted(ALL_TYPES), *sorted(TYPE_ALIASES)]), help=types),
         option("--encrypted-data-key", metavar="KEY", default="", help="key of encrypted content"),
         option("--values/--no-values", default=None, help=template),
+        yes_option,
     )
 
 
 def take_content(out: Printer, data_id: str, options: dict[str, Any]) -> str:
-    """Remove CONTENT and ``--file`` from the options of a command, and return the content."""
-    content, file = options.pop("content"), options.pop("file")
+    """Remove CONTENT, ``--file`` and ``--yes`` from the options of a command, and return the content."""
+    content, file, yes = options.pop("content"), options.pop("file"), options.pop("yes")
     if file is not None and content is not None:
         raise SettingsError("the content is given twice: use either CONTENT or --file")
     if file is not None:
@@ -52,9 +57,26 @@ def take_content(out: Printer, data_id: str, options: dict[str, Any]) -> str:
         if out.can_ask():
             out.note(f"type the content, then press {PLATFORM.end_of_input_keys} at the beginning of a line")
         content = decode_text(sys.stdin.buffer.read(), "stdin")
+    elif not yes and _looks_like_file(content):
+        out.note(f"the content is the text {content}, not a file: --file {content.removeprefix('@')} reads the file")
+        if should_ask(out, yes):
+            require_consent(out, "Publish this name as the content?")
     if not content or content.isspace():
         raise ConfigRefused(f"cannot publish {data_id}: its content is blank, which servers refuse")
     return str(content)
+
+
+def _looks_like_file(content: str) -> bool:
+    name = content.removeprefix("@")  # as curl names a file
+    return bool(_RELATIVE_PATH.fullmatch(name)) or os.path.isfile(name)
+
+
+def print_difference(out: Printer, data_id: str, type: str | None, old: str, new: str, label: str) -> None:
+    """Print the difference of two contents with their secrets masked. ``label`` describes the new one."""
+    from nacos_core.features.config.masking.hiding import hidden_difference
+
+    format = format_of(data_id, type or DEFAULT_TYPE)
+    out.patch(hidden_difference(old, new, format, data_id, data_id, f"{data_id}, {label}").split("\n")[:-1])
 
 
 def read_schema(file: Path) -> str:

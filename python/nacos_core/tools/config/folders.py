@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections import Counter
 from typing import TYPE_CHECKING, Any, Final, Unpack
 
@@ -12,6 +13,7 @@ from nacos_core.tools.changes.following import describe_applied, settle
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, combine, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, NOT_AS_PLANNED, REFUSED
+from nacos_core.tools.shared.questions import beside_question, should_ask
 from nacos_core.tools.shared.remote import connected, namespace_option
 from nacos_core.tools.shared.writing import force_option, in_steps
 
@@ -21,6 +23,7 @@ if TYPE_CHECKING:
 
     from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Scope, Terms
+    from nacos_core.client.contexts import Context
     from nacos_core.results.applies import OldAndNew, Plan
     from nacos_core.tools.shared.printer import Printer
 
@@ -63,31 +66,56 @@ def plan(
 
 @command("apply")
 @_scope_options
-@flag("-y", "--yes", help="remove without asking")
+@flag("-y", "--yes", help="do not ask before removals, or before changes outside of the context's namespace")
 @flag("--one-by-one", help="give up all or nothing: for very many changes, or while members are being upgraded")
 @force_option
 @in_steps()
-@connected(passes=["namespace"])
+@connected(passes=["namespace", "context"])
 def apply(
-    out: Printer, client: BlockingClient, folder: Path, no_check: bool, yes: bool, terms: Terms, **scope: Any
+    out: Printer,
+    client: BlockingClient,
+    folder: Path,
+    no_check: bool,
+    yes: bool,
+    context: Context | None,
+    terms: Terms,
+    **scope: Any,
 ) -> None:
     """Make the server match a folder, all or nothing."""
     plans: list[Plan] = []
+    # Other commands stay in this namespace, so people expect that of a folder, too.
+    has_own_namespace = context is not None or bool(os.environ.get("NACOS_CORE_NAMESPACE"))
+    guards_namespace = has_own_namespace and should_ask(out, yes)
 
     async def confirm(found: Plan) -> bool:
         plans.append(found)
         _print_plan(out, found)
-        return not found.errors and await _confirm(out, 0 if yes else _count_removals(found))
+        if found.errors or (guards_namespace and not await _confirm_namespaces(out, found, client.namespace)):
+            return False
+        return await _confirm(out, 0 if yes else _count_removals(found))
 
     change = client.config.apply(folder, confirm=confirm, check=not no_check, **scope, **terms)
     applied = change.details
     if change.request_id is None:
         id = applied.change_id if applied else change.id
-        out.result(out.merge(plans[0], id=applied and applied.id, changeId=id or None))
+        out.result(out.merge(plans[0], id=applied and applied.id, changeId=id or None, state=change.state))
+    if change.state == "unchanged":
+        return  # the plan has said so
     if change.state == "done":
         out.text(describe_applied(applied.id, applied.change_id or None) if applied else "Applied one by one.")
     elif change.request_id is not None or out.is_stream or not out.is_json:
         settle(out, client, change)
+
+
+async def _confirm_namespaces(out: Printer, found: Plan, own: str) -> bool:
+    changed = {each.namespace_id for each in found.changes} | {each.namespace_id for each in found.values}
+    others = sorted(changed.union(found.new_namespaces) - {own})
+    if not others:
+        return True
+    if not out.is_for_person:
+        with beside_question(out) as screen:
+            _print_differences(screen, found)
+    return await out.confirm(f"This changes {', '.join(others)}, outside of your namespace {own}. Apply it?")
 
 
 def _count_removals(found: Plan) -> int:
@@ -104,13 +132,19 @@ async def _confirm(out: Printer, removed_count: int) -> bool:
 
 
 def _print_plan(out: Printer, found: Plan) -> None:
+    _print_differences(out, found)
+    for text in (*found.warnings, *found.errors):
+        out.note(text)
+
+
+def _print_differences(out: Printer, found: Plan) -> None:
     out.text(*(f"+ create namespace {each}" for each in found.new_namespaces))
     for value in found.values:
         out.text(f"{_SIGNS[value.action]} {value.action} value {value.namespace_id}/{value.name}")
-        out.text(*_describe_fields(value.attributes), *(f"  fills in {user.name}" for user in value.users), "")
+        out.verbatim(*_describe_fields(value.attributes), *(f"  fills in {user.name}" for user in value.users), "")
     for step in found.changes:
         out.text(f"{_SIGNS[step.action]} {step.action} {step.namespace_id}/{step.group_name}/{step.data_id}")
-        out.text(*_describe_fields(step.attributes))
+        out.verbatim(*_describe_fields(step.attributes))
         out.patch([*step.diff.split("\n")[2:-1], ""])
     counts = _count_actions(each.action for each in found.changes) if found.has_changes else "No differences"
     out.text(f"{counts}, {found.unchanged_count} unchanged.")
@@ -119,8 +153,6 @@ def _print_plan(out: Printer, found: Plan) -> None:
     if found.prunable_count:
         out.text(f"{found.prunable_count} only on the server: --prune lists and removes them.")
     out.text(*(f"! {each.explanation}" for each in found.open_changes))
-    for text in (*found.warnings, *found.errors):
-        out.note(text)
 
 
 def _count_actions(actions: Iterable[str]) -> str:

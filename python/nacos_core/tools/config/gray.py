@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import sys
 from typing import TYPE_CHECKING, Any, Final
 
 from nacos_core.client.administration.notes import describe_formal_change, format_time
 from nacos_core.errors import SettingsError
-from nacos_core.tools.changes.following import settle
+from nacos_core.tools.changes.following import report_write, settle
 from nacos_core.tools.config.content import content_options, data_id_argument, take_content
 from nacos_core.tools.shared.commands import Group, argument, check_choice, combine, flag, option
 from nacos_core.tools.shared.remote import in_group
@@ -20,7 +19,7 @@ if TYPE_CHECKING:
     from nacos_core.tools.shared.printer import Printer
 
 _release_argument: Final = argument("release", required=False, help="name of the release (default: the only one)")
-_writing: Final = combine(message_option, reviewed, in_group(names_change=True))
+_writing: Final = combine(message_option, reviewed, in_group())
 main: Final = Group("gray", "List, start, promote and stop gray releases, which only some clients get.")
 
 
@@ -57,8 +56,10 @@ def start(out: Printer, client: BlockingClient, data_id: str, same_content: bool
     if same_content and (release.pop("content"), release.pop("file")) != (None, None):
         raise SettingsError("--same-content cannot be combined with a content")
     content = None if same_content else take_content(out, data_id, release)
-    done = _settle(out, client, client.gray.start(data_id, content, **release, **terms))
-    _report(out, "started" if done.is_new else "replaced", data_id, done)
+    release.pop("yes", None)
+    change = client.gray.start(data_id, content, **release, **terms)
+    done = settle(out, client, change)
+    _report(out, change, "started" if done.is_new else "replaced", data_id, done)
 
 
 @main.command("promote")
@@ -70,8 +71,8 @@ def promote(
     out: Printer, client: BlockingClient, data_id: str, group: str, release: str | None, overwrite: bool, terms: Terms
 ) -> None:
     """Make the content of a release the formal version for all clients."""
-    done = _settle(out, client, client.gray.promote(data_id, release, group=group, overwrite=overwrite, **terms))
-    _report(out, "promoted", data_id, done)
+    change = client.gray.promote(data_id, release, group=group, overwrite=overwrite, **terms)
+    _report(out, change, "promoted", data_id, settle(out, client, change))
 
 
 @main.command("stop")
@@ -80,17 +81,13 @@ def promote(
 @_writing
 def stop(out: Printer, client: BlockingClient, data_id: str, group: str, release: str | None, terms: Terms) -> None:
     """End a release; its clients return to the formal version."""
-    name = _settle(out, client, client.gray.stop(data_id, release, group=group, **terms)).name
-    out.result({"grayName": name, "removed": True}, f"stopped the gray release {name}")
+    change = client.gray.stop(data_id, release, group=group, **terms)
+    name = settle(out, client, change).name
+    text, unchanged = f"stopped the gray release {name}", f"the gray release {name} has ended already"
+    report_write(out, change, {"grayName": name, "removed": True}, piped=text, done=text, unchanged=unchanged)
 
 
-def _settle(out: Printer, client: BlockingClient, change: Change[ChangedRelease]) -> ChangedRelease:
-    done = settle(out, client, change)
-    if change.id:
-        out.hint(f"id: {change.id}")
-    return done
-
-
-def _report(out: Printer, verb: str, data_id: str, done: ChangedRelease) -> None:
-    text = f"{verb} the gray release {done.name} of {data_id}, md5 {done.md5}"
-    out.result({"grayName": done.name, "md5": done.md5}, text if sys.stdout.isatty() else done.md5)
+def _report(out: Printer, change: Change[ChangedRelease], verb: str, data_id: str, done: ChangedRelease) -> None:
+    name, fields = f"the gray release {done.name} of {data_id}", dict[str, object](grayName=done.name, md5=done.md5)
+    text, unchanged = f"{verb} {name}, md5 {done.md5}", f"{name} is unchanged, md5 {done.md5}"
+    report_write(out, change, fields, piped=done.md5, done=text, unchanged=unchanged)

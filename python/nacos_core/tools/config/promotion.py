@@ -14,6 +14,7 @@ from nacos_core.tools.config.content import data_id_argument
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, check_choice, combine, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, NOT_AS_PLANNED
+from nacos_core.tools.shared.questions import yes_option
 from nacos_core.tools.shared.remote import NAMESPACES, in_group
 from nacos_core.tools.shared.writing import force_option, in_steps
 
@@ -42,6 +43,8 @@ def _between(handler: Handler) -> Handler:
             if context:
                 if ":" not in options["source"]:
                     raise click.UsageError("--to names a context, so --from must name one too: CONTEXT:NAMESPACE")
+                if options["context"] not in (None, context):
+                    raise click.UsageError(f"--to names the context {context}, but --context another: omit one")
                 options |= _only_context(context, options["namespace"])
         return handler(out, **options)
 
@@ -95,11 +98,11 @@ def compare(
 @argument("keys", metavar="[KEY]...", nargs=-1, help="as `config compare` prints it; a section stands for all its keys")
 @flag("--missing", help="only keys that the target lacks; without KEY, all of them")
 @flag("--dry-run", help="change nothing: print the difference")
-@flag("-y", "--yes", help="do not ask in a terminal")
+@yes_option
 @_between
 @force_option
 @in_steps()
-@in_group(names_change=True)
+@in_group()
 def promote(
     out: Printer, client: BlockingClient, data_id: str, keys: Sequence[str], yes: bool, terms: Terms, **choice: Any
 ) -> None:

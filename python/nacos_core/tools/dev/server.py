@@ -28,6 +28,7 @@ from nacos_core.testing.planting import plan_changes
 from nacos_core.testing.server import RunningNode, open_running_node
 from nacos_core.tools.cli import say
 from nacos_core.tools.dev.options import PASSWORD, format_error
+from nacos_core.tools.dev.other_target import explain_other_target
 
 if TYPE_CHECKING:
     from nacos_core.tools.dev.options import Options
@@ -88,6 +89,8 @@ async def _serve_until_cancelled(args: "Options", clock: MovableClock) -> None:
             traffic.control.running = running
             write_address(running.node.address)
             say(f"nacos-core dev is ready at {running.node.address}")
+            if warning := explain_other_target(running.node.address):
+                _print(sys.stderr, format_error(warning))
             freeze_gc()
             if folder is not None and args.watch:
                 await _follow(folder, running)

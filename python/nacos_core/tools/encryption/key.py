@@ -84,7 +84,9 @@ def _generate(file: Path | None) -> tuple[bytes, str, str]:
 def show_status(out: Printer, client: BlockingClient, expect: str | None, wait: float | None) -> int:
     """Show the keys of all members, and whether old keys and plain text are gone."""
     expected = None if expect is None else _read_id(expect)
-    found = client.cluster.encryption(expect=expected, wait_seconds=wait or 0)
+    unwatched = "only the wait has ended: the members go on encrypting, and `nacos-core key status` shows how far"
+    with out.noting_interrupt(lambda: unwatched):
+        found = client.cluster.encryption(expect=expected, wait_seconds=wait or 0)
     out.result(out.merge(found, expectedKey=expected))
     out.table(("MEMBER", "STATE", "KEY", "PLAIN FILES", "OLD KEYS"), map(_row, found.members))
     for each in found.members:

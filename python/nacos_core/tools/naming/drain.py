@@ -11,7 +11,9 @@ from nacos_core.tools.naming.addresses import format_address, parse_address, ser
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, UNKNOWN
+from nacos_core.tools.shared.questions import require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import connected, namespace_option, unused_cache_option
+from nacos_core.tools.shared.target import quote
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -35,20 +37,33 @@ _CACHES_HELP: Final = "then also wait this long for the caches of callers; Sprin
     help=_CACHES_HELP,
 )
 @flag("--undo", help="bring a drained instance online again")
+@yes_option
 @unused_cache_option
 @connected(TIMEOUT_SECONDS_DEFAULT, timeout_help="time for acknowledgements", passes=["namespace", "timeout"])
 def drain(
-    out: Printer, client: BlockingClient, address: str | None, caches: float, undo: bool, timeout: float, **only: Any
+    out: Printer,
+    client: BlockingClient,
+    address: str | None,
+    caches: float,
+    undo: bool,
+    yes: bool,
+    timeout: float,
+    **only: Any,
 ) -> int:
     """Take an address offline, and wait until all subscribers have acknowledged a list without it."""
     address = only.pop("service") if address is None else address
     ip, port = parse_address(address)
+    if only.get("service") is not None:
+        only["namespace"] = client.namespace
     if undo:
         detail = client.naming.undrain(ip, port, **only)
         out.result({"detail": detail}, detail)
         return DONE
+    if should_ask(out, yes):
+        _confirm_if_last(out, client, ip, port, only)
     try:
-        report = client.naming.drain(ip, port, timeout_seconds=timeout, cache_seconds=caches, **only)
+        with out.noting_interrupt(lambda: _describe_unwatched(format_address(ip, port), **only)):
+            report = client.naming.drain(ip, port, timeout_seconds=timeout, cache_seconds=caches, **only)
         out.result(report, report.detail, "callers that poll without a subscription cannot be seen")
     except nacos_core.DrainUnconfirmed as error:
         out.result(report := error.report)
@@ -57,6 +72,30 @@ def drain(
     if report.problems:
         out.note(f"it is not known to be safe to stop {address}:", *report.problems)
     return UNKNOWN if report.problems else DONE
+
+
+def _confirm_if_last(out: Printer, client: BlockingClient, ip: str, port: int, only: dict[str, Any]) -> None:
+    address = format_address(ip, port)
+    try:
+        services = ["/".join(each) for each in client.naming.served_only_by(ip, port, **only)]
+    except nacos_core.ServerRefused as error:
+        out.note(f"cannot check whether {address} is the last instance of a service: {error}")
+    else:
+        if not services:
+            return
+        out.note(f"{address} is the last instance that serves, so callers will have none for:", *services)
+    require_consent(out, f"Take {address} offline?")
+
+
+def _describe_unwatched(address: str, namespace: str | None, group: str | None, service: str | None = None) -> str:
+    words = [address] if service is None else [service, address]
+    for name, value in (("--namespace", namespace), ("--group", group)):
+        if value is not None:
+            words += [name, value]
+    return (
+        f"only the wait has ended: {address} stays offline, and callers may still use it. "
+        f"`nacos-core naming drain {' '.join(map(quote, words))} --undo` brings it online again"
+    )
 
 
 def _name(subscriber: WaitingSubscriber) -> str:

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from nacos_core.client.errors import AccessDenied, NotSupported, ServerRefused, Unreachable
+from nacos_core.client.spelling import as_command
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import NacosCoreError, OutcomeUnknown, ParameterRefused, SettingsError
 from nacos_core.tools.shared.credentials import ADMIN_VARIABLE
@@ -17,7 +18,7 @@ def run_reporting_errors(
 ) -> int:
     """Run a command, and return its exit code. Its options may explain why a server has refused a name."""
     try:
-        with out.noting_warnings():
+        with as_command(), out.noting_warnings():
             return work() or DONE
     except Finished as finished:
         return finished.code

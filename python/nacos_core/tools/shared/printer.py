@@ -12,6 +12,7 @@ import msgspec
 
 from nacos_core.common.printable import escape_json, to_line, to_lines
 from nacos_core.system.platforms import PLATFORM
+from nacos_core.tools.shared.target import Target
 
 if TYPE_CHECKING:
     from rich.progress import Progress
@@ -19,7 +20,8 @@ if TYPE_CHECKING:
 Item = TypeVar("Item")
 
 _PATCH_STYLES: Final = {"+": "green", "-": "red", "@": "cyan"}
-_LOGGERS: Final = ("nacos_core.client.outages", "nacos_core.client.administration")
+_OUTAGES: Final = "nacos_core.client.outages"
+_LOGGERS: Final = (_OUTAGES, "nacos_core.client.administration")
 
 
 class Printer:
@@ -33,6 +35,8 @@ class Printer:
         self.is_json = is_json
         self.is_stream = False
         """The command prints several results, so each JSON value takes one line."""
+        self.target = Target()
+        """The commands in its sentences repeat this target. Contents, tables and JSON stay as they are."""
         self._bar: Progress | None = None
         self._has_printed = False
 
@@ -55,7 +59,12 @@ class Printer:
 
     def text(self, *lines: str, style: str = "") -> None:
         """Print lines that JSON does not have."""
-        self._print([(to_line(each), style) for each in lines])
+        completed = (self.target.complete(each, is_for_person=self.is_for_person) for each in lines)
+        self._print([(to_line(each), style) for each in completed])
+
+    def verbatim(self, *lines: str) -> None:
+        """Do as ``text`` for lines with stored data, in which a command is not ours to complete."""
+        self._print([(to_line(each), "") for each in lines])
 
     def heading(self, title: str, colour: str = "") -> None:
         """Begin a part of the text."""
@@ -105,18 +114,29 @@ class Printer:
         widths = [max(map(_width_of, column)) for column in zip(*whole, strict=True)]
         for row in whole:
             cells = (text + " " * (width - _width_of(text)) for text, width in zip(row, widths, strict=True))
-            self.text("  ".join(cells).rstrip())
+            self.verbatim("  ".join(cells).rstrip())
 
     def note(self, text: str, *details: str) -> None:
         """Print a line about the command to stderr, and an indented line for each detail."""
         self._end_bar()
-        print("\n  ".join(map(to_line, (f"nacos-core {self.command}: {text}", *details))), file=sys.stderr, flush=True)
+        lines = (self.target.complete(each, is_for_person=sys.stderr.isatty()) for each in (text, *details))
+        print(f"nacos-core {self.command}: " + "\n  ".join(map(to_line, lines)), file=sys.stderr, flush=True)
 
     def hint(self, text: str) -> None:
         """Print a line to stderr if that is a terminal. A script may take any text there for a failure."""
         if sys.stderr.isatty():
             self._end_bar()
-            print(to_line(text), file=sys.stderr, flush=True)
+            print(to_line(self.target.complete(text, is_for_person=True)), file=sys.stderr, flush=True)
+
+    @contextmanager
+    def noting_interrupt(self, describe: Callable[[], str]) -> Iterator[None]:
+        """Say what the server goes on with if Ctrl-C ends the block. People press it to stop a mistake."""
+        try:
+            yield
+        except KeyboardInterrupt:
+            self.hint("")  # the terminal has echoed ^C
+            self.note(describe())
+            raise
 
     def warn_of_white_space(self, secret: str) -> None:
         """Warn of white space around a secret of one line. Nobody can see that later."""
@@ -132,7 +152,11 @@ class Printer:
     def prompt(question: str) -> str:
         """Ask in the terminal, and return the answer."""
         print(f"{question} ", end="", file=sys.stderr, flush=True)
-        return sys.stdin.readline().strip()
+        try:
+            return sys.stdin.readline().strip()
+        except KeyboardInterrupt:
+            print(file=sys.stderr)  # the shell's prompt then starts on its own line
+            raise
 
     def ask(self, question: str) -> bool:
         """Ask in the terminal, and return whether the answer is yes."""
@@ -147,11 +171,15 @@ class Printer:
     @contextmanager
     def noting_warnings(self) -> Iterator[None]:
         """Print the warnings of the client, and when a watch loses or finds its server."""
-        note = self.note
+        note, noted = self.note, set[str]()
 
         class Handler(logging.Handler):
             def emit(self, record: logging.LogRecord) -> None:
-                note(record.getMessage())
+                text = record.getMessage()
+                if text not in noted:
+                    note(text)
+                if record.name != _OUTAGES:  # a write repeats the warnings of the dry run before its question
+                    noted.add(text)
 
         handler, levels = Handler(), {each: each.level for each in map(logging.getLogger, _LOGGERS)}
         for logger in levels:

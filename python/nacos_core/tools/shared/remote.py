@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import sys
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial, wraps
@@ -18,6 +17,7 @@ from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, namespace_
 from nacos_core.tools.shared import credentials, kinds
 from nacos_core.tools.shared.commands import combine, flag, option
 from nacos_core.tools.shared.own_node import find_own_node
+from nacos_core.tools.shared.target import Target
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -42,6 +42,9 @@ HASHING_SECONDS: Final = 10.0
 """The timeout of commands for which the server hashes a password, or asks other members."""
 _READING: Final = ("get", "list", "show", "history", "diff", "watch", "subscribe", "callers", "changes", "doctor")
 """All other commands name their target in a terminal."""
+_HARMLESS: Final = (*_READING, "status", "plan", "compare", "export", "delivery", "applies", "wait", "report", "backup")
+"""All other commands may write, so they refuse a target that is in doubt."""
+_LOGIN_IN_URL: Final = re.compile(r"(^|,|//)[^/,]*@")
 _COMPLETION_SECONDS: Final = 1.0
 _COMPLETED_COUNT_MAX: Final = 500
 _PLAIN_NAME: Final = re.compile(r"[\w.:@/-]+")
@@ -64,10 +67,10 @@ class Server(NamedTuple):
     """Only one that has these servers."""
 
     @classmethod
-    def take(cls, options: dict[str, Any], *, may_ask: bool = True) -> Server:
+    def take(cls, options: dict[str, Any], *, may_ask: bool = True, may_write: bool = True) -> Server:
         """Remove these options from those of a command, and complete the login."""
         given = cls(*(options.pop(name) for name in cls._fields[:-2]))
-        server, context = _choose_context(given.server, options.pop("context"))
+        server, context = _choose_context(given.server, options.pop("context"), may_write=may_write)
         given = given._replace(server=server, context=context)
         if context:
             given = given._replace(ca_file=given.ca_file or context.ca_file)
@@ -94,6 +97,36 @@ class Server(NamedTuple):
         """Return the namespace of the option, the variable or the context."""
         saved = self.context.namespace if self.context else None
         return namespace_of(os.environ.get("NACOS_CORE_NAMESPACE") or saved if named is None else named)
+
+    def check_namespace(self, named: str | None) -> None:
+        """Refuse a write for which a variable would replace the namespace of ``--context``."""
+        from nacos_core.client import contexts
+
+        if named is None and self.context and _is_typed("context"):
+            contexts.check_namespace(self.context)
+
+    def build_target(self, namespace: str | None = None, group: str | None = None) -> Target:
+        """Return the options with which a pasted command reaches this server, and this namespace and group."""
+        from nacos_core.client import contexts
+
+        options, inherited = dict[str, str](), dict[str, str]()
+        url = _LOGIN_IN_URL.sub(r"\1", self.server)
+        if self.context:  # also the current one, because another may be current when the command is pasted
+            options["--context"] = self.context.name
+        if _is_typed("server") or (not self.context and contexts.find_chosen()):
+            options["--server"] = url
+        elif not self.context and url != find_own_node({}).url:
+            inherited["--server"] = url
+        for name in ("ca_file", "cert_file", "key_file"):
+            if _is_typed(name) and (file := getattr(self, name)):
+                options[f"--{name.replace('_', '-')}"] = file
+
+        chosen = self.choose_namespace(namespace)
+        if {chosen, self.choose_namespace(None)} != {DEFAULT_NAMESPACE}:
+            (inherited if namespace is None else options)["--namespace"] = chosen
+        if group and group != DEFAULT_GROUP:
+            options["--group"] = group
+        return Target(options, inherited)
 
     def describe(self) -> str:
         """Return the name of the cluster for people."""
@@ -128,20 +161,29 @@ class Server(NamedTuple):
         open = partial(run_client, session, servers, namespace=self.choose_namespace(namespace), login=login, tls=tls)
         return partial(open, cache=cache, request_timeout_seconds=self.timeout, labels=labels)
 
-    def connect(
-        self, command: str, namespace: str | None, cache: str | None = None, *, finds_ids: bool = False
-    ) -> BlockingClient:
+    def connect(self, command: str, namespace: str | None, cache: str | None = None) -> BlockingClient:
         """Open the client of a command."""
         from nacos_core.client.http_fallback import FallbackSession
         from nacos_core.client.session import Session
 
         # Over HTTP, these would print the first state and then miss all changes.
-        session = Session if command in ("watch", "subscribe") else partial(FallbackSession, finds_ids=finds_ids)
+        session = Session if command in ("watch", "subscribe") else FallbackSession
         labels = {"nacos-core.command": command}  # so its reads are no sign of a caller
         return nacos_core.BlockingClient(self.plan_client(session, namespace, cache, labels))
 
 
-def _choose_context(server: str | None, name: str | None) -> tuple[str, Context | None]:
+def _is_typed(name: str) -> bool:
+    """Return whether an option of the running command stands in its command line."""
+    running = click.get_current_context(silent=True)
+    return running is not None and running.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE
+
+
+def find_default_server() -> tuple[str, Context | None]:
+    """Return the servers and the context of a command without options."""
+    return _choose_context(os.environ.get("NACOS_CORE_SERVER"), None, may_write=True)
+
+
+def _choose_context(server: str | None, name: str | None, *, may_write: bool) -> tuple[str, Context | None]:
     """Return the servers of a command, and its context if that is for them."""
     from nacos_core.client import contexts
     from nacos_core.client.administration.notes import warn
@@ -154,7 +196,11 @@ def _choose_context(server: str | None, name: str | None) -> tuple[str, Context 
         if server is None or found.owns(server):
             return server or found.server, found
         if name:
-            warn(f"ignoring the context {name}, because --server or NACOS_CORE_SERVER names another server")
+            source = "--server" if _is_typed("server") else "NACOS_CORE_SERVER"
+            is_overridden = _is_typed("server") and not _is_typed("context")  # an option wins over a variable
+            if may_write and not is_overridden:
+                raise nacos_core.SettingsError(contexts.explain_conflict(found, source, server))
+            warn(f"ignoring the context {name}, because {source} names another server")
     return own.url if server is None else server, None
 
 
@@ -207,40 +253,36 @@ def server_options(
     )
 
 
-def connected(
-    timeout_seconds: float = 5.0,
-    *,
-    passes: Iterable[str] = (),
-    names_change: bool = False,
-    hints_change: bool = False,
-    **more: str,
-) -> Callable[[Handler], Handler]:
+def connected(timeout_seconds: float = 5.0, *, passes: Iterable[str] = (), **more: str) -> Callable[[Handler], Handler]:
     """Add the options of a server, and give the command a client for its ``--namespace``.
 
     Args:
         passes: those options of the client that the command gets, too.
-        names_change: it prints an id that takes further requests. A script may take any text on stderr for a failure,
-            so only JSON and a terminal get it.
-        hints_change: only a terminal gets that id.
     """
+    has_one_namespace = "namespace" not in passes
 
     def decorate(handler: Handler) -> Handler:
         @wraps(handler)
         def run(out: Printer, /, **options: Any) -> int | None:
             from nacos_core.tools.shared.signals import interrupting
 
-            before, server = dict(options), Server.take(options)
-            passed = {name: server.server if name == "server" else before[name] for name in passes}
+            before, name = dict(options), out.command.split()[-1]
+            may_write = name not in _HARMLESS
+            server = Server.take(options, may_write=may_write)
+            chosen = before | {"server": server.server, "context": server.context}
+            passed = {each: chosen[each] for each in passes}
             namespace, cache = options.pop("namespace", None), options.pop("cache", None)
-            name = out.command.split()[-1]
-            finds_ids = (names_change or hints_change) if sys.stderr.isatty() else names_change and out.is_json
-            with interrupting(), server.connect(name, namespace, cache, finds_ids=finds_ids) as client:
+            is_inside = bool(namespace) or ("namespace" in before and has_one_namespace)
+            is_inside |= name == "drain" and options["address"] is not None  # the service is in one namespace
+            if may_write and is_inside:
+                server.check_namespace(namespace)
+            out.target = server.build_target(namespace, options.get("group"))
+            with interrupting(), server.connect(name, namespace, cache) as client:
                 if name not in _READING:
-                    is_inside = namespace or ("namespace" in before and "namespace" not in passes)
-                    out.hint(f"target: {server.describe()}" + f", namespace {client.namespace}" * bool(is_inside))
+                    out.hint(f"target: {server.describe()}" + f", namespace {client.namespace}" * is_inside)
                 return handler(out, client, **options, **passed)
 
-        vars(run)["epilog"] = EPILOG
+        vars(run).update(epilog=EPILOG, has_one_namespace=has_one_namespace)
         return server_options(timeout_seconds, **more)(run)
 
     return decorate
@@ -255,7 +297,7 @@ def live_names(
         with suppress(nacos_core.NacosCoreError, click.UsageError):
             options = {str(each.name): each.get_default(context) for each in context.command.params}
             options |= {name: each for name, each in context.params.items() if each is not None}
-            server = Server.take(options | {"timeout": _COMPLETION_SECONDS}, may_ask=False)
+            server = Server.take(options | {"timeout": _COMPLETION_SECONDS}, may_ask=False, may_write=False)
             with (
                 context.scope(cleanup=False),
                 server.connect("completion", context.params.get("namespace")) as client,

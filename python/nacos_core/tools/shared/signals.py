@@ -23,6 +23,19 @@ def interrupting() -> Iterator[None]:
             signal.signal(each, handler)
 
 
+@contextmanager
+def leaving_ctrl_c_to_child() -> Iterator[threading.Event]:
+    """Only record Ctrl-C while another program has the terminal. That program would inherit an ignored signal."""
+    pressed = threading.Event()
+    handled = [signal.SIGINT] if threading.current_thread() is threading.main_thread() else []
+    earlier = {each: signal.signal(each, lambda *_: pressed.set()) for each in handled}
+    try:
+        yield pressed
+    finally:
+        for each, handler in earlier.items():
+            signal.signal(each, handler)
+
+
 def wait_for_signal() -> NoReturn:
     """Wait for that exception. On Windows, no signal ends a wait."""
     while True:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
@@ -9,6 +10,7 @@ from nacos_core.client.administration.notes import count_of, format_time
 from nacos_core.errors import SettingsError
 from nacos_core.tools.changes.following import describe_applied, settle
 from nacos_core.tools.shared.commands import Group, argument, combine, flag, option
+from nacos_core.tools.shared.questions import beside_question, require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import NAMESPACES, connected, live_names, namespace_option, require_namespace
 from nacos_core.tools.shared.writing import force_option, in_steps
 from nacos_core.tools.value.extract import extract
@@ -100,11 +102,11 @@ def show(out: Printer, client: BlockingClient, name: str) -> None:
     found = client.values.get(name)
     value = found.value
     out.result(found, f"{value.namespace_id}/{value.name}, revision {value.revision}")
-    out.text(f"value:   {_SECRET if value.value is None else value.value}")
+    out.verbatim(f"value:   {_SECRET if value.value is None else value.value}")
     out.text(f"changed: {format_time(value.time)}{f' by {value.user}' if value.user else ''}")
     for label, text in (("message:", value.message), ("shared: ", ", ".join(value.shared_with))):
         if text:
-            out.text(f"{label} {text}")
+            out.verbatim(f"{label} {text}")
     _print_users(out, "It fills in", found.users, value.users_count, len(found.users))
 
 
@@ -124,14 +126,40 @@ def history(out: Printer, client: BlockingClient, name: str) -> None:
 @main.command("rollback", hidden=True)
 @_name_argument
 @argument("restore", metavar="REVISION", type=int, help="as `value history` lists it")
+@yes_option
 @_checks
 @in_steps()
 @_in_namespace
 def roll_back(
-    out: Printer, client: BlockingClient, name: str, restore: int, revision: int | None, dry_run: bool, terms: Terms
+    out: Printer,
+    client: BlockingClient,
+    name: str,
+    restore: int,
+    revision: int | None,
+    dry_run: bool,
+    yes: bool,
+    terms: Terms,
 ) -> None:
     """Give a value the text of an earlier version, also a secret."""
+    if not dry_run and should_ask(out, yes):
+        _confirm_rollback(out, client, name, restore, revision, terms)
     _report(out, client, name, client._older.restore_value(name, restore, revision, dry_run, terms), fills_in=True)
+
+
+def _confirm_rollback(
+    out: Printer, client: BlockingClient, name: str, restore: int, revision: int | None, terms: Terms
+) -> None:
+    checked = client._older.restore_value(name, restore, revision, True, {"force": terms.get("force", False)})
+    if checked.state == "unchanged":
+        return
+    effect = settle(out, client, checked)
+    with beside_question(out) as screen:
+        with suppress(nacos_core.NotFound):  # a removed value has no present text
+            found = client.values.get(name)
+            restored = [f"+{_shorten(each.value)}" for each in found.versions if each.revision == restore]
+            screen.patch([f"-{_shorten(found.value.value)}", *restored])
+        _print_users(screen, f"{client.namespace}/{name} would fill in", effect.users, effect.users_count)
+    require_consent(out, f"Give {name} the text of revision {restore}?")
 
 
 @main.command("share")

@@ -8,7 +8,7 @@ import click
 
 import nacos_core
 from nacos_core.client.administration.notes import count_of
-from nacos_core.tools.changes.following import describe_applied, describe_submitted
+from nacos_core.tools.changes.following import describe_applied, report_submitted
 from nacos_core.tools.shared.commands import argument, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, NOT_AS_PLANNED
 from nacos_core.tools.shared.remote import connected, namespace_option
@@ -69,7 +69,7 @@ def extract(
         out.result(out.merge(plan, request=None, changeId=change.id), describe_applied(plan.apply_id, change.id))
         out.text("The history and earlier exports still have these secrets: change them with `nacos-core value set`.")
     elif change.request_id is not None:
-        out.result(out.merge(plan, request=describe_submitted(change)), change.note)
+        report_submitted(out, change, plan)
     else:
         out.result(out.merge(plan, request=None))
         if change.state == "checked" and not dry_run:
