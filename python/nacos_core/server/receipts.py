@@ -39,6 +39,8 @@ class Draft:
         """Those that were applied, even without an effect. Each is followed by the commands inside it."""
         self.sent_attributes: Mapping[str, str | None] | None = None
         """Set if the request carries one content. Warnings may describe that, because the sender knows it."""
+        self.is_bulk = False
+        """The writes are the parts of an import or the like."""
         self.changes: dict[str, str] = {}
         """The state by the id of a change. The empty id stands for an effect that cannot be named."""
 

@@ -35,6 +35,7 @@ def name_change(context: "Context", write: "Write") -> bool:
     draft = context.writes.receipts.find(write.request)
     if draft is None:
         return True
+    draft.is_bulk = write.label is not None
     command, complete = write.command.unwrap(), write.complete
     commands = list(walk(command, context.state))  # afterwards, a value no longer differs from that of its templates
     changes = _UNNAMED

@@ -78,8 +78,8 @@ async def _warn_of_releases(context: "Context", draft: "Draft") -> list[str]:
 
 
 def _has_indirect_keys(draft: "Draft") -> bool:
-    """Return whether the sender has named a folder, a change or a value instead of a configuration."""
-    return isinstance(draft.commands[0], ApplyChanges) or isinstance(draft.commands[-1], Refill)
+    """Return whether the sender has named an archive, a folder, a change or a value instead of a configuration."""
+    return draft.is_bulk or isinstance(draft.commands[0], ApplyChanges) or isinstance(draft.commands[-1], Refill)
 
 
 def _warn_of_schema(
