@@ -29,6 +29,12 @@ SINGLE_NAMES = (
     *("integrations.asgi.Registration", "integrations.gunicorn.register", "integrations.httpx.ServiceTransport"),
 )
 """Public names of modules without `__all__`."""
+ADMINISTRATION = (
+    *("access.Access", "accounts.Permissions", "accounts.Roles", "accounts.Tokens", "accounts.Users", "ai.AiRegistry"),
+    *("backups.Backups", "changes.Changes", "cluster.Cluster", "config.Configurations", "gray.GrayReleases"),
+    *("namespaces.Namespaces", "naming.Services", "values.Values", "webhooks.Webhooks"),
+)
+"""The parts of a client, such as `client.changes`."""
 PARTS = ("config", "naming", "locks")
 """Attributes of a node whose classes have no public name."""
 
@@ -42,6 +48,9 @@ def describe() -> dict[str, dict[str, Any]]:
             names |= _describe(f"{module_name}.{name}", getattr(module, name))
     for name in SINGLE_NAMES:
         names |= _describe(f"nacos_core.{name}", pkgutil.resolve_name(f"nacos_core.{name}"))
+    for name in ADMINISTRATION:
+        full_name = f"nacos_core.client.administration.{name}"
+        names |= _describe(full_name, pkgutil.resolve_name(full_name))
     parts, routes, metrics = trio.run(_ask_node)
     return {"names": names | parts, "options": _options(), "routes": routes, "metrics": metrics}
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
 
-REFUSAL = "cluster version 5: upgrade node"
+REFUSAL = "cluster version 6: upgrade node"
 
 
 def write_everywhere(content: str, *nodes: NodeProcess) -> None:
@@ -72,7 +72,7 @@ def test_machine_that_has_promoted_itself_replaces_no_data(cluster_of: Callable[
     b.start()
     a.use(sys.executable)
     a.start()
-    wait_for_version([a, b], 5)
+    wait_for_version([a, b], 6)
     a.end()
     assert finish(b) == 0
     retired.start()
@@ -80,7 +80,7 @@ def test_machine_that_has_promoted_itself_replaces_no_data(cluster_of: Callable[
     launch_until(a, REFUSAL)
     wait_ready(a)
     write_everywhere("a has missed the end of the upgrade", b, a)
-    wait_for_log(a, "before 0.5.0 is no longer possible")
+    wait_for_log(a, "before 0.6.0 is no longer possible")
 
     b.kill()
     a.kill()
@@ -102,7 +102,7 @@ def test_machine_that_has_promoted_itself_replaces_no_data(cluster_of: Callable[
 
 def test_new_cluster_with_sites_refuses_0_4_0(cluster_of: Callable[..., ClusterProcess]) -> None:
     _, (a,), (b,) = two_sites(cluster_of, 1)
-    wait_for_log(a, "before 0.5.0 is no longer possible")
+    wait_for_log(a, "before 0.6.0 is no longer possible")
     b.end()
     shutil.rmtree(b.data)
     b.use(RELEASED_0_4)
@@ -134,7 +134,7 @@ def test_member_that_boots_an_old_disk_replaces_no_data(cluster_of: Callable[...
     b = add(cluster, "--site", "b", "--standby")
     wait_ready(b)
     write_everywhere("upgraded", a, b)
-    wait_for_version([a], 5)
+    wait_for_version([a], 6)
     b.end()
     stale.end()
     assert finish(a) == 0

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 import trio
 
+import nacos_core
 from nacos_core.features.backup.restoration import restore
 from nacos_core.features.clocks.tasks import Timekeeper
 from nacos_core.node import run_node
@@ -17,11 +18,11 @@ from nacos_core.node.backup_content import BackupContent
 from nacos_core.node.runtime import Runtime
 from nacos_core.settings import Settings
 from nacos_core.system.data_keys import open_keyring
-from released import content, content_0_2, content_0_3, content_0_4
+from released import content, content_0_2, content_0_3, content_0_4, content_0_5
 from support.accounts import ADMINISTRATOR_PASSWORD
 
 FOLDER = Path(content.__file__).parent
-READERS = {"0.2.0": content_0_2.read, "0.3.0": content_0_3.read, "0.4.0": content_0_4.read}
+READERS = {"0.2.0": content_0_2.read, "0.3.0": content_0_3.read, "0.4.0": content_0_4.read, "0.5.0": content_0_5.read}
 
 
 async def test_released_data_folder_is_readable(tmp_path: Path) -> None:
@@ -46,7 +47,7 @@ async def test_released_backup_is_restored(tmp_path: Path) -> None:
     assert content.differences(recorded, found) == []
 
 
-@pytest.mark.sweep(3)
+@pytest.mark.sweep(5)
 @pytest.mark.parametrize("name", ["plain.tar.xz", "plain.backup", "encrypted.tar.xz", "encrypted.backup"])
 @pytest.mark.parametrize("release", READERS)
 async def test_folders_and_backups_of_a_release_open_whole(
@@ -70,6 +71,19 @@ async def test_folders_and_backups_of_a_release_open_whole(
     async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
         found = await trio.to_thread.run_sync(READERS[release], node.http_port)
     assert content.differences(recorded, found) == []
+
+
+async def test_released_context_logs_in(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder = FOLDER / "0.5.0"
+    then_ms = json.loads((folder / "found.json").read_text())["now_ms"]
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    file = trio.Path(shutil.copytree(folder / "contexts", tmp_path / "nacos-core" / "contexts"), "vault.json")
+    await file.chmod(0o600)
+    settings = Settings(port=0, data=content.unpack(folder / "plain.tar.xz", tmp_path), auth=True)
+    async with run_node(settings, runtime=Runtime(wall_clock=lambda: then_ms)) as node:
+        await file.write_text(json.dumps(json.loads(await file.read_text()) | {"server": node.address}))
+        async with nacos_core.open_client(context=True) as client:
+            assert [each.data_id async for each in client.config.list()] == ["routes"]
 
 
 async def test_current_version_writes_the_same_kinds_of_data(tmp_path: Path, start_node) -> None:

@@ -1,7 +1,7 @@
 """Rolling upgrade of a cluster from each released version, and back, while clients write.
 
-NACOS_CORE_RELEASED is the path of an interpreter with 0.1.0, and NACOS_CORE_RELEASED_0_2 to _0_4 those with 0.2.0 to
-0.4.0. `make test-upgrade` installs them. It runs the tests with the last release, and the rolling upgrade from each.
+NACOS_CORE_RELEASED is the path of an interpreter with 0.1.0, and NACOS_CORE_RELEASED_0_2 to _0_5 those with 0.2.0 to
+0.5.0. `make test-upgrade` installs them. It runs the tests with the last release, and the rolling upgrade from each.
 The other tests with older releases are slow ones.
 """
 
@@ -33,7 +33,14 @@ RELEASED = os.environ.get("NACOS_CORE_RELEASED", "")
 RELEASED_0_2 = os.environ.get("NACOS_CORE_RELEASED_0_2", "")
 RELEASED_0_3 = os.environ.get("NACOS_CORE_RELEASED_0_3", "")
 RELEASED_0_4 = os.environ.get("NACOS_CORE_RELEASED_0_4", "")
-RELEASES = {"0.1.0": RELEASED, "0.2.0": RELEASED_0_2, "0.3.0": RELEASED_0_3, "0.4.0": RELEASED_0_4}
+RELEASED_0_5 = os.environ.get("NACOS_CORE_RELEASED_0_5", "")
+RELEASES = {
+    "0.1.0": RELEASED,
+    "0.2.0": RELEASED_0_2,
+    "0.3.0": RELEASED_0_3,
+    "0.4.0": RELEASED_0_4,
+    "0.5.0": RELEASED_0_5,
+}
 WRITES_BETWEEN_RESTARTS = 50
 """Number of acknowledged writes before the next member is replaced."""
 WITHIN_S = 60.0
@@ -163,7 +170,7 @@ def wait_for_data(port: int, written: dict[str, Any]) -> None:
     wait_until(is_same, WITHIN_S, lambda: "\n".join(found))
 
 
-@each_release("0.1.0", "0.2.0", "0.3.0")
+@each_release("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 def test_members_of_both_versions_share_all_kinds_of_data(
     cluster_of: Callable[..., ClusterProcess], release: str
 ) -> None:

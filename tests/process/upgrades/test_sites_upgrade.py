@@ -1,4 +1,4 @@
-"""Sites during upgrades: from 0.3.0, which would drop them, and from 0.4.0."""
+"""Sites during upgrades: from 0.3.0, which would drop them, and from later releases."""
 
 from __future__ import annotations
 
@@ -7,7 +7,15 @@ from typing import TYPE_CHECKING
 
 from process.consensus.test_two_sites import add, at, parts, troubles, wait_trouble
 from process.upgrades.test_finish_upgrade import ALARMS
-from process.upgrades.test_rolling_upgrade import RELEASED_0_3, RELEASED_0_4, WITHIN_S, WRITES_BETWEEN_RESTARTS, restart
+from process.upgrades.test_rolling_upgrade import (
+    RELEASED_0_3,
+    RELEASED_0_4,
+    RELEASES,
+    WITHIN_S,
+    WRITES_BETWEEN_RESTARTS,
+    each_release,
+    restart,
+)
 from process.upgrades.test_rolling_upgrade import pytestmark as pytestmark
 from support.cluster_process import free_ports, wait_for_log, wait_ready, wait_until
 from support.cluster_writers import Writers
@@ -27,7 +35,7 @@ def test_site_waits_for_the_upgrade_and_then_refuses_older_members(cluster_of: C
     new.end(within_s=WITHIN_S)
     new.arguments += ["--site", "a"]
     new.start()
-    wait_trouble(new, f"is not in a site yet: the upgrade to 0.5.0 is not finished: upgrade and start {old.address}")
+    wait_trouble(new, f"is not in a site yet: the upgrade to 0.6.0 is not finished: upgrade and start {old.address}")
 
     old.end(within_s=WITHIN_S)
     upgraded = cluster.nodes[0] = cluster.make_node(old.port, "--cluster", cluster.members, "--site", "a")
@@ -45,18 +53,18 @@ def test_site_waits_for_the_upgrade_and_then_refuses_older_members(cluster_of: C
     assert parts(new) == [("a", "voter"), ("a", "voter"), ("b", "learner")]
 
 
-def start_released_primary(cluster: ClusterProcess) -> list[NodeProcess]:
+def start_released_primary(cluster: ClusterProcess, released: str = RELEASED_0_4) -> list[NodeProcess]:
     for node in cluster.nodes:
         node.arguments += ["--site", "a"]
-        node.use(RELEASED_0_4)
+        node.use(released)
     cluster.start()
     return list(cluster.nodes)
 
 
-def add_released_standby(cluster: ClusterProcess) -> NodeProcess:
+def add_released_standby(cluster: ClusterProcess, released: str = RELEASED_0_4) -> NodeProcess:
     node = cluster.make_node(free_ports(1)[0], "--join", cluster.nodes[0].address, "--site", "b", "--standby")
     cluster.nodes.append(node)
-    node.use(RELEASED_0_4)
+    node.use(released)
     node.start()
     return node
 
@@ -66,15 +74,18 @@ def promote(node: NodeProcess, *arguments: str) -> None:
     wait_until(lambda: at(node).run("cluster", "promote", *arguments).code == 0, WITHIN_S, lambda: troubles(node))
 
 
-def test_two_sites_are_upgraded_promoted_and_downgraded(cluster_of: Callable[..., ClusterProcess]) -> None:
+@each_release("0.4.0")
+def test_two_sites_are_upgraded_promoted_and_downgraded(
+    cluster_of: Callable[..., ClusterProcess], release: str
+) -> None:
     """Each version hands the votes to the other one, and the way back stays open."""
     cluster = cluster_of(count=2)
-    primary = start_released_primary(cluster)
-    standby = [add_released_standby(cluster)]
+    primary = start_released_primary(cluster, RELEASES[release])
+    standby = [add_released_standby(cluster, RELEASES[release])]
     with Writers(cluster.nodes, count=2) as writers:
         for interpreter, site, first, second in (
             (sys.executable, "b", standby, primary),
-            (RELEASED_0_4, "a", primary, standby),
+            (RELEASES[release], "a", primary, standby),
         ):
             for node in (*first, *second):
                 restart(node, interpreter)
