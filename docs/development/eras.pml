@@ -8,7 +8,9 @@
  *   COMMITS    the number of writes, changes of members and planned promotions
  *   ORDERS     the number of orders, and ERAS that of campaigns for an era
  *   CAREFUL    orders go only to a member that has all entries
- *   SELF_PROMOTION and NO_LINEAGE together give the rules of 0.4.0 */
+ *   SELF_PROMOTION and NO_LINEAGE together give the rules of 0.4.0
+ *   ONLY_DATA  accepts an era without an order, to find the data that it loses
+ *   FIND_SUCCESS  claims that no forced promotion succeeds, so the search must refute that */
 
 #define MEMBERS 4  /* member 0 is the site a, and the others are machines of the site b */
 #define ENTRIES (1 + COMMITS + ERAS)
@@ -36,10 +38,12 @@ byte continued;                           /* the entries that have a successor i
 byte last[MEMBERS], term[MEMBERS], votes[MEMBERS];
 byte started = FOUNDERS, used = FOUNDERS, voted;
 byte commits, campaigns, orders;
+byte unordered;  /* the members whose latest campaign had no order */
 byte forgetful;  /* the member that has returned with an old folder. It may have broken any promise */
 
 hidden byte i, unknown, dropped, listed, trusted;
 hidden byte entry_of_both_sites_stays, same_era_has_same_log, dropped_entry_is_listed;
+hidden byte era_has_an_order, no_promotion_succeeds;
 
 inline store(m, e) {
     last[m] = e;
@@ -113,6 +117,11 @@ inline follow(m, n) {
         :: else
         fi
     }
+#ifdef FIND_SUCCESS
+    /* The site b has begun an era and committed in it, and the former primary follows. */
+    no_promotion_succeeds = !(n == 0 && era[last[m]] > era[last[n]] && era[last[m]] % 2 && !supporters[last[m]]);
+    assert(no_promotion_succeeds);
+#endif
     store(n, last[m]);
     votes[n] = 0
 }
@@ -132,6 +141,7 @@ inline commit(m, n, new_members, new_primary) {
 
 inline campaign(m) {
     campaigns++;
+    unordered = (campaigns > orders -> unordered | bit_of(m) : unordered & ~bit_of(m));
     term[m] = term[m] + (term[m] % 2 == site_of(m) -> 2 : 1);
     votes[m] = bit_of(m);
     voted = voted | bit_of(m)
@@ -177,6 +187,10 @@ end:
         fi }
     /* an era begins */
     :: d_step { m == n && majority(votes[m], in_site(last[m], site_of(m))) ->
+#ifndef ONLY_DATA
+        era_has_an_order = !has(unordered, m);
+        assert(era_has_an_order);
+#endif
         base[count] = last[m]; supporters[count] = votes[m]; beginnings = beginnings | bit_of(count);
         append(m, own_members, site_of(m));
         votes[m] = 0 }

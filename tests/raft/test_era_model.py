@@ -31,10 +31,21 @@ def search(folder: Path, **options: int) -> str:
 
 
 def test_rules_of_0_4_0_lose_data_after_one_right_order(tmp_path: Path) -> None:
-    output = search(
-        tmp_path, founders=ONE_STANDBY, commits=2, orders=1, eras=2, self_promotion=1, no_lineage=1, careful=1
-    )
+    rules = {"self_promotion": 1, "no_lineage": 1}
+    output = search(tmp_path, founders=ONE_STANDBY, commits=2, orders=1, eras=2, careful=1, only_data=1, **rules)
     assert "assertion violated entry_of_both_sites_stays" in output
+
+
+def test_self_promotion_begins_an_era_without_an_order(tmp_path: Path) -> None:
+    output = search(tmp_path, founders=ONE_STANDBY, commits=2, orders=2, eras=2, self_promotion=1)
+    assert "assertion violated era_has_an_order" in output
+
+
+@pytest.mark.parametrize("founders", [ONE_STANDBY, THREE_STANDBYS])
+def test_forced_promotion_can_succeed(tmp_path: Path, founders: int) -> None:
+    """Rules under which no member ever follows a later era would keep all other promises."""
+    output = search(tmp_path, founders=founders, commits=1, orders=1, eras=1, find_success=1)
+    assert "assertion violated no_promotion_succeeds" in output
 
 
 def test_one_right_order_is_safe_without_self_promotion(tmp_path: Path) -> None:
