@@ -84,6 +84,7 @@ def list_parts() -> Iterator[Entry]:
 def list_results() -> Iterator[Entry]:
     """Yield the types that those parts return, with the types of their fields."""
     modules = [import_module(f"{results.__name__}.{each.name}") for each in iter_modules(results.__path__)]
+    modules.remove(aliases)
     known = {name: each for module in modules for name, each in vars(module).items() if inspect.isclass(each)}
     known |= {each.__name__: each for each in (Backup, Description, Finding, StoredInstance)}
     parts = [Configurations, Services, *(each.value for each in list_parts())]
@@ -120,7 +121,10 @@ CHAPTERS: dict[str, tuple[str, tuple[Entry, ...]]] = {
         "configurations and services are [above](#clientconfig). `Items` is an iterator.",
         (
             *list_parts(),
-            *(Entry(each.__name__, each) for each in (terms.Change, terms.Terms, terms.Steps, terms.Scope)),
+            *(
+                Entry(each.__name__, each)
+                for each in (terms.Change, terms.OfChange, terms.Terms, terms.Steps, terms.Scope)
+            ),
             Entry("WebhookSettings", WebhookSettings),
         ),
     ),
@@ -255,7 +259,7 @@ def prefer_alias(owner: type, name: str, type_name: str, text: str) -> tuple[str
         if isinstance(alias, aliases.Alias) and alias.field == name:
             if type(alias) is aliases.Alias:
                 return alias_name, type_name, text
-            text = re.sub(r"^(Milliseconds since 1970|In ms)\.|,? in (ms|milliseconds since 1970)\b", "", text)
+            text = re.sub(r"^(Milliseconds since 1970|In ms)[^.]*\.|,? in (ms|milliseconds since 1970)\b", "", text)
             return alias_name, CONVERTED[type(alias)], re.sub(r"\b0\b", "None", text)
     return name, type_name, text
 
