@@ -129,12 +129,12 @@ def test_event_of_a_release_has_its_name_in_the_further_attributes(config: Confi
     assert json.loads(event["extInfo"])["gray_name"] == "percent"
 
 
-def test_undo_of_a_creation_ends_the_releases(server: Server) -> None:
+def test_undo_of_a_creation_keeps_a_later_release(server: Server) -> None:
     config = Config(server)
     id = apply(config, "publish", content="formal")
     config.publish("experiment", betaIps=INSIDE)
-    assert config.ask("POST", f"{APPLY}/undo", id=id).status == 200
-    assert config.read(INSIDE).status == 404
+    assert config.ask("POST", f"{APPLY}/undo", id=id).status == 409
+    assert config.read(INSIDE).status == 200
 
 
 def test_refused_apply_keeps_the_releases(config: Config) -> None:

@@ -120,9 +120,7 @@ class GrayReleases:
             remedy = option("See `config history`, then use --force", "See config.history, then use overwrite=True")
             raise ServerRefused(f"{change}; a promotion would undo that. {remedy}")
         name, md5 = found.release.gray_name, found.version.md5
-        await _write(
-            remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5, keepBase=False if overwrite else None
-        )
+        await _write(remote, "POST", "/gray/promote", key, grayName=name, casMd5=md5, keepBase=not overwrite)
         return remote.conclude(ChangedRelease(name, md5))
 
     @submittable

@@ -61,6 +61,12 @@ def attribute(configs: "Configs", ending: RemoveGray) -> "Command":
     return ending if removal is None else PartOf(ending, f"event-{removal.id}")
 
 
+def has_removal(configs: "Configs", key: "Key", after_id: int) -> bool:
+    """Return whether a configuration was removed after the event ``after_id``."""
+    events = configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1]
+    return any(each.id > after_id and each.gray is None and each.operation == "D" for each in events)
+
+
 def _find_newer(configs: "Configs", key: "Key", after_id: int) -> set[str]:
     """Return the releases that have changed since a removal after the event ``after_id``, such as in its batch."""
     names: set[str] = set()

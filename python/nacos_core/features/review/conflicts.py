@@ -2,13 +2,15 @@
 
 from typing import TYPE_CHECKING
 
+from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.planned import PLANNED_VERSION, Planned, list_used_keys
-from nacos_core.features.review.state import Request, Reviews
+from nacos_core.features.review.state import BASES_VERSION, Request, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout, StartRollout
 from nacos_core.features.rollouts.state import Rollouts
+from nacos_core.features.values.state import reference_of
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -47,6 +49,36 @@ def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None
         if is_displaced or (not is_stale and reviews.is_stale(other, beside=request)):
             remedy = "withdraw it, and schedule the changes in the order of their times"
             raise CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
+        if not is_stale and state[VersionState].used >= BASES_VERSION:
+            first, second = sorted((other, request), key=lambda it: (it.at_ms, it.id))
+            if key := _find_shared_release(state, first, second):
+                why = f"also concerns a gray release of {key[2]}, and the later change would fail at its time"
+                raise CommandRefused(f"{id} {why}: schedule that one after the earlier one is applied")
+
+
+def _find_shared_release(state: "StateMachine", first: Request, second: Request) -> Key | None:
+    """Return a configuration through whose gray release one request will outdate the next. The plan has no releases."""
+    changed = {(each.key, each.release): each for each in second.edits if each.action != "value.fill"}
+    filled = {(each.key, each.release) for each in second.edits if each.action == "value.fill"}
+    references = {reference_of(each.key[0], each.key[2]) for each in second.edits if each.is_of_value}
+    for edit in first.edits:
+        if edit.action == "remove":
+            names = [each.name for each in state.hub.configs.grays(*edit.key)]
+        else:
+            names = [edit.release] if edit.action.startswith("gray.") else []
+        will_be_filled = edit.action == "gray.publish" and not references.isdisjoint(dict(edit.used_values))
+        for name in names:
+            later = changed.get((edit.key, name))
+            if (later and not _promotes_same(edit, later)) or ((edit.key, name) in filled) != will_be_filled:
+                return edit.key
+    return None
+
+
+def _promotes_same(edit: Edit, later: Edit) -> bool:
+    """Return whether a release gets another rule and is then promoted, which does not depend on the rule."""
+    if (edit.action, later.action) != ("gray.publish", "gray.promote"):
+        return False
+    return edit.after is not None and later.after is not None and edit.after.content == later.after.content
 
 
 def _changes_access(edit: Edit, earlier: Planned) -> bool:

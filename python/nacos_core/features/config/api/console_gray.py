@@ -21,14 +21,16 @@ if TYPE_CHECKING:
 async def list_gray_versions(call: Call, asked: ViewedConfig) -> list[GrayVersion]:
     """Return the gray releases of a configuration with their contents, those with the highest priority first."""
     found = []
-    for each, change in [(it, _find_change(call, asked.key, it)) for it in call.context.hub.configs.grays(*asked.key)]:
+    for each, change in [
+        (it, find_formal_change(call, asked.key, it)) for it in call.context.hub.configs.grays(*asked.key)
+    ]:
         _, version = await show(call, asked.key, asked.secrets, None, each.config, f"release {each.name}")
         assert version is not None, "a release has a content"
         found.append(GrayVersion(_describe(call, asked.key, each), version, change))
     return found
 
 
-def _find_change(call: Call, key: Key, release: "GrayView") -> FormalChange | None:
+def find_formal_change(call: Call, key: Key, release: "GrayView") -> FormalChange | None:
     """Return the last change of the formal content if it differs from that at the start of a release."""
     configs = call.context.hub.configs
     formal = configs.get(*key)

@@ -1,0 +1,102 @@
+"""The shortest forms of the faults that the random steps of `tests/stateful` have found."""
+
+from datetime import datetime, timedelta
+
+import pytest
+
+from nacos_core import ServerRefused
+from support import stopped
+
+
+@pytest.fixture
+def server():
+    with stopped.server() as running:
+        yield running
+
+
+@pytest.fixture
+def client(server):
+    with server.client() as connected:
+        yield connected
+
+
+def after(hours):
+    return datetime.now() + timedelta(hours=hours)
+
+
+def test_rollback_before_a_scheduled_change_names_it(client):
+    first = client.config.set("a", "1")
+    client.config.set("a", "2")
+    later = client.config.set("a", "3", at=after(2))
+    with pytest.raises(ServerRefused, match=later.id):
+        client.config.roll_back("a", first.id, at=after(1))
+
+
+def test_removal_that_ends_only_a_release_is_a_change(client):
+    client.config.set("a", "formal")
+    earlier = client.config.unset("a")
+    client.gray.start("a", "gray", percent=5)
+    removal = client.config.unset("a")
+    assert removal.state == "done"
+    assert removal.id not in ("", earlier.id)
+    client.changes.undo(removal.id)
+    assert [each.version.content for each in client.gray.list("a")] == ["gray"]
+    assert client.config.stored("a") is None
+
+
+def test_promotion_keeps_a_version_that_came_after_its_check(server, client, monkeypatch):
+    client.config.set("a", "formal")
+    client.gray.start("a", "gray", percent=5)
+
+    def overtake(release):
+        server.config.publish("a", "hotfix")
+
+    monkeypatch.setattr("nacos_core.client.administration.gray.describe_formal_change", overtake)
+    with pytest.raises(ServerRefused, match="would undo"):
+        client.gray.promote("a")
+    assert client.config.stored("a").content == "hotfix"
+
+
+WRITES = {
+    "widen": lambda client, at: client.gray.start("a", "${{ host }}", percent=50, values=True, at=at),
+    "start another": lambda client, at: client.gray.start("a", "${{ host }}", tag="t", values=True, at=at),
+    "stop": lambda client, at: client.gray.stop("a", "percent", at=at),
+    "promote": lambda client, at: client.gray.promote("a", "percent", at=at),
+    "remove": lambda client, at: client.config.unset("a", at=at),
+    "set value": lambda client, at: client.values.set("host", "db2", at=at),
+}
+
+
+@pytest.fixture
+def release(client):
+    client.values.set("host", "db1")
+    client.config.set("a", "formal")
+    client.gray.start("a", "${{ host }}", percent=5, values=True)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        ("widen", "stop"),
+        ("stop", "promote"),
+        ("remove", "widen"),
+        ("stop", "set value"),
+        ("start another", "set value"),
+    ],
+)
+def test_schedule_that_a_release_would_outdate_is_refused(client, release, first, second, order):
+    (accepted, accepted_at), (refused, refused_at) = [(first, after(1)), (second, after(2))][::order]
+    other = WRITES[accepted](client, accepted_at)
+    with pytest.raises(ServerRefused, match=other.id):
+        WRITES[refused](client, refused_at)
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [("widen", "set value"), ("set value", "widen"), ("stop", "start another"), ("widen", "promote")],
+)
+def test_schedules_beside_a_release_are_both_applied(server, client, release, first, second):
+    changes = WRITES[first](client, after(1)), WRITES[second](client, after(2))
+    server.advance(seconds=3 * 3600)
+    assert [client.changes.get(each.id).change.state for each in changes] == ["done", "done"]
