@@ -1,7 +1,7 @@
 # Further tests and checks
 
 .PHONY: test-ci test-external test-nacos test-kubernetes test-durability previous-version test-upgrade test-all chaos
-.PHONY: model verify rust-tests races fuzz python-tests
+.PHONY: test-stateful model verify rust-tests races fuzz python-tests
 
 # Some tests wait for other processes, so there are more workers than processors. One worker runs all tests of a file,
 # because they share servers. Folders with slow files come first.
@@ -77,6 +77,10 @@ test-all: verify test-ci
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
 chaos: test-build .venv/.test-tools
 	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos $(ARGS)
+
+## test-stateful: 100,000 random steps of changes against a model, or as in ARGS="--seed 82 --steps 5000"
+test-stateful: test-build .venv/.test-tools
+	PYTHONPATH=tests $(BIN)/python -m stateful $(ARGS)
 
 ## model: check the model of eras with Spin; needs spin
 model: test-build .venv/.test-tools

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Any, Self
 
 import msgspec
 
@@ -23,7 +23,7 @@ from support.command_lines import parse_flags
 from support.ports import free_ports
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterator, Mapping
+    from collections.abc import AsyncIterator, Coroutine, Iterator, Mapping
     from pathlib import Path
 
     from nacos_core.node import Node
@@ -66,6 +66,7 @@ class NodeThread:
         admin_password: turns authentication on.
         merges_changes: as in production, a further change of a service is pushed only after some time.
         has_real_time: its clock runs, for a program that waits for the node or compares their clocks.
+        runtime: its storage, its threads and the like.
     """
 
     host = "127.0.0.1"
@@ -79,6 +80,7 @@ class NodeThread:
         admin_password: str | None = None,
         merges_changes: bool = False,
         has_real_time: bool = False,
+        runtime: Runtime | None = None,
     ) -> None:
         self.folder = folder
         self.arguments = list(arguments)
@@ -90,6 +92,7 @@ class NodeThread:
         self.clock = MovableClock(is_stopped=not has_real_time)
         self.clock.on_skip = lambda by_ms: self.node.hub.connections.postpone_timeouts(by_ms)
         self._merges_changes = merges_changes
+        self._runtime = runtime or Runtime()
         self._log_lines: list[str] = []
         self._background: Background[Node] | None = None
 
@@ -128,10 +131,14 @@ class NodeThread:
         if self._background is not None:
             self._background.stop()
 
-    def advance(self, *, seconds: float) -> None:
+    def advance(self, *, seconds: float, steps_count_max: int = _STEPS_COUNT_MAX) -> None:
         """Let time pass, and wait for the writes that this causes. Connections of clients stay open."""
+        self.run(self._advance(seconds, min(max(int(seconds), 1), steps_count_max)))
+
+    def run(self, work: Coroutine[Any, Any, Any]) -> Any:
+        """Run a coroutine in the event loop of the node, and return its result."""
         assert self._background is not None, "not started"
-        self._background.wait_for(self._advance(seconds))
+        return self._background.wait_for(work)
 
     def deliver_pushes(self, connection: GrpcConnection) -> None:
         """Let the connection receive all pushes that earlier requests cause."""
@@ -146,15 +153,14 @@ class NodeThread:
         # Further threads of the core would count real time.
         own = ["--threads", "1", "--port", str(self.port), "--data", str(self.data)]
         flags = parse_flags([*own, *self.arguments])
-        runtime = self.clock.drive(Runtime())
+        runtime = self.clock.drive(self._runtime)
         if self._merges_changes:
             runtime = msgspec.structs.replace(runtime, merges_changes=True)
         with _log_level(flags.get("log_level")):
             async with run_node(settings.load(flags, self.environment), runtime=runtime) as self.node:
                 yield self.node
 
-    async def _advance(self, seconds: float) -> None:
-        steps = min(max(int(seconds), 1), _STEPS_COUNT_MAX)
+    async def _advance(self, seconds: float, steps: int) -> None:
         for _ in range(steps):
             await self.clock.pass_time(seconds / steps, 1)
             await finish_writes(self.node)

@@ -1,0 +1,181 @@
+"""The server under test: one node with a stopped clock, two namespaces, and the clients of two users."""
+
+import json
+from contextlib import ExitStack
+from datetime import UTC, datetime
+from itertools import product
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unittest.mock import patch
+
+import trio
+
+import nacos_core
+from nacos_core.client.administration.terms import Change
+from nacos_core.features.accounts import tokens
+from nacos_core.features.config.validation.tasks.schemas import SchemaProcess, ValidationResult
+from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.features.values.state import Values
+from nacos_core.node.runtime import Runtime
+from nacos_core.testing.clock import wait_until_idle
+from nacos_core.testing.memory import MemoryStorage
+from stateful.model import ADMIN, NAMES, NAMESPACES, RESTRICTED, Item, is_template, parse
+from stateful.transport import Transport
+from support.accounts import ADMINISTRATOR_PASSWORD, log_in
+from support.node_thread import NodeThread
+from support.patience import PATIENCE_S
+from support.reviews import User
+from wire.client import call_http
+
+GROUP = "DEFAULT_GROUP"
+CONFIGS = [Item("config", namespace, name) for namespace, name in product(NAMESPACES, NAMES)]
+_PERMISSIONS = {"dev:*:*": "rw", "prod:*:*": "r", "prod:*:config/a.yaml": "w"}
+_CONFIG_PATH = "/nacos/v3/admin/cs/config"
+_SESSION_SECONDS = 10 * 365 * 86_400
+
+
+def _issue_lasting(*arguments, issue=tokens.Tokens.issue, **options):
+    return issue(*arguments, **options | {"seconds": _SESSION_SECONDS})
+
+
+async def _accept_syntax(process, subject):
+    """Save the start of a process, whose verdict would only be a warning."""
+    return ValidationResult.FITS, ""
+
+
+async def _run_at_once(work, *arguments, **options):
+    """Stand in for a worker thread, which could end at any later step."""
+    await trio.lowlevel.checkpoint()
+    return work(*arguments)
+
+
+class Site(ExitStack):
+    def start(self, history_count):
+        self.folder = Path(self.enter_context(TemporaryDirectory()))
+        options = "--config-history-count", str(history_count)
+        # Clients renew their sessions by real time, so a session must outlast the skipped weeks.
+        self.enter_context(patch.object(tokens, "_LIFE_MS_MAX", _SESSION_SECONDS * 1000))
+        self.enter_context(patch.object(tokens.Tokens, "issue", _issue_lasting))
+        self.enter_context(patch.object(SchemaProcess, "check", _accept_syntax))
+        self._storage = MemoryStorage()
+        runtime = Runtime(storage=self._storage, run_in_thread=_run_at_once)
+        self.server = NodeThread(self.folder, *options, admin_password=ADMINISTRATOR_PASSWORD, runtime=runtime)
+        self.enter_context(self.server)
+        self.transport, self._clients = Transport(self.server), {}
+        self.enter_context(self.transport.install())
+        self._peeked_index = 0
+        self.callback(self._close_clients)
+
+        admin = self.client()
+        admin.users.create(RESTRICTED, ADMINISTRATOR_PASSWORD)
+        admin.roles.grant("team", RESTRICTED)
+        for resource, action in _PERMISSIONS.items():
+            admin.permissions.grant("team", resource, action)
+        for namespace in NAMESPACES:
+            admin.namespaces.create(namespace)
+
+    @property
+    def now(self):
+        return datetime.fromtimestamp(self.server.clock.wall_ms() / 1000, UTC)
+
+    def client(self, user=ADMIN, namespace="dev"):
+        if (user, namespace) not in self._clients:
+            self._clients[user, namespace] = nacos_core.connect(
+                self.server.address,
+                namespace=namespace,
+                username=user,
+                password=ADMINISTRATOR_PASSWORD,
+                request_timeout_seconds=PATIENCE_S,
+            )
+        return self._clients[user, namespace]
+
+    def _close_clients(self):
+        while self._clients:
+            self._clients.popitem()[1].close()
+        self.transport.disconnect()
+
+    def advance_to(self, time):
+        self.server.advance(seconds=max((time - self.now).total_seconds(), 0), steps_count_max=1)
+
+    def restart(self, *, from_snapshot):
+        self._close_clients()
+        if from_snapshot:
+            admin = User(self.server.port, log_in(self.server.port, ADMIN, ADMINISTRATOR_PASSWORD))
+            admin.do("POST", "/nacos/v3/admin/core/ops/raft", command="doSnapshot")
+        self.server.run(self._save_log())
+        self.server.stop()
+        self.server.start()
+
+    async def _save_log(self):
+        await wait_until_idle()
+        self._storage.save_log()
+
+    @property
+    def applied_index(self):
+        """It grows with each change of the stored data."""
+        return self.server.node.raft.last_applied
+
+    def clone(self, user, sources, namespace, *, message, review=False, at=None, override=None):
+        """Clone over HTTP, and answer as the client would. It has no method for this."""
+        port = self.server.port
+        headers = {"accessToken": log_in(port, user, ADMINISTRATOR_PASSWORD), "Content-Type": "application/json"}
+        places = [{"namespaceId": each.namespace, "groupName": GROUP, "dataId": each.name} for each in sources]
+        ids = [call_http(port, "GET", _CONFIG_PATH, each, headers=headers).json["data"]["id"] for each in places]
+        query = {"namespaceId": namespace, "policy": "OVERWRITE", "changeMessage": message}
+        if at:
+            query |= {"review": "scheduled", "reviewAt": round(at.timestamp() * 1000)}
+        if review:
+            query["review"] = "open"
+        if override:
+            query["review"] = "override"
+        body = json.dumps([{"configId": id} for id in ids]).encode()
+        answer = call_http(port, "POST", f"{_CONFIG_PATH}/clone", query, body, headers)
+        if answer.status >= 400:
+            raise nacos_core.ServerRefused(answer.text, answer.status)
+        own = [each for each in self.client().changes.list(since=self.now) if each.message.endswith(message)]
+        return Change(own[0].change_id, own[0].state) if own else Change("", "unchanged")
+
+    def read_items(self):
+        """Return all items as the client shows them."""
+        items = {}
+        for item in CONFIGS:
+            client = self.client(ADMIN, item.namespace)
+            if stored := client.config.stored(item.name):
+                items[item] = parse(stored.content) | {"description": stored.description or ""}
+            for each in client.gray.list(item.name):
+                if each.release.gray_name != RELEASE:
+                    items[item.twin("gray")] = parse(each.version.content) | {"percent": float(each.release.rule)}
+        for namespace in NAMESPACES:
+            values = self.client(ADMIN, namespace).values
+            for each in values.list():
+                if each.namespace_id == namespace:
+                    text = values.reveal(each.name) if each.is_secret else each.value
+                    keys = {"text": text, "is_secret": each.is_secret, "shared_with": tuple(each.shared_with)}
+                    items[Item("value", namespace, each.name)] = keys
+        return items
+
+    def peek_items(self):
+        """Return the same from the stores of the node, which is fast enough for every step."""
+        if self._peeked_index != self.applied_index:
+            self._peeked_index, self._peeked = self.applied_index, self.server.run(self._peek_items())
+        return self._peeked
+
+    async def _peek_items(self):
+        items, node = {}, self.server.node
+        for item in CONFIGS:
+            key = item.namespace, GROUP, item.name
+            if config := node.hub.configs.get(*key):
+                items[item] = _parse_stored(config) | {"description": config.description or ""}
+            for each in node.hub.configs.grays(*key):
+                if each.name != RELEASE:
+                    items[item.twin("gray")] = _parse_stored(each.config) | {"percent": float(each.rule)}
+        for each in node.state_machine[Values]:
+            keys = {"text": each.current.text, "is_secret": each.is_secret, "shared_with": each.current.shared_with}
+            items[Item("value", each.namespace, each.name)] = keys
+        return items
+
+
+def _parse_stored(config):
+    keys = parse(config.content.decode())
+    assert config.values or not is_template(keys), "clients would get the references as they are written"
+    return keys
