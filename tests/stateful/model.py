@@ -100,6 +100,7 @@ class Change:
     after: dict = field(default_factory=dict, repr=False)
     """The items that it has changed."""
     is_approved: bool = False
+    ends_rollout: bool = False
     is_disturbed: bool = False
     """Something has happened since its request that may keep it from taking effect."""
     builds_on: list = field(default_factory=list, repr=False)

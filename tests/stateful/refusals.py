@@ -33,6 +33,8 @@ def _check_source(model, change, now):
     if change.action != "undo":
         return
     for item, keys in change.meant.items():
+        if item.kind == "gray" and change.source.ends_rollout:
+            yield "several gray releases at once"
         if keys is None and item.kind == "config" and item.twin("gray") in model.items:
             yield "a later gray release"
         if item in model.secret_texts and _was_written_since(model, change.source, item):

@@ -112,8 +112,9 @@ class World:
             require(not change.at, "a scheduled change waits for its time", change)
             self._check_start(change)
             self._commit(change)
-            ends_rollout = change.action == "unset" and any(it.is_rolling for it in model.list_overlapping(change))
-            require(change.after or ends_rollout, "a write that changes nothing says so", change)
+            is_rolling = any(it.is_rolling for it in model.list_overlapping(change))
+            change.ends_rollout = change.action == "unset" and is_rolling
+            require(change.after or change.ends_rollout, "a write that changes nothing says so", change)
             require(change.id or not change.after, "a change has an id", change)
             return
         if change.action in ("apply", "import", "clone"):

@@ -57,6 +57,14 @@ def test_promotion_keeps_a_version_that_came_after_its_check(server, client, mon
     assert client.config.stored("a").content == "hotfix"
 
 
+def test_value_after_its_planned_removal_revives_no_sharing(client):
+    client.values.set("host", "db1")
+    client.values.share("host", ["dev"])
+    removal = client.values.remove("host", at=after(1))
+    with pytest.raises(ServerRefused, match=removal.id):
+        client.values.set("host", "db2", at=after(2))
+
+
 WRITES = {
     "widen": lambda client, at: client.gray.start("a", "${{ host }}", percent=50, values=True, at=at),
     "start another": lambda client, at: client.gray.start("a", "${{ host }}", tag="t", values=True, at=at),

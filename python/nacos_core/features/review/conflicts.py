@@ -24,7 +24,7 @@ def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None
     reviews, find_id = state[Reviews], state[ChangeLog].find_id
     keys, plan = list_used_keys(request.edits), reviews.find_plan(request)
     for edit in request.edits:
-        if edit.key in plan and _changes_access(edit, plan[edit.key]):
+        if edit.key in plan and _changes_access(state, edit, plan[edit.key]):
             what = f"{edit.key[2]} first, with another secrecy or sharing"
             raise CommandRefused(f"{find_id(plan[edit.key].name)} changes {what}: schedule this after it is applied")
         if (rollout := state[Rollouts].find_active(edit.key)) is not None:
@@ -81,10 +81,14 @@ def _promotes_same(edit: Edit, later: Edit) -> bool:
     return edit.after is not None and later.after is not None and edit.after.content == later.after.content
 
 
-def _changes_access(edit: Edit, earlier: Planned) -> bool:
+def _changes_access(state: "StateMachine", edit: Edit, earlier: Planned) -> bool:
     """Return whether a change of a value may undo a planned one unasked: it takes omitted fields from the present."""
     first, second = earlier.edit.after, edit.after
-    return edit.is_of_value and first is not None and second is not None and first.fields != second.fields
+    if not edit.is_of_value or second is None:
+        return False
+    if first is None:  # the removal ends the sharing
+        return state[VersionState].used >= BASES_VERSION and "sharedWith" in second.fields
+    return first.fields != second.fields
 
 
 def _find_end_ms(reviews: Reviews, request: Request) -> int:
