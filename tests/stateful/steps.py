@@ -334,12 +334,12 @@ class Steps(RuleBasedStateMachine):
     def promote_gray(self, position, overwrite, way):
         release = pick(self.model.list_items("gray"), position)
         item, content = release.twin("config"), content_of(self.model.items[release])
-        base = {release: content}
+        base, start = {release: content}, None
         if not overwrite and not content.items() <= self.model.items.get(item, {}).items():
             start = next(it for it in reversed(self.model.done) if release in it.after and release not in it.before)
             base[item] = content_of(start.before[item]) if item in start.before else None
         self.write(
-            Change("promote_gray", {item: content, release: None}, base),
+            Change("promote_gray", {item: content, release: None}, base, start),
             way,
             lambda client, **terms: client.gray.promote(item.name, "percent", overwrite=overwrite, **terms),
         )

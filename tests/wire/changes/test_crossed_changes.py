@@ -57,6 +57,16 @@ def test_promotion_keeps_a_version_that_came_after_its_check(server, client, mon
     assert client.config.stored("a").content == "hotfix"
 
 
+def test_promotion_is_refused_if_the_order_is_no_longer_known(server, client):
+    client.gray.start("a", "gray", percent=5)
+    client.config.set("a", "hotfix")
+    for percent in range(10, 22):
+        client.gray.start("a", None, percent=percent)
+    server.advance(seconds=40 * 86_400)
+    with pytest.raises(ServerRefused, match="would undo"):
+        client.gray.promote("a")
+
+
 def test_value_after_its_planned_removal_revives_no_sharing(client):
     client.values.set("host", "db1")
     client.values.share("host", ["dev"])

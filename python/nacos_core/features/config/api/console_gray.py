@@ -45,8 +45,8 @@ def find_formal_change(call: Call, key: Key, release: "GrayView") -> FormalChang
                 last = FormalChange(event.stamped_ms, event.source_user)
         elif event.gray[0] == release.name and event.operation == "I":
             return None if first_md5 == current_md5 else last
-    # The history has lost the start of the release, so only the times remain.
-    if formal is None or formal.last_modified_ms <= release.config.created_ms:
+    # The history has lost the start of the release, so only the times remain. Equal ones leave the order open.
+    if formal is None or formal.last_modified_ms < release.config.created_ms:
         return last
     return last or FormalChange(formal.last_modified_ms, formal.source_user)
 
