@@ -67,6 +67,15 @@ def test_promotion_is_refused_if_the_order_is_no_longer_known(server, client):
         client.gray.promote("a")
 
 
+def test_scheduled_promotion_of_the_formal_content_can_be_undone(server, client):
+    client.config.set("a", "same")
+    client.gray.start("a", "same", percent=5)
+    promotion = client.gray.promote("a", at=after(1))
+    server.advance(seconds=2 * 3600)
+    client.changes.undo(promotion.id)
+    assert len(list(client.gray.list("a"))) == 1
+
+
 def test_value_after_its_planned_removal_revives_no_sharing(client):
     client.values.set("host", "db1")
     client.values.share("host", ["dev"])

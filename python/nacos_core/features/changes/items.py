@@ -58,7 +58,9 @@ def _read_request(request: Request, events: "Iterable[HistoryEvent]") -> Iterato
         if edit.is_of_value or edit.resource_kind:
             yield Item("value" if edit.is_of_value else "resource", edit.key, operation, edit=edit)
         elif edit.action != "value.fill":
-            release = "" if edit.action == "gray.promote" else edit.release
+            # The promotion of the formal content has only ended its release.
+            has_only_ended = edit.before == edit.after and (edit.key, edit.release) in made
+            release = "" if edit.action == "gray.promote" and not has_only_ended else edit.release
             own = made.get((edit.key, release))
             yield Item(
                 "config", edit.key, own.operation if own else operation, release, own.event_id if own else 0, edit
