@@ -211,9 +211,10 @@ class Model:
             change.builds_on = [it for it in overlapping if it.is_rolling or (it.at and it.at < change.at)]
         # Steps and reviews may wait for a person, and so be late.
         change.is_disturbed = any(it.is_disturbed or it.terms.keys() != {"at"} for it in change.builds_on)
-        if change.user == RESTRICTED:  # the right to use a secret is checked again at its time
-            earlier = (keys for it in change.builds_on for keys in it.meant.values() if keys)
-            change.is_disturbed |= any(keys.get("is_secret") for keys in earlier)
+        if change.user == RESTRICTED and change.builds_on:  # the right to use a secret is checked again at its time
+            scope = self.find_scope(change)
+            met = (items[item] for items in self.foresee(change) for item in scope & items.keys())
+            change.is_disturbed |= any(keys.get("is_secret") for keys in met)
         self.outdate_unapproved(change)
         if "steps" in change.terms:
             for other in overlapping:
