@@ -76,6 +76,16 @@ def test_scheduled_promotion_of_the_formal_content_can_be_undone(server, client)
     assert len(list(client.gray.list("a"))) == 1
 
 
+def test_undo_of_a_partly_expired_promotion_starts_no_release(server, client):
+    client.gray.start("a", "gray", percent=5)
+    promotion = client.gray.promote("a")
+    for number in range(9):  # the last ten events stay
+        client.config.set("a", str(number))
+    server.advance(seconds=40 * 86_400)
+    with pytest.raises(ServerRefused, match="expired"):
+        client.changes.undo(promotion.id)
+
+
 def test_value_after_its_planned_removal_revives_no_sharing(client):
     client.values.set("host", "db1")
     client.values.share("host", ["dev"])

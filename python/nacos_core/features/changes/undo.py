@@ -136,7 +136,8 @@ class Undo:
         change, item = self._change, self._items[0]
         if self._count > 1 or (item.release == RELEASE and item.operation != "I"):
             raise Obstacle("unsupported", change, "publish its gray releases again with `nacos-core config gray`")
-        if self._expired:
+        # The last event of a promotion or a removal alone would look like the stop of a release.
+        if self._expired or not self._has_all_events():
             raise Obstacle("expired", change, "its history has expired")
         (event,), release = self._events[item.key], find_release(self._configs, item.key, item.release)
         now = release and (revision_of(release.config), (release.name, release.priority, release.kind, release.rule))
