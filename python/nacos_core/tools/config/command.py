@@ -76,7 +76,7 @@ def get(out: Printer, client: BlockingClient, data_id: str, group: str, event: s
 @main.command("set")
 @data_id_argument
 @content_options("unchanged; for a new configuration, derived from its name")
-@option("--cas", "cas_md5", metavar="MD5", default="", help="only if the content has this MD5, or has never existed")
+@option("--cas", "cas_md5", metavar="MD5", help="only if the content has this MD5, or has never existed")
 @flag("--create-only", help="publish only if the configuration does not exist")
 @option("--description", help="description; an empty one removes it")
 @option("--application", help="name of the application; an empty one removes it")
@@ -98,6 +98,9 @@ def publish(
 ) -> None:
     """Publish content from the command line, a file or stdin."""
     check_choice({"--schema": schema, "--no-schema": no_schema})
+    if version["cas_md5"] == "":  # as from a variable that a script has not set
+        out.note("--cas is empty, so this write has no condition. For a new configuration, use --create-only")
+    version["cas_md5"] = version["cas_md5"] or ""
     content = take_content(out, data_id, version)
     version["schema"] = "" if no_schema else schema and read_schema(schema)
     change = client.config.set(data_id, content, group=group, **version, **terms)

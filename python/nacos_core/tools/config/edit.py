@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,6 +26,8 @@ from nacos_core.tools.shared.target import quote
 from nacos_core.tools.shared.writing import in_steps
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from nacos_core import BlockingClient
     from nacos_core.client.administration.terms import Change, Terms
     from nacos_core.tools.shared.printer import Printer
@@ -61,6 +64,8 @@ def edit(
         if not create:
             raise nacos_core.NotFound(f"{client.namespace} has no {data_id} of group {group}: --create makes it")
 
+    if at := terms.get("at"):
+        _warn_of_earlier(out, client, data_id, group, at)
     file = Path(tempfile.mkdtemp(prefix="nacos-core-edit-"), draft.file_name)
     draft.save(file, text)
     try:
@@ -76,6 +81,14 @@ def edit(
         out.result({"md5": draft.current and draft.current.md5, "state": "unchanged"}, f"{data_id} is unchanged.")
     else:
         report_change(out, change, {"md5": settle(out, client, change)}, f"Published {data_id} in {client.namespace}.")
+
+
+def _warn_of_earlier(out: Printer, client: BlockingClient, data_id: str, group: str, at: datetime) -> None:
+    from nacos_core.client.administration.effects import select_earlier
+
+    with suppress(nacos_core.ServerRefused):  # the write itself is checked in any case
+        if earlier := select_earlier(client.changes.list(data_id=data_id, group=group, open_only=True), at):
+            out.note(f"{', '.join(earlier)} changes {data_id} before that time, but the editor shows today's text")
 
 
 class _Draft:

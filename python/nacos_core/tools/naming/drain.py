@@ -92,9 +92,10 @@ def _describe_unwatched(address: str, namespace: str | None, group: str | None, 
     for name, value in (("--namespace", namespace), ("--group", group)):
         if value is not None:
             words += [name, value]
+    reach = ", also in services that were drained before" if service is None else ""
     return (
         f"only the wait has ended: {address} stays offline, and callers may still use it. "
-        f"`nacos-core naming drain {' '.join(map(quote, words))} --undo` brings it online again"
+        f"`nacos-core naming drain {' '.join(map(quote, words))} --undo` brings it online again{reach}"
     )
 
 

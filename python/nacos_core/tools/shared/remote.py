@@ -178,6 +178,16 @@ def _is_typed(name: str) -> bool:
     return running is not None and running.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE
 
 
+def _check_empty_scope(out: Printer, server: Server, options: Mapping[str, Any]) -> None:
+    """Notice a variable that a script has not set. An empty group means all, and an empty namespace ``public``."""
+    if options.get("prune") and options.get("group") == "" and _is_typed("group"):
+        raise nacos_core.SettingsError("--group is empty, so --prune would cover all groups: name one, or omit it")
+    if options.get("namespace") == "" and _is_typed("namespace"):
+        usual = server.choose_namespace(None)
+        if usual != DEFAULT_NAMESPACE:
+            out.note(f"--namespace is empty, which means {DEFAULT_NAMESPACE}, and not {usual}")
+
+
 def find_default_server() -> tuple[str, Context | None]:
     """Return the servers and the context of a command without options."""
     return _choose_context(os.environ.get("NACOS_CORE_SERVER"), None, may_write=True)
@@ -276,6 +286,8 @@ def connected(timeout_seconds: float = 5.0, *, passes: Iterable[str] = (), **mor
             is_inside |= name == "drain" and options["address"] is not None  # the service is in one namespace
             if may_write and is_inside:
                 server.check_namespace(namespace)
+            if may_write:
+                _check_empty_scope(out, server, before)
             out.target = server.build_target(namespace, options.get("group"))
             with interrupting(), server.connect(name, namespace, cache) as client:
                 if name not in _READING:
