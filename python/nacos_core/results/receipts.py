@@ -11,3 +11,5 @@ class Receipt(msgspec.Struct):
     state: str
     """That of its change, or `unchanged`."""
     warnings: list[str] = []
+    cluster: str = ""
+    """The id of the cluster, because each one counts its changes from 1."""

@@ -77,6 +77,7 @@ class Call(msgspec.Struct, eq=False):
 
     def _send_with_receipt(self, outcome: object, receipt: Receipt) -> None:
         """Answer in the form of version 3, because that of version 1 has no place for a receipt."""
+        receipt.cluster = self.context.cluster.cluster_id
         data = outcome.data if isinstance(outcome, RestResult) else outcome
         self._send(Reply(200, JSON, to_json({"code": 0, "message": "success", "data": data, "change": receipt})))
 
@@ -84,6 +85,8 @@ class Call(msgspec.Struct, eq=False):
         """Send the response for an error."""
         if isinstance(error, Denied):
             self.context.note_refusal(self.request, str(error))
+        if isinstance(error, Submitted) and self.draft is not None:
+            error.data["cluster"] = self.context.cluster.cluster_id
         if isinstance(error, Submitted | PartlyWritten):  # they have the same form in all versions
             self._send(Reply(error.status, JSON, failure((error.code[0], str(error)), error.data)))
             return

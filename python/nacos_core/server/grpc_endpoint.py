@@ -9,6 +9,7 @@ A handler takes a struct with the fields of the request, and answers with the fi
 """
 
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
@@ -26,6 +27,7 @@ from nacos_core.errors import (
     OverQuota,
     ParameterRefused,
 )
+from nacos_core.results.receipts import Receipt
 from nacos_core.server.endpoint import Access
 from nacos_core.server.grpc_responses import (
     CONFIG_EXISTS,
@@ -111,10 +113,13 @@ class GrpcCall(msgspec.Struct, eq=False):
             elif self.draft is None:
                 self.answer(**show(result))
             else:
-                fields = show(result)
-                self.context.writes.receipts.finish(self.draft, lambda receipt: self.answer(**fields, change=receipt))
+                self.context.writes.receipts.finish(self.draft, partial(self._send_receipt, show(result)))
 
         self.context.writes.propose(command, finish, self.request)
+
+    def _send_receipt(self, fields: dict[str, object], receipt: Receipt) -> None:
+        receipt.cluster = self.context.cluster.cluster_id
+        self.answer(**fields, change=receipt)
 
     def _code(self, error: Exception) -> int:
         match error:

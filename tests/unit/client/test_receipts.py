@@ -176,6 +176,47 @@ def test_failed_condition_names_the_change_or_the_removal(client, terms):
     assert client.config.get("a").content == "as in Nacos"
 
 
+@pytest.mark.parametrize("terms", [{}, {"steps": [50]}, {"at": tomorrow()}])
+def test_result_of_another_cluster_is_refused(client, terms):
+    own = client.config.set("a", "1", **terms)
+    with stopped.server() as other, other.client(request_timeout_seconds=PATIENCE_S) as staging:
+        foreign = staging.config.set("b", "1", **terms)
+    assert foreign.id == own.id
+    assert "nacos-core" not in foreign.note
+    for act in (client.changes.undo, client.changes.withdraw, client.changes.pause):
+        with pytest.raises(nacos_core.ServerRefused, match="another cluster"):
+            act(foreign)
+
+
+def test_write_during_a_rollout_says_what_becomes_of_that(client):
+    client.config.set("a", "1")
+    assert not any("rollout of" in each for each in client.config.set("a", "2", steps=[50]).warnings)
+    assert "goes on" in client.config.set("a", "1").warnings[0]
+    assert "aborts it" in client.config.set("a", "3").warnings[0]
+
+
+def test_outdated_edit_is_not_advised_to_renew(client):
+    client.config.set("a", "2", cas_md5=client.config.set("a", "1").details, at=tomorrow())
+    assert "withdraw it" in client.config.set("a", "3").warnings[0]
+
+
+def test_schedule_that_cannot_follow_an_earlier_one_names_it(server, client):
+    server.config.publish("a.yaml", "x: 1", namespace="dev")
+    client.config.set("a.yaml", "x: 1")
+    on, off = tomorrow(), tomorrow() + timedelta(hours=2)
+    with pytest.raises(nacos_core.ConfigRefused, match=client.config.set("a.yaml", "x: 2", at=on).id):
+        client.config.promote("a.yaml", ["x"], source="dev", at=off)
+    with pytest.raises(nacos_core.NotFound, match=client.gray.start("b", "1", percent=5, at=on).id):
+        client.gray.stop("b", at=off)
+
+
+def test_apply_names_the_schedule_that_it_outdates(client, tmp_path):
+    planned = client.config.set("a", "1", at=tomorrow())
+    (tmp_path / "configs").mkdir()
+    (tmp_path / "configs/a").write_text("2")
+    assert f"{planned.id} is scheduled" in client.config.apply(tmp_path).warnings[-1]
+
+
 def test_any_result_of_a_change_names_it(client):
     client.config.set("other", "1")
     client.config.set("a", "1")

@@ -209,3 +209,28 @@ def test_message_names_the_option_or_the_argument(prod):
     assert "omit --group" in type_in("naming nearest --group g").err
     with prod.client() as client, pytest.raises(nacos_core.SettingsError, match="omit group"):
         client.naming.nearest(group="g")
+
+
+def test_empty_option_widens_no_write_in_silence(prod, monkeypatch):
+    Path("g/configs").mkdir(parents=True)
+    Path("g/configs/b").write_text("1")
+    assert "--group is empty" in type_in("config apply g --prune --group '' --yes").err
+    assert prod.config.get("a.yaml")
+    assert "no condition" in type_in("config set b 1 --cas ''").err
+    monkeypatch.setenv("NACOS_CORE_NAMESPACE", "shop")
+    assert "not shop" in type_in("config set b 2 --namespace ''").err
+
+
+def test_drift_in_one_group_suggests_no_export_over_the_others(prod):
+    Path("g/configs").mkdir(parents=True)
+    Path("g/configs/b").write_text("1")
+    assert type_in("config apply g").code == 0
+    prod.config.publish("b", "hotfix")
+    stop = type_in("config apply g --group DEFAULT_GROUP --stop-on-drift")
+    assert ("another folder" in stop.err, "config export" in stop.err) == (True, False)
+
+
+def test_scheduled_edit_names_an_earlier_schedule(prod, monkeypatch):
+    monkeypatch.setenv("VISUAL", "true")
+    type_in(f"config set a.yaml 'pool: 12' --at {LATER}")
+    assert "change-2 changes a.yaml before" in type_in(f"config edit a.yaml --at {LATER}").err

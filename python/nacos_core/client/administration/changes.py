@@ -84,7 +84,7 @@ class Changes:
 
     async def status(self, id: AnyChange) -> Status:
         """Return how far a change is: its request while it is pending, its rollout if it has steps, or else itself."""
-        return await rollouts.read_status(self._remote, id_of(id))
+        return await rollouts.read_status(self._remote, id)
 
     async def wait(
         self,
@@ -109,7 +109,7 @@ class Changes:
         id = id_of(change)
         with anyio.fail_after(timeout_seconds):
             try:
-                status = await self.status(id)
+                status = await self.status(change)
             except (NotFound, Unreachable):
                 if not isinstance(change, Change):
                     raise

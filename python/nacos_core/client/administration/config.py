@@ -4,7 +4,9 @@ import os
 from collections.abc import Sequence
 from copy import copy
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Final, Literal, TypeAlias, Unpack
+from typing import IO, TYPE_CHECKING, Final, Literal, TypeAlias, Unpack, cast
+
+from msgspec.structs import replace
 
 from nacos_core.client.administration.notes import respell
 from nacos_core.client.administration.terms import (
@@ -206,6 +208,7 @@ class Configurations(ConfigClient):
             ConfigRefused: a place is uncertain, or the promotion was not confirmed.
             CasMismatch: the configuration has changed meanwhile.
         """
+        from nacos_core.client.administration.effects import list_earlier
         from nacos_core.client.administration.promotion import open_sides
         from nacos_core.client.administration.remote import ask
 
@@ -214,6 +217,10 @@ class Configurations(ConfigClient):
         async with open_sides(source, self._session.remote) as sides:
             shown, base, result = await sides.plan(data_id, group, keys, only_missing=missing)
         if not shown.keys:
+            remote = self._session.remote
+            if earlier := await list_earlier(remote, remote.name_config(data_id, group), terms.get("at")):
+                why = f"the target has these keys now, but {earlier[0]} changes {data_id} first"
+                raise ConfigRefused(f"{why}: promote them after that, or schedule a whole content")
             return Change("", "unchanged", shown)
         if confirm and not await ask(confirm, shown):
             raise ConfigRefused("nothing was copied")
@@ -224,9 +231,7 @@ class Configurations(ConfigClient):
         terms["message"] = terms.get("message") or ("" if terms.get("review") else f"promoted from {source}")
         values = result.is_template or None
         done = await self.set(data_id, result.content, group=group, cas_md5=base.md5 or "", values=values, **terms)
-        return Change(
-            done.id, done.state, shown if done.state == "done" else None, done.request_id, done.note, done.warnings
-        )
+        return cast("Change[KeyPromotion]", replace(done, details=shown if done.state == "done" else None))
 
     async def export_archive(
         self,

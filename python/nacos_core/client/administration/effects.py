@@ -5,14 +5,15 @@ No call depends on these requests, and Nacos lacks their routes. So their errors
 
 from collections.abc import Iterable
 from contextlib import suppress
+from datetime import datetime
 from typing import Final
 
 from nacos_core.client.administration.notes import format_time, respell, warn
-from nacos_core.client.administration.remote import CHANGE_PATH, Remote
+from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config import warnings
 from nacos_core.features.config.templates.references import find_reference
-from nacos_core.results.changes import ChangePage
+from nacos_core.results.changes import ChangePage, ChangeRow
 from nacos_core.results.values import ValueUser
 
 PAIR_PATH: Final = "/nacos/v3/console/cs/history/pair"
@@ -27,6 +28,21 @@ async def _list_changes(remote: Remote, **filters: object) -> ChangePage | None:
     with suppress(NacosCoreError):
         return await _quiet(remote).get(f"{CHANGE_PATH}/list", ChangePage, **filters)
     return None
+
+
+async def list_earlier(remote: Remote, key: dict[str, str], at: datetime | None) -> list[str]:
+    """Return the ids of the open changes of a configuration that take effect before a write with this time."""
+    page = None if at is None else await _list_changes(remote, **key, open=True)
+    return select_earlier(page.changes, at) if page and at else []
+
+
+def select_earlier(open_changes: Iterable[ChangeRow], at: datetime) -> list[str]:
+    """Return the ids of the rollouts, and of the schedules up to a time."""
+    return [
+        each.change_id
+        for each in open_changes
+        if each.percent is not None or (each.due_time and each.due_time <= to_ms(at) and not each.is_stale)
+    ]
 
 
 def warn_of_reach(page: ChangePage, since_ms: int | None = None) -> None:

@@ -115,7 +115,7 @@ class GrayReleases:
             overwrite: also if the formal version has changed during the release.
         """
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
-        found = _choose(await _load(remote, key), key, name)
+        found = await _find_running(remote, key, name)
         if (change := describe_formal_change(found)) and not overwrite:
             remedy = option("See `config history`, then use --force", "See config.history, then use overwrite=True")
             raise ServerRefused(f"{change}; a promotion would undo that. {remedy}")
@@ -129,7 +129,7 @@ class GrayReleases:
     ) -> Change[ChangedRelease]:
         """End a release, by default the only one. Its clients return to the formal version."""
         remote, key = self._remote.on(terms), self._remote.name_config(data_id, group)
-        found = _choose(await _load(remote, key), key, name)
+        found = await _find_running(remote, key, name)
         await _write(remote, "DELETE", "/gray", key, grayName=found.release.gray_name)
         return remote.conclude(ChangedRelease(found.release.gray_name, found.version.md5))
 
@@ -137,6 +137,15 @@ class GrayReleases:
 async def _load(remote: Remote, key: dict[str, str]) -> list[GrayVersion]:
     """Return the releases. This fails with Nacos, which would ignore our rules and publish to all clients."""
     return await remote.get(_VERSIONS, list[GrayVersion], **key)
+
+
+async def _find_running(remote: Remote, key: dict[str, str], name: str | None) -> GrayVersion:
+    try:
+        return _choose(await _load(remote, key), key, name)
+    except NotFound as error:
+        if earlier := await effects.list_earlier(remote, key, remote.terms.get("at")):
+            raise NotFound(f"{error}. If {earlier[0]} starts it, schedule its end after that has happened") from None
+        raise
 
 
 async def _write(remote: Remote, method: str, path: str, key: dict[str, str], /, **fields: object) -> None:

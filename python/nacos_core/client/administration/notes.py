@@ -47,11 +47,15 @@ _ARGUMENTS: Final = {
 """The argument for each option of a command. Options of servers, such as ``--auth``, have none."""
 _OPTION: Final = re.compile(r"`[^`]*`|(?<!\S)(--[a-z-]+)(?: MESSAGE| TIME| \(parameter [^)]*\))?")
 """An option with its placeholder. A whole command in backticks matches too, so that it stays as it is."""
+_ON_CHANGE: Final = re.compile(r"nacos-core changes (show|submit|undo|withdraw) ([a-z]+-\d+)")
+"""Pasted from the log of a program, such a command could reach another cluster."""
 
 
 def respell(text: str) -> str:
     """Return a message that names options, for its reader: Python callers get the arguments instead."""
-    return option(text, _OPTION.sub(lambda found: _ARGUMENTS.get(found[1], found[0]), text))
+    in_python = _OPTION.sub(lambda found: _ARGUMENTS.get(found[1], found[0]), text)
+    in_python = _ON_CHANGE.sub(lambda found: f'changes.{found[1].replace("show", "get")}("{found[2]}")', in_python)
+    return option(text, in_python)
 
 
 @contextmanager

@@ -60,7 +60,10 @@ class OneConfig:
         id = event.id if isinstance(event, HistoryEvent) else id_of(event)
         if "-" not in id:
             return id
-        change, key = (await self._remote.read_change(id)).change, (self._remote.namespace, self._group, self._data_id)
+        change, key = (
+            (await self._remote.read_change(event)).change,
+            (self._remote.namespace, self._group, self._data_id),
+        )
         for each in change.items:
             if (each.namespace_id, each.group_name, each.name) == key and each.type == "config" and each.event_id:
                 return str(each.event_id)

@@ -60,6 +60,11 @@ class Remote:
             self.review.get("changeMessage", "") if self.review.get("review") != "scheduled" else ""
         )
 
+    @property
+    def cluster(self) -> str:
+        """The id of the cluster that has made the write; empty if it has sent no receipt."""
+        return self.receipts[-1].cluster if self.receipts else ""
+
     def lacking(self, lack: str) -> Self:
         """Return a copy that explains a missing route with this text."""
         other = copy(self)
@@ -68,6 +73,8 @@ class Remote:
 
     def on(self, terms: Terms, *, has_steps: bool = False, has_message: bool = True) -> Self:
         """Return a copy for a write. Its requests fail at a server that would ignore the terms and write at once."""
+        if "namespace" in terms:
+            raise TypeError("unknown argument namespace: a client has one namespace, as in connect(namespace=...)")
         if unknown := sorted(terms.keys() - Terms.__optional_keys__):
             raise TypeError(f"unknown argument {unknown[0]}{guess_of(unknown[0], Terms.__optional_keys__)}")
         other = copy(self)
@@ -107,7 +114,7 @@ class Remote:
         warn(*map(respell, receipt.warnings))
         if receipt.state == "unchanged":
             return Change("", "unchanged", details)
-        return Change(receipt.id or id, "done", details)
+        return Change(receipt.id or id, "done", details, cluster=receipt.cluster)
 
     async def _encode_review(self, review: dict[str, str]) -> dict[str, str]:
         lack = f"{self.admin.servers[0]} has no reviews: it is Nacos, or an older version"
@@ -146,7 +153,8 @@ class Remote:
 
     async def read_change(self, change: AnyChange) -> ChangeDetails:
         """Return a change."""
-        return await self.get(CHANGE_PATH, ChangeDetails, id=id_of(change))
+        cluster = change.cluster if isinstance(change, Change) else ""
+        return await self.get(CHANGE_PATH, ChangeDetails, id=id_of(change), cluster=cluster or None)
 
     async def find_request(self, change: AnyChange) -> int:
         """Return the number of the request of a change. Raise ``ServerRefused`` if it has none."""
@@ -168,7 +176,7 @@ class Remote:
                     meanings[name] = (await self.read_change(name)).change.change_id
             if doubt := explain_doubt(id, meanings):
                 raise ServerRefused(doubt)
-        return await self.read_change(id)
+        return await self.read_change(change)
 
     def name_config(self, data_id: str, group: str) -> dict[str, str]:
         """Return the parameters that name a configuration."""

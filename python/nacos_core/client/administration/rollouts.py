@@ -9,7 +9,7 @@ import msgspec
 
 from nacos_core.client.administration.notes import PENDING, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, encode
-from nacos_core.client.administration.terms import Change
+from nacos_core.client.administration.terms import AnyChange, Change
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import ChangeFailed, NeedsPerson, NotFound, Unreachable
 from nacos_core.errors import OutcomeUnknown
@@ -49,7 +49,7 @@ async def _begin(remote: Remote, request: Awaitable[Any]) -> Change[Any]:
     except OutcomeUnknown as error:
         raise OutcomeUnknown(f"{str(error).rstrip('.')}. `nacos-core changes` shows whether it has begun") from None
     warn(*started.get("warnings", ()))
-    return Change(remote.conclude(None, started["changeId"]).id, "running")
+    return Change(remote.conclude(None, started["changeId"]).id, "running", cluster=remote.cluster)
 
 
 async def load(remote: Remote, key: dict[str, str] | None = None) -> list[RolloutStatus]:
@@ -94,7 +94,7 @@ async def refresh(read: Callable[[], Awaitable[Answer]]) -> Answer:
                 raise
 
 
-async def read_status(remote: Remote, id: str) -> Status:
+async def read_status(remote: Remote, id: AnyChange) -> Status:
     """Return the request or the rollout of a change; the change itself if it has neither, or hides it."""
     change = (await remote.read_change(id)).change
     if change.state in PENDING:

@@ -156,6 +156,8 @@ class Change(msgspec.Struct, Generic[Details], frozen=True):
     """What the server says about that request."""
     warnings: tuple[str, ...] = ()
     """What limits its effect, such as a gray release or a content that does not parse."""
+    cluster: str = ""
+    """The id of its cluster. Any other one refuses this result, because it has another change with this id."""
 
     @property
     def change_id(self) -> str:
@@ -191,4 +193,5 @@ async def _read_state(write: Awaitable[Change[Details]]) -> Change[Details]:
         # A waiting change is an error, so that old clients do not take it for done.
         number, warnings = error.data["id"], tuple(error.data.get("warnings", ()))
         id = error.data.get("changeId") or f"request-{number}"
-        return Change(id, error.data["state"], request_id=number, note=str(error), warnings=warnings)
+        note, cluster = respell(str(error)), error.data.get("cluster", "")
+        return Change(id, error.data["state"], request_id=number, note=note, warnings=warnings, cluster=cluster)

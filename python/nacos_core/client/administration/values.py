@@ -10,6 +10,7 @@ from nacos_core.client.administration.notes import describe_setting, respell, wa
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Confirm, Terms, submittable
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported
+from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.optional_core import require_core
@@ -112,7 +113,8 @@ class Values:
 
         with suppress(NotFound, AccessDenied):  # the user may have only the right to write
             if (await values.read_value(self._remote.admin, self._namespace, name)).value.is_secret:
-                raise SettingsError(f"{name} is a secret: use `{describe_setting(self._namespace, name)}`")
+                remedy = option(f"`{describe_setting(self._namespace, name)}`", "secret=True")
+                raise SettingsError(f"{name} is a secret: use {remedy}")
         if text and hiding.hide_value(name, text) != text:
             warn(respell(f"{name} looks like a secret, but is a plain value: use --secret"))
 

@@ -124,7 +124,7 @@ class Run:
             remedy = "All or nothing was applied: `nacos-core changes` shows which, and it is safe to apply again"
             raise OutcomeUnknown(f"{str(error).rstrip('.')}. {remedy}") from None
         applied = decode(answer, ApplySummary)
-        return Change(applied.change_id or f"apply-{applied.id}", "done", applied)
+        return self._remote.conclude(applied, applied.change_id or f"apply-{applied.id}")
 
     async def _compare(self, server: Server) -> tuple[SeedFolder, Plan]:
         if (mode := self._scope.get("line_ends", line_ends.DEFAULT)) not in line_ends.MODES:
@@ -195,6 +195,8 @@ class Run:
         if (only := self._scope.get("namespace")) is not None:
             export += f" --namespace {namespace_of(only)}"
         keep = option(f"run `{export}`", "call export_folder with prune=True") + " and commit the files concerned"
+        if group := self._scope.get("group"):  # an export would also replace and delete the files of other groups
+            keep = f"export into another folder, and commit its files of the group {group}"
         undo = "apply with " + option(f"--accept-drift {drift.code}", f"accept_drift={drift.code!r}")
         if drift.obstacle:
             return f"stopped ({why}): check the differences, then {undo}"

@@ -167,9 +167,15 @@ class NamedChange(Parameters):
     id: str = _ID
 
 
+class ChangeOfCluster(NamedChange):
+    cluster: str = text("cluster", "That of its receipt. Any other cluster refuses the request.")
+
+
 @endpoint(GET(*_paths()), access="permission", response=ChangeDetails, statuses=(404,))
-async def get_whole_change(call: Call, asked: NamedChange) -> ChangeDetails:
+async def get_whole_change(call: Call, asked: ChangeOfCluster) -> ChangeDetails:
     """Return a change with the items that the user may view, its clients, and whether it can be taken back."""
+    if asked.cluster not in ("", call.context.cluster.cluster_id):
+        raise RequestError(400, VALIDATION, f"{asked.id[:40]} was made in another cluster: use a client of that one")
     index = await read_index(call)
     row, builder = await _find(call, index, asked.id)
     details, rollout = ChangeDetails(row, None, ""), builder.change.rollout

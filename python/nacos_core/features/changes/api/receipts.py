@@ -79,6 +79,8 @@ async def warn_of_outdated(context: "Context", draft: "Draft") -> list[str]:
         if written & list_used_keys(request.edits) and viewer.may_see(request) and reviews.is_stale(request):
             id = context.state[ChangeLog].find_id(request.name)
             remedy = "it will not be applied unless you renew it, or schedule it again"
+            if request.computed_keys or not all(isinstance(each, ConfigEdit) for each in reviews.decode(request)):
+                remedy = "it will not be applied, so withdraw it and repeat its operation"  # a renewal is refused
             due = timestamp(request.at_ms).partition(".")[0] + "Z"
             warnings.append(f"{id} is {request.stage} for {due}, outdated: {remedy}")
         await trio.lowlevel.checkpoint()

@@ -16,6 +16,7 @@ from nacos_core.features.config.commands import (
     RollbackConfig,
     WithGray,
 )
+from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.releases import find_unchanged, is_step
 from nacos_core.features.config.templates.references import find_reference
 from nacos_core.features.config.validation.schema import TYPES, Subject, ValidationResult, explain_unenforced
@@ -48,6 +49,8 @@ async def _warn_of_releases(context: "Context", draft: "Draft") -> list[str]:
     configs = context.hub.configs
     if not configs.gray_count():
         return []
+    if any(isinstance(each, ApplyFolder) for each in draft.commands[:2]):  # alone or inside the start of a rollout
+        return []  # its plan has named them
     formal_keys: dict[Key, None] = {}
     changed_releases: set[tuple[Key, str]] = set()
 
@@ -61,17 +64,24 @@ async def _warn_of_releases(context: "Context", draft: "Draft") -> list[str]:
             changed_releases.add((command.release.key, command.release.name))
 
     await context.background.for_each(draft.commands, note)
-    is_rollout = "running" in draft.changes.values()
+    is_direct_change = "done" in draft.changes.values()
     is_key_obvious = len(formal_keys) == 1 and not _has_indirect_keys(draft)
     found: list[str] = []
 
     def describe(key: Key) -> None:
-        for name in find_unchanged(configs, key, changed_releases):
-            is_own = is_rollout and is_step(configs, key, name)
-            if not is_own and may_view(context, draft.request, key):
-                found.append(
-                    warnings.describe_release(name) if is_key_obvious else warnings.describe_release_of(key, name)
-                )
+        names = find_unchanged(configs, key, changed_releases)
+        if not (names and may_view(context, draft.request, key)):
+            return
+        for name in names:
+            if is_step(configs, key, name):
+                if is_direct_change:
+                    found.append(f"a rollout of {'/'.join(key)} was running, and a new version aborts it")
+                elif not draft.changes:
+                    found.append(f"a rollout of {'/'.join(key)} goes on, and will replace this version")
+            elif is_key_obvious:
+                found.append(warnings.describe_release(name))
+            else:
+                found.append(warnings.describe_release_of(key, name))
 
     await context.background.for_each(formal_keys, describe)
     return found

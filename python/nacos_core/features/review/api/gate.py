@@ -304,7 +304,8 @@ def require_user(context: "Context", request: "Request") -> str:
 def check_time(context: "Context", at_ms: int | None) -> None:
     """Raise ``ConfigRefused`` unless the time of a request is in the next year, 0 or None."""
     if at_ms and not 0 < at_ms - context.log_clock.agreed_ms() <= SCHEDULE_MS_MAX:
-        raise ConfigRefused(f"the time {at_ms} (milliseconds since 1970) must be in the future, within a year")
+        rule = f"must be in the future, within a year: it is {timestamp(context.log_clock.agreed_ms())} now"
+        raise ConfigRefused(f"the time {at_ms} (milliseconds since 1970) {rule}")
 
 
 def check_not_early(context: "Context", at_ms: int) -> None:
