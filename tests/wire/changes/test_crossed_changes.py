@@ -78,6 +78,7 @@ def test_scheduled_promotion_of_the_formal_content_can_be_undone(server, client)
 
 def test_undo_of_a_partly_expired_promotion_starts_no_release(server, client):
     client.gray.start("a", "gray", percent=5)
+    client.values.set("host", "db1")  # from now on, a new cluster keeps records of changes
     promotion = client.gray.promote("a")
     for number in range(9):  # the last ten events stay
         client.config.set("a", str(number))
