@@ -87,6 +87,15 @@ def test_undo_of_a_partly_expired_promotion_starts_no_release(server, client):
         client.changes.undo(promotion.id)
 
 
+def test_content_after_its_planned_removal_revives_no_attribute(server, client):
+    client.config.set("a", "1", description="old", application="old", tags="old")
+    client.config.unset("a", at=after(1))
+    client.config.set("a", "2", application="new", at=after(2))
+    server.advance(seconds=3 * 3600)
+    stored = client.config.stored("a")
+    assert [stored.description or "", stored.application, stored.tags or ""] == ["", "new", ""]
+
+
 def test_value_after_its_planned_removal_revives_no_sharing(client):
     client.values.set("host", "db1")
     client.values.share("host", ["dev"])

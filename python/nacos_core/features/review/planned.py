@@ -12,7 +12,7 @@ from msgspec.structs import asdict, replace
 
 from nacos_core.common.names import Key
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config.attributes import IS_TEMPLATE
+from nacos_core.features.config.attributes import ATTRIBUTES, IS_TEMPLATE
 from nacos_core.features.config.change_sets import ApplyChanges, revision_of
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues
 from nacos_core.features.config.releases import is_step
@@ -23,12 +23,14 @@ from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.filling import has_references
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.replication.commands import Command
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 PLANNED_VERSION: Final = 5
 """The first cluster version in which a scheduled change builds on earlier ones."""
+_FRESH_ATTRIBUTES_VERSION: Final = 6
 
 
 class Planned(msgspec.Struct, frozen=True):
@@ -76,11 +78,13 @@ def collect(state: "StateMachine", changes: Iterable[tuple[str, list[Edit]]], ke
 
 
 def adapt(state: "StateMachine", command: Command, plan: dict[Key, Planned]) -> Command:
-    """Let publications say whether they are templates, if their configurations will have become templates."""
+    """Fit publications to configurations that will have been removed, or will have become templates."""
     if isinstance(command, StartChangeRollout):
         return replace(command, changes=adapt(state, command.changes, plan))
     if isinstance(command, ApplyChanges):
         return replace(command, changes=[replace(it, command=adapt(state, it.command, plan)) for it in command.changes])
+    if isinstance(command, PublishConfig) and command.key in plan and plan[command.key].version is None:
+        return _clear_omitted(command) if state[VersionState].used >= _FRESH_ATTRIBUTES_VERSION else command
     if type(command) is not PublishConfig or command.key not in plan:
         return command
     present, later = state.hub.configs.get(*command.key), plan[command.key].version
@@ -88,6 +92,12 @@ def adapt(state: "StateMachine", command: Command, plan: dict[Key, Planned]) -> 
         return command
     is_template = has_references(command.key, command.content, command.type)
     return PublishWithValues(**asdict(command), values=IS_TEMPLATE if is_template else "")
+
+
+def _clear_omitted(command: PublishConfig) -> PublishConfig:
+    """Drop the present attributes that a publication carries in place of omitted ones. A creation would store them."""
+    omitted = [field for field, each in ATTRIBUTES.items() if each.omitted and command.omitted & each.omitted]
+    return replace(command, **{field: "" for field in omitted if getattr(command, field)})
 
 
 def project(state: "StateMachine", commands: Sequence[Command], plan: dict[Key, Planned]) -> list[Edit]:
