@@ -379,15 +379,14 @@ class Steps(RuleBasedStateMachine):
     @precondition(list_disturbed)
     @rule(position=positions)
     def renew(self, position):
-        """A renewal does not merge: the author now means the whole version that was computed."""
+        """A change still means the same keys. Only a promotion that may overwrite now means the present release."""
         change = pick(self.list_disturbed(), position)
         with suppress(*REFUSALS):
             self.site.client(change.user).changes.renew(change.id)
-            computed = change.apply_to(change.before)
-            for item, keys in change.meant.items():
-                if keys and item.kind != "value":
-                    change.meant[item] = content_of(computed[item]) | keys
-            change.base, change.is_approved = {}, False
+            change.is_approved = False
+            if change.action == "promote_gray" and change.source is None:
+                item, release = change.meant
+                change.meant[item] = change.base[release] = content_of(self.model.items[release])
             for other in self.model.list_overlapping(change):
                 other.is_disturbed = True
         self.world.follow()
