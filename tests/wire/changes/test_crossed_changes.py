@@ -1,6 +1,7 @@
 """The shortest forms of the faults that the random steps of `tests/stateful` have found."""
 
 from datetime import datetime, timedelta
+from functools import partial
 
 import pytest
 
@@ -94,6 +95,16 @@ def test_content_after_its_planned_removal_revives_no_attribute(server, client):
     server.advance(seconds=3 * 3600)
     stored = client.config.stored("a")
     assert [stored.description or "", stored.application, stored.tags or ""] == ["", "new", ""]
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_schedules_leave_no_template_without_its_value(client, order):
+    client.values.set("host", "db1")
+    remove, refer = partial(client.values.remove, "host"), partial(client.config.set, "a", "${{ host }}", values=True)
+    first, second = [remove, refer][::order]
+    other = first(at=after(1))
+    with pytest.raises(ServerRefused, match=other.id):
+        second(at=after(2))
 
 
 def test_value_after_its_planned_removal_revives_no_sharing(client):

@@ -33,6 +33,9 @@ def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None
             if rollout.id not in state[Rollouts].staged or step_end_ms + rest_ms >= request.at_ms:
                 raise CommandRefused(f"{find_id(rollout.name)} rolls out {edit.key[2]}: wait for its end, or abort it")
 
+    if state[VersionState].used >= BASES_VERSION:
+        _check_references(state, request, plan)
+
     earlier = {each.name for key, each in plan.items() if key in keys}
     old = reviews.get(request.id)
     is_displaced = old is not None and not reviews.is_stale(old) and reviews.is_stale(request)
@@ -54,6 +57,26 @@ def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None
             if key := _find_shared_release(state, first, second):
                 why = f"also concerns a gray release of {key[2]}, and the later change would fail at its time"
                 raise CommandRefused(f"{id} {why}: schedule that one after the earlier one is applied")
+
+
+def _check_references(state: "StateMachine", request: Request, plan: dict[Key, Planned]) -> None:
+    """Refuse a request that, together with a planned change, would leave a template without its value."""
+    own = {each.key: each for each in request.edits if each.action != "value.fill"}
+    edits = {key: each.edit for key, each in plan.items()} | own
+    values = {reference_of(key[0], key[2]): each for key, each in edits.items() if each.is_of_value}
+    for template in edits.values():
+        for reference, _ in template.used_values:
+            value = values.get(reference)
+            if value is None or (value.key in own) == (template.key in own) or _is_known_in(value, template.key[0]):
+                continue
+            id = state[ChangeLog].find_id(plan[value.key if template.key in own else template.key].name)
+            why = f"{template.key[2]} would then refer to the missing value {reference}"
+            raise CommandRefused(f"{id} comes before this change, and {why}: withdraw {id} first")
+
+
+def _is_known_in(value: Edit, namespace: str) -> bool:
+    after = value.after
+    return after is not None and namespace in (value.key[0], *after.fields.get("sharedWith", "").split(","))
 
 
 def _find_shared_release(state: "StateMachine", first: Request, second: Request) -> Key | None:
