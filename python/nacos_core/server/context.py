@@ -128,7 +128,9 @@ class Context(msgspec.Struct, kw_only=True):
     def name_action(self) -> str:
         """Return a name for the writes of one action that no other action of this cluster has."""
         self.actions_count += 1
-        return f"action-{self.cluster.node_id}-{self.wall_clock()}-{self.actions_count}"
+        # The count begins again at each start, and a stopped clock repeats the time.
+        moment = f"{self.wall_clock()}-{self.hub.configs.last_event_id}"
+        return f"action-{self.cluster.node_id}-{moment}-{self.actions_count}"
 
     def own(self, kind: type[T]) -> T:
         """Return the object of this class that the caller's feature keeps (``Host.keep``)."""

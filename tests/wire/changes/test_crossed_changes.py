@@ -5,8 +5,9 @@ from functools import partial
 
 import pytest
 
-from nacos_core import ServerRefused
+from nacos_core import ServerRefused, connect
 from support import stopped
+from support.node_thread import NodeThread
 
 
 @pytest.fixture
@@ -105,6 +106,14 @@ def test_schedules_leave_no_template_without_its_value(client, order):
     other = first(at=after(1))
     with pytest.raises(ServerRefused, match=other.id):
         second(at=after(2))
+
+
+def test_actions_around_a_restart_at_one_time_have_two_ids(tmp_path):
+    node, ids = NodeThread(tmp_path), set()
+    for _ in range(2):
+        with node, connect(node.address) as client:
+            ids.add(client.changes.undo(client.gray.start("a", "gray", percent=5).id).id)
+    assert len(ids) == 2
 
 
 def test_value_after_its_planned_removal_revives_no_sharing(client):
