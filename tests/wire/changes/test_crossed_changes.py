@@ -116,6 +116,13 @@ def test_actions_around_a_restart_at_one_time_have_two_ids(tmp_path):
     assert len(ids) == 2
 
 
+def test_plain_release_after_a_planned_template_is_refused(client):
+    client.values.set("host", "db1")
+    template = client.config.set("a", "${{ host }}", values=True, at=after(1))
+    with pytest.raises(ServerRefused, match=template.id):
+        client.gray.start("a", "plain", percent=5, at=after(2))
+
+
 def test_value_after_its_planned_removal_revives_no_sharing(client):
     client.values.set("host", "db1")
     client.values.share("host", ["dev"])

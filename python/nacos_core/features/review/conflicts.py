@@ -54,6 +54,9 @@ def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None
             raise CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
         if not is_stale and state[VersionState].used >= BASES_VERSION:
             first, second = sorted((other, request), key=lambda it: (it.at_ms, it.id))
+            if key := _find_plain_release(first, second, reviews.find_plan(second, beside=request)):
+                why = f"a gray release of {key[2]} would be plain, although the configuration is a template by then"
+                raise CommandRefused(f"together with {id}, {why}: give the release references too")
             if key := _find_shared_release(state, first, second):
                 why = f"also concerns a gray release of {key[2]}, and the later change would fail at its time"
                 raise CommandRefused(f"{id} {why}: schedule that one after the earlier one is applied")
@@ -77,6 +80,15 @@ def _check_references(state: "StateMachine", request: Request, plan: dict[Key, P
 def _is_known_in(value: Edit, namespace: str) -> bool:
     after = value.after
     return after is not None and namespace in (value.key[0], *after.fields.get("sharedWith", "").split(","))
+
+
+def _find_plain_release(first: Request, second: Request, plan: dict[Key, Planned]) -> Key | None:
+    """Return a configuration that one request makes a template, and the next gives a plain release."""
+    edit = second.edits[0]  # a gray release shares no request
+    if edit.action != "gray.publish" or edit.key not in plan or plan[edit.key].name != first.name:
+        return None
+    formal, release = plan[edit.key].version, edit.after
+    return edit.key if formal and release and "values" in formal.fields and "values" not in release.fields else None
 
 
 def _find_shared_release(state: "StateMachine", first: Request, second: Request) -> Key | None:
