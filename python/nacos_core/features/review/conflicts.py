@@ -83,9 +83,9 @@ def _is_known_in(value: Edit, namespace: str) -> bool:
 
 
 def _find_plain_release(first: Request, second: Request, plan: dict[Key, Planned]) -> Key | None:
-    """Return a configuration that one request makes a template, and the next gives a plain release."""
+    """Return a configuration that one request makes a template, and of which the next has a plain release."""
     edit = second.edits[0]  # a gray release shares no request
-    if edit.action != "gray.publish" or edit.key not in plan or plan[edit.key].name != first.name:
+    if edit.action not in ("gray.publish", "gray.promote") or edit.key not in plan or plan[edit.key].name != first.name:
         return None
     formal, release = plan[edit.key].version, edit.after
     return edit.key if formal and release and "values" in formal.fields and "values" not in release.fields else None
