@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from nacos_core import ServerRefused, connect
+from nacos_core import NotFound, ServerRefused, connect
 from support import stopped
 from support.node_thread import NodeThread
 
@@ -78,15 +78,17 @@ def test_scheduled_promotion_of_the_formal_content_can_be_undone(server, client)
     assert len(list(client.gray.list("a"))) == 1
 
 
-def test_undo_of_a_partly_expired_promotion_starts_no_release(server, client):
+def test_partly_expired_promotion_is_no_change_of_a_release(server, client):
     client.gray.start("a", "gray", percent=5)
     client.values.set("host", "db1")  # from now on, a new cluster keeps records of changes
     promotion = client.gray.promote("a")
     for number in range(9):  # the last ten events stay
         client.config.set("a", str(number))
     server.advance(seconds=40 * 86_400)
-    with pytest.raises(ServerRefused, match="expired"):
+    with pytest.raises(ServerRefused):
         client.changes.undo(promotion.id)
+    with pytest.raises(NotFound):
+        client.config.event("a", promotion.id)
 
 
 def test_content_after_its_planned_removal_revives_no_attribute(server, client):

@@ -36,8 +36,9 @@ def find_items(record: Record, request: Request | None, events: "Iterable[Histor
         yield from (_read_event(each) for each in events if each.gray is None)
     else:
         items = [_read_event(each) for each in events][::-1]
-        # A gray release that ends with a promotion or a removal is no item.
-        yield from [each for each in items if not each.release] or items
+        # A gray release that ends with a promotion or a removal is no item, also once the other event has expired.
+        is_whole = len(items) >= sum(last - first + 1 for first, last in record.ranges)
+        yield from [each for each in items if not each.release] or (items if is_whole else [])
 
 
 def _read_event(event: "HistoryEvent") -> Item:
