@@ -217,6 +217,11 @@ def test_apply_names_the_schedule_that_it_outdates(client, tmp_path):
     assert f"{planned.id} is scheduled" in client.config.apply(tmp_path).warnings[-1]
 
 
+def test_repeated_schedule_names_the_one_that_it_relies_on(client):
+    first, second = (client.config.set("a", "1", at=tomorrow() + timedelta(hours=each)) for each in (0, 1))
+    assert (second.state, f"after {first.id}" in second.warnings[0]) == ("unchanged", True)
+
+
 def test_any_result_of_a_change_names_it(client):
     client.config.set("other", "1")
     client.config.set("a", "1")

@@ -7,7 +7,7 @@ from typing import Any, Final, Generic, Literal, ParamSpec, Protocol, TypeAlias,
 
 import msgspec
 
-from nacos_core.client.administration.notes import collect_warnings, respell
+from nacos_core.client.administration.notes import collect_warnings, respell, warn
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
 from nacos_core.errors import InvalidParameter, SettingsError
@@ -184,7 +184,8 @@ async def _read_state(write: Awaitable[Change[Details]]) -> Change[Details]:
         return await write
     except NoSuchRoute as error:
         raise NotSupported(await error.explain()) from None
-    except Unchanged:
+    except Unchanged as why:
+        warn(str(why))  # its caller expects a review, a schedule or a rollout, and gets none
         return Change("", "unchanged")
     except ServerRefused as error:
         if error.code != SUBMITTED or not isinstance(error.data, dict):

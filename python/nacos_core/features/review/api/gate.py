@@ -237,8 +237,13 @@ class ReviewGate:
             raise read_refusal(refusal.kind, refusal.text)
         if id or any(isinstance(each, ChangeResource) or check_conditions(state, each) for each in commands):
             return
-        if not any(each.has_effect for each in self._reviews.project(request, commands)[1]):
-            raise NothingChanges(NOTHING_TO_REVIEW)
+        edits = self._reviews.project(request, commands)[1]
+        if any(each.has_effect for each in edits):
+            return
+        plan = self._reviews.find_plan(msgspec.structs.replace(request, edits=edits))
+        if earlier := [state[ChangeLog].find_id(plan[each.key].name) for each in edits if each.key in plan]:
+            raise NothingChanges(f"{NOTHING_TO_REVIEW} after {earlier[0]}. If that is cancelled, repeat this write")
+        raise NothingChanges(NOTHING_TO_REVIEW)
 
     def _list_planned(self, own_id: int) -> dict[Key, str]:
         """Return the configurations and values of the schedules and rollouts, each with the id of such a change."""
