@@ -165,8 +165,13 @@ pub(crate) fn route(
         state.body.clear();
     }
     let request = describe(state, &call, message, denied);
+    if matches!(call.sender, Sender::Unknown) {
+        // Its token may be valid. A decision on its permissions would report it as refused.
+        state.events.push(Event::Grpc(request));
+        return Outcome::SenderRequired;
+    }
     state.events.push(publications::delegate_grpc(state, &call, request));
-    if matches!(call.sender, Sender::Unknown) { Outcome::SenderRequired } else { Outcome::Delegated }
+    Outcome::Delegated
 }
 
 fn values_count_max(request_type: &str) -> usize {
