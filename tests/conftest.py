@@ -1,6 +1,7 @@
 """Settings for all tests: no test connects to another machine or depends on the speed of this one."""
 
 import gc
+import logging
 import os
 from collections.abc import Iterator
 from pathlib import Path
@@ -47,6 +48,21 @@ def _nested_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator
         patch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path_factory.getbasetemp()))
         patch.setenv("XDG_CONFIG_HOME", str(tmp_path_factory.mktemp("settings")))  # without the developer's contexts
         yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _own_log_levels() -> Iterator[None]:
+    """A request can set the levels of a node in this process. The next file of the worker would inherit them."""
+    before = {logger: logger.level for logger in _list_loggers()}
+    yield
+    for logger in _list_loggers():
+        if logger.level != (level := before.get(logger, logging.NOTSET)):
+            logger.setLevel(level)
+
+
+def _list_loggers() -> list[logging.Logger]:
+    known = list(logging.root.manager.loggerDict.values())
+    return [each for each in known if isinstance(each, logging.Logger) and each.name.startswith("nacos_core")]
 
 
 @pytest.fixture
