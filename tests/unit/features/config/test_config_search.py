@@ -168,6 +168,7 @@ async def test_only_one_archive_is_in_memory(monkeypatch: pytest.MonkeyPatch) ->
     requests = [
         SimpleNamespace(
             headers={"content-type": "multipart/form-data; boundary=B"},
+            method="POST",
             body=body,
             parameters={},
             connection=number,
@@ -178,7 +179,9 @@ async def test_only_one_archive_is_in_memory(monkeypatch: pytest.MonkeyPatch) ->
     async with trio.open_nursery() as nursery:
         connections = SimpleNamespace(reply_http=lambda connection, *_: replied.append(connection))
         hub = SimpleNamespace(connections=connections)
-        context = cast("Context", SimpleNamespace(background=World(nursery).background, hub=hub, authenticator=None))
+        background = World(nursery).background
+        writes = Writes(cast("Consensus", Refusing()), background)
+        context = cast("Context", SimpleNamespace(background=background, hub=hub, authenticator=None, writes=writes))
         for request in requests:
             IMPORT(context, cast("HttpRequest", request))
     assert (sorted(replied), most) == ([0, 1, 2, 3, 4], 1)

@@ -22,7 +22,6 @@ _ROOT: Final = "nacos_core"
 _DRIVERS: Final = {
     **{name: f"features.{name}.tasks" for name in ("audit", "dns", "locks")},
     **{name: f"features.accounts.tasks.{name}" for name in ("hash_renewal", "ldap")},
-    **{name: f"features.config.tasks.{name}" for name in ("history", "quotas")},
     **{name: f"features.naming.tasks.{name}" for name in ("health", "health_mysql", "heartbeat")},
     **{name: f"server.connections.{name}" for name in ("certificates", "detection")},
     "backups": "features.backup.tasks",
@@ -31,7 +30,9 @@ _DRIVERS: Final = {
     "cluster_query": "server.clients.queries",
     "distro": "consensus.distro.driver",
     "forwarding": "consensus.distro.forwarding_driver",
+    "history": "features.memory.tasks.history",
     "loads": "features.members.tasks.loads",
+    "quotas": "features.config.tasks.quotas",
     "raft": "consensus.raft.driver",
     "saved_instances": "system.journal",
     "schemas": "features.config.validation.tasks.schemas",
@@ -56,6 +57,7 @@ _ALIASES: Final = {
         for parent in ("", "features.")
         for name in ("schema", "tasks.schemas")
     },
+    **{f"nacos_core.{parent}config.tasks.history": _DRIVERS["history"] for parent in ("", "features.")},  # up to 0.5.0
     "core": "consensus",
     "core-auth": "features.accounts",
     "config-server": "features.config",

@@ -32,6 +32,7 @@ class Comparer:
             "common/properties.py",
             "common/suggestions.py",
             "errors.py",
+            "results/aliases.py",
             "results/promotion.py",
             "system/platforms/*.py",
         )
