@@ -26,4 +26,6 @@ def test_upgraded_member_checks_before_the_upgrade_is_finished(cluster_of):
     later = find_id(new.ok(*edit, md5(b"1")))
     wait_until(lambda: "-1\n" in old.run("changes", "show", later).out)
     assert "finish-upgrade" in new.refused("value", "set", "key", "plain")
+    for member in (old, new):
+        member.refused("cluster", "finish-upgrade")
     assert [alarm for node in cluster.nodes for alarm in ALARMS if alarm in node.errors] == []
