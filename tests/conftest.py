@@ -10,6 +10,8 @@ import pytest
 from hypothesis import HealthCheck, settings
 from xdist.remote import Producer
 
+import support.costs
+import support.fixtures
 import support.offline.sitecustomize  # blocks connections of this process to other machines
 import support.skips
 import support.sweeps
@@ -36,9 +38,10 @@ settings.register_profile(
 settings.load_profile("project")
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    config.pluginmanager.register(support.skips, "support.skips")
-    config.pluginmanager.register(support.sweeps, "support.sweeps")
+def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
+    """Register the plugins so early that they can add options."""
+    for plugin in (support.costs, support.fixtures, support.skips, support.sweeps):
+        pluginmanager.register(plugin, plugin.__name__)
 
 
 @pytest.fixture(scope="session", autouse=True)

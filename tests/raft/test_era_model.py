@@ -5,15 +5,19 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
+from support.paths import ROOT
 from support.tools import need
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 pytestmark = pytest.mark.external
 
-MODEL = Path(__file__).parents[2] / "docs/development/eras.pml"
+MODEL = ROOT / "docs/development/eras.pml"
 ONE_STANDBY, THREE_STANDBYS = 0b0011, 0b1111
 
 

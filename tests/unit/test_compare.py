@@ -6,15 +6,17 @@ import importlib
 import json
 import stat
 import sys
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from support.paths import ROOT
+
 if TYPE_CHECKING:
+    from pathlib import Path
     from types import ModuleType
 
-BENCHES = Path(__file__).resolve().parents[2] / "benches"
+BENCHES = ROOT / "benches"
 
 
 def module(name: str) -> ModuleType:

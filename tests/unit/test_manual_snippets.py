@@ -8,16 +8,19 @@ import shlex
 import subprocess
 import tomllib
 from importlib import import_module
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 import yaml
 
 from support.command_lines import list_commands, parse
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.tools import need
 
-ROOT = Path(__file__).parents[2]
+if TYPE_CHECKING:
+    from pathlib import Path
+
 PATTERNS = (
     "start/*",
     "guides/*",

@@ -7,7 +7,6 @@ import re
 import shlex
 import subprocess
 import sys
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -15,12 +14,13 @@ import pytest
 from nacos_core.tools import simulate
 from support.command_lines import parse
 from support.node_thread import NodeThread
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
-ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.MULTILINE | re.DOTALL)
 ARGUMENTS = r"""(?:'[^']*'|"[^"]*"|(?! 2>)[^\n#|&<>;])*"""
 DOCUMENTS = (ROOT / "README.md", ROOT / "python" / "README.md", *(ROOT / "docs").glob("[!z]*/**/*.md"))

@@ -9,9 +9,8 @@ import pytest
 
 from support.node_process import log_lines
 from support.node_thread import NodeThread
+from support.paths import ROOT
 from support.patience import PATIENCE_S
-
-ROOT = Path(__file__).parents[2]
 
 
 def read_example(page: str) -> str:

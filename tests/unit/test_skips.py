@@ -5,11 +5,15 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
+from support.paths import TESTS
 from support.patience import PATIENCE_S
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 FILES = {
     "test_some.py": """
@@ -39,7 +43,7 @@ def run(folder: Path, options: tuple[str, ...], ci: str) -> subprocess.Completed
         (folder / name).write_text(text)
     kept = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     kept["PYTEST_DEBUG_TEMPROOT"] = os.environ["PYTEST_DEBUG_TEMPROOT"]
-    path = os.pathsep.join([str(Path(__file__).parents[1]), kept["PYTHONPATH"]])
+    path = os.pathsep.join([str(TESTS), kept["PYTHONPATH"]])
     return subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "support.skips", "--continue-on-collection-errors", *options],
         cwd=folder,

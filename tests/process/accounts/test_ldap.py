@@ -8,7 +8,6 @@ import socket
 import subprocess
 from contextlib import contextmanager
 from importlib.util import find_spec
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -16,15 +15,16 @@ import pytest
 from support.accounts import ADMINISTRATOR_PASSWORD, AUTH, Accounts
 from support.cluster_process import wait_until
 from support.node_process import COMMAND, NodeProcess
+from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
 SLAPD, SLAPADD = (shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin") for name in ("slapd", "slapadd"))
-CERTIFICATE = Path(__file__).parents[2] / "support" / "localhost.pem"
 ENVIRONMENT = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD, "NACOS_CORE_LDAP_PASSWORD": "of-the-reader"}
 BASE = "dc=example,dc=org"
 SETTINGS = f"""

@@ -7,17 +7,17 @@ from __future__ import annotations
 
 import importlib
 import sys
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
 from nacos_core import _core
+from support.paths import ROOT
 
 if TYPE_CHECKING:
     from types import ModuleType
 
-BENCHES = Path(__file__).resolve().parents[3] / "benches"
+BENCHES = ROOT / "benches"
 COUNT = 5_000
 SLICE_BYTES = 256 * 1024
 """Bytes that one slice of a search reads (limits.rs, SEARCH_PIECE_BYTES)."""

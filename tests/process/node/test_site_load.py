@@ -13,6 +13,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from support.paths import ROOT
 from support.tools import need
 
 if TYPE_CHECKING:
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.slow, pytest.mark.process, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
 
-ROOT = Path(__file__).resolve().parents[3]
 SMALL = ("--large-instances", "20", "--subscriptions", "3", "--seconds", "0.4", "--storm-seconds", "0.1")
 CHURN = ("--churn-seconds", "0.5", "--churn-percent", "400")
 """A fifth of the ordinary clients registers anew."""

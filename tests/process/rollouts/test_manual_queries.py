@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import re
 import subprocess
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import httpx
@@ -13,16 +12,18 @@ import pytest
 
 from nacos_core.features.rollouts.checks import Checks, read_query
 from support.cluster_process import wait_until
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.tools import need
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
 pytestmark = pytest.mark.external
 
-MANUAL = (Path(__file__).parents[3] / "docs" / "reference" / "rollouts.md").read_text()
+MANUAL = (ROOT / "docs" / "reference" / "rollouts.md").read_text()
 QUERIES = [
     *re.findall(r"--query '(.+?)'", MANUAL),
     *re.findall(r"^[^#\n].*", MANUAL.partition("```promql\n")[2].partition("```")[0], re.MULTILINE),

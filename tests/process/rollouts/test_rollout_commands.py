@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -19,14 +18,16 @@ from nacos_core.tools.config import command as config
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import wait_until
 from support.node_process import COMMAND, NodeProcess
+from support.paths import TESTS
 from support.patience import PATIENCE_S
 from wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
 
-APPLICATIONS = Path(__file__).parents[2] / "support" / "fragile_applications.py"
+APPLICATIONS = TESTS / "support" / "fragile_applications.py"
 KEY = {"dataId": "app.properties", "groupName": "DEFAULT_GROUP"}
 ADMIN = "/nacos/v3/admin"
 

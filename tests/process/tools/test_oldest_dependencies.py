@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from support.node_process import clean_environment
+from support.paths import ROOT
 
-ROOT = Path(__file__).parents[3]
 TESTS = {
     "anyio": "test_client.py test_config_folders.py test_commands_in_a_terminal.py",
     "authlib": "test_oidc.py",

@@ -16,12 +16,12 @@ import pytest
 import nacos_core
 from support.commands import Commands, Printed
 from support.node_process import NodeProcess, clean_environment
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-ROOT = Path(__file__).parents[3]
 REMEDY = (
     "needs the Rust core, but this installation of nacos-core has only the client and the commands for a running "
     "server: use a native wheel for this system, or the container image\n"

@@ -17,12 +17,12 @@ from harness import run
 from java_build import MAVEN_OPTS
 from support.examples import copy, path_with_command
 from support.node_process import COMMAND, NodeProcess, clean_environment
+from support.paths import ROOT
 from support.tools import need
 from test_go import QUICK_BUILD
 from wire import phrases
 from wire.client import call_http
 
-ROOT = Path(__file__).parents[3]
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
 INSTALL = (sys.executable, "-m", "pip", "install", "--no-deps", "--no-build-isolation", "--ignore-installed")
 UNOPTIMIZED = "--profile quick --features tls " + " ".join(

@@ -9,7 +9,6 @@ import ssl
 import threading
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -26,17 +25,18 @@ from nacos_core.settings import Settings
 from nacos_core.system.authorities import trusting
 from nacos_core.testing.clock import MovableClock
 from support import stopped
+from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
 from support.ports import closed_address, free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+    from pathlib import Path
 
     from nacos_core.testing import Server
 
     Command = Callable[..., tuple[int, str, str]]
 
-CERTIFICATE = Path(__file__).parents[2] / "support" / "localhost.pem"
 LOGIN = ("--username", "nacos", "--password", "nacos")
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import ssl
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import anyio
@@ -23,12 +22,13 @@ from nacos_core.client.tls import tls_for
 from nacos_core.errors import SettingsError
 from support.client_runs import run
 from support.node_thread import NodeThread
+from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
+    from pathlib import Path
 
-CERTIFICATE = Path(__file__).parents[2] / "support" / "localhost.pem"
 """Self-signed certificate with its key, for localhost and 127.0.0.1. Only tests use it."""
 PASSWORD = "correct horse battery staple"
 

@@ -4,7 +4,6 @@ import builtins
 import re
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
-from pathlib import Path
 from pkgutil import iter_modules
 
 import pytest
@@ -15,6 +14,7 @@ from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.results.aliases import Alias
 from nacos_core.results.config import HistoryEvent
 from support.node_thread import NodeThread
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.ports import closed_address
 
@@ -97,7 +97,7 @@ def test_unknown_outcome_is_recognized_whatever_its_text(client, monkeypatch):
 
 
 def test_each_documented_error_can_be_imported():
-    page = (Path(__file__).parents[3] / "docs/reference/api.md").read_text()
+    page = (ROOT / "docs/reference/api.md").read_text()
     lists = "\n".join(re.findall(r"^Errors:\n\n((?:.+\n)+)", page, re.MULTILINE))
     names = set(re.findall(r"[\w.]+", " ".join(re.findall(r"^- ([^:\n]+)", lists, re.MULTILINE))))
     assert "ConfigRefused" in names

@@ -7,14 +7,18 @@ import os
 import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 import nacos_core
+from support.paths import ROOT
 from support.tools import need
 
-CHART = Path(__file__).parents[3] / "deploy" / "helm" / "nacos-core"
+if TYPE_CHECKING:
+    from pathlib import Path
+
+CHART = ROOT / "deploy" / "helm" / "nacos-core"
 CONTAINER = {"name": "nacos-core", "image": f"nacos-core:{nacos_core.__version__}"}
 SCALED = {"managedFields": [{"manager": "helm"}, {"manager": "kubectl", "subresource": "scale"}]}
 GROUPS = {

@@ -7,8 +7,7 @@ import re
 import shutil
 import subprocess
 import tomllib
-from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 import yaml
@@ -16,9 +15,13 @@ import yaml
 import nacos_core
 from nacos_core.container.variables import translate
 from nacos_core.settings import OPTIONS, OTHER_VARIABLES
+from support.paths import ROOT
 from support.tools import need
 
-DEPLOY = Path(__file__).parents[3] / "deploy"
+if TYPE_CHECKING:
+    from pathlib import Path
+
+DEPLOY = ROOT / "deploy"
 CHART = DEPLOY / "helm" / "nacos-core"
 VARIABLES = {f"NACOS_CORE_{option.name.upper()}" for option in OPTIONS} | {
     f"NACOS_CORE_{name}" for name in OTHER_VARIABLES

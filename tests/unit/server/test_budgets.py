@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from pathlib import Path
-
 import pytest
 import trio
 
 from nacos_core._core import GrpcRequest
 from nacos_core.server.connections.budgets import log_excesses
 from support.hub_clients import World, open_world
+from support.paths import ROOT
 from wire import phrases
 
 MIB = 1024 * 1024
@@ -219,7 +218,7 @@ async def test_long_poll_waits_no_longer_than_the_manual_says(autojump_clock) ->
     head = "POST /nacos/v1/cs/configs/listener HTTP/1.1\r\nHost: h\r\nLong-Pulling-Timeout: 3000000\r\n"
     head += f"Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {len(form)}\r\n\r\n"
     (poll,) = connections.feed(connections.open("10.0.0.1", 1, grpc=False, now_ms=0), head.encode() + form, 0)
-    manual = (Path(__file__).parents[3] / "docs" / "reference" / "limits.md").read_text()
+    manual = (ROOT / "docs" / "reference" / "limits.md").read_text()
     assert f"| duration of a long poll | {poll.hang_ms / 60_000:g} minutes |" in manual
 
 

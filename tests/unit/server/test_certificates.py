@@ -20,6 +20,7 @@ from nacos_core.server.connections.certificates import TLS_CHECK_SECONDS, Certif
 from nacos_core.settings import Settings, check
 from nacos_core.tools.encryption import tls
 from nacos_core.tools.encryption.authority import create_authority, issue_certificate
+from support.paths import CERTIFICATE
 from support.patience import PATIENCE_S
 
 NOW = 1_900_000_000
@@ -132,7 +133,7 @@ async def test_renewed_certificate_is_loaded_once_it_is_readable(
 
 
 async def test_streams_driver_speaks_tls(tmp_path: Path) -> None:
-    file = Path(__file__).parents[2] / "support" / "localhost.pem"
+    file = CERTIFICATE
     near, far = trio.testing.memory_stream_pair()
     client = trio.SSLStream(near, ssl.create_default_context(cafile=file), server_hostname="localhost")
     settings = Settings(port=0, data=tmp_path, tls_cert=file, tls_key=file)

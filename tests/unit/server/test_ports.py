@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import subprocess
 import sys
-from pathlib import Path
 
 from support import ports
+from support.paths import TESTS
 
 
 def test_ports_of_different_nodes_never_overlap() -> None:
@@ -17,5 +17,5 @@ def test_ports_of_different_nodes_never_overlap() -> None:
 def test_unused_port_is_not_given_to_another_process() -> None:
     [port] = ports.free_ports(1)
     code = f"from support import ports; ports.PORTS = [{port}]; ports.free_ports(1)"
-    other = subprocess.run([sys.executable, "-c", code], cwd=Path(__file__).parents[2], capture_output=True, text=True)
+    other = subprocess.run([sys.executable, "-c", code], cwd=TESTS, capture_output=True, text=True)
     assert "no free ports" in other.stderr

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
 import pytest
 
 from nacos_core.server.standing.moves import Client, Moves
 from nacos_core.server.standing.troubles import Facts, Peer, Prospects, StandingReport, find_troubles, judge_prospects
 from nacos_core.system.troubles import Trouble
+from support.paths import ROOT
 
 DIFFERS = Trouble("state_differs", "its data differs", stops_serving=True)
 JAVA = Client("10.0.0.1", "shop", "Nacos-Java-Client:v3.1.0")
@@ -125,7 +125,7 @@ def test_many_clients_are_asked_in_four_steps() -> None:
 
 @pytest.mark.thorough
 def test_every_kind_of_trouble_is_in_the_manual_and_has_a_chinese_text() -> None:
-    root = Path(__file__).parents[3]
+    root = ROOT
     sources = "".join(path.read_text() for path in (root / "python" / "nacos_core").rglob("*.py"))
     kinds = set(re.findall(r'\bTrouble\(\s*"(\w+)"', sources))
     documented = set(re.findall(r"^\| `(\w+)` \|", (root / "docs" / "reference" / "troubles.md").read_text(), re.M))

@@ -8,7 +8,6 @@ import io
 import os
 import re
 import zipfile
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -21,8 +20,11 @@ from nacos_core.seeds.folder import SeedFolder
 from nacos_core.seeds.reading import Seeds
 from nacos_core.testing.planting import plan_changes, plant
 from nacos_core.testing.sources import read_seeds
+from support.paths import ROOT
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from nacos_core.node import Node
 
 APP = ("public", "DEFAULT_GROUP", "app.yaml")
@@ -375,9 +377,7 @@ def test_nothing_changes_between_equal_seeds() -> None:
 
 
 def test_documented_seeds_are_valid(tmp_path: Path) -> None:
-    section = (
-        (Path(__file__).parents[3] / "docs" / "reference" / "commands.md").read_text().partition("### Start data")[2]
-    )
+    section = (ROOT / "docs" / "reference" / "commands.md").read_text().partition("### Start data")[2]
     yaml, python = re.findall(r"^```\w+\n(.*?)^```", section, re.MULTILINE | re.DOTALL)[:2]
     services = read_seeds(write(tmp_path, {"services.yaml": yaml})).services
     from_dict = read_seeds(ast.literal_eval(python))

@@ -7,13 +7,17 @@ import os
 import re
 import subprocess
 import sys
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 from nacos_core import pytest_plugin
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.ports import closed_address
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 _UNUSED = ("cacheprovider", "schemathesis", "benchmark", "hypothesispytest")
 
@@ -170,7 +174,7 @@ def test_plugin_imports_nothing_until_a_fixture_is_used() -> None:
 
 @pytest.mark.thorough
 def test_documented_examples_pass(tmp_path: Path) -> None:
-    text = (Path(__file__).parents[3] / "docs" / "reference" / "testing.md").read_text()
+    text = (ROOT / "docs" / "reference" / "testing.md").read_text()
     examples = re.findall(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     files = {f"test_{number}": example for number, example in enumerate(examples)}
     assert f"{len(files)} passed" in run_pytest(tmp_path, "-onacos_stopped_clock=true", **files)

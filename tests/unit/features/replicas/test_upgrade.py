@@ -33,6 +33,7 @@ from nacos_core.tools.cluster import command as cluster
 from released import content
 from support.distro_nodes import NAMES, Nodes, play
 from support.node_process import NodeProcess
+from support.paths import ROOT
 from wire.client import call_http
 
 NEWEST = ProlongLocks(1)
@@ -149,7 +150,7 @@ async def test_optional_field_of_a_new_version_is_dropped_until_the_step(
 
 
 def test_manual_lists_each_command_and_field_that_needs_a_version(monkeypatch) -> None:
-    scripts = Path(__file__).parents[4] / "docs" / "scripts"
+    scripts = ROOT / "docs" / "scripts"
     monkeypatch.syspath_prepend(scripts)
     tables = runpy.run_path(str(scripts / "tables.py"))
     commands = {tag: each for tag, each in tables["COMMANDS"].items() if each is not FinishUpgrade}

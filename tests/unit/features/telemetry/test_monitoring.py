@@ -8,8 +8,7 @@ import subprocess
 import time
 from dataclasses import replace
 from datetime import timedelta
-from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 import trio
@@ -18,11 +17,14 @@ import yaml
 from nacos_core.features.telemetry.api.metrics import count_failures
 from nacos_core.node.embedded_cluster import cluster_settings, run_cluster
 from nacos_core.system.data_keys import format_secrets
+from support.paths import ROOT
 from support.patience import PATIENCE_S
 from support.tools import need
 from wire.client import GrpcConnection, call_http
 
-ROOT = Path(__file__).parents[4]
+if TYPE_CHECKING:
+    from pathlib import Path
+
 CERTIFICATE = ROOT / "tests" / "support" / "localhost.pem"
 MONITORING = ROOT / "deploy" / "monitoring"
 MANUAL = (ROOT / "docs" / "reference" / "monitoring.md").read_text()

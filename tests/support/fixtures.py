@@ -1,4 +1,4 @@
-"""Fixtures that start nodes and clusters and stop them after the test."""
+"""A pytest plugin with the fixtures of all folders: nodes, clusters and connections, which end after the test."""
 
 from __future__ import annotations
 
@@ -12,6 +12,8 @@ from support.cluster_process import ClusterProcess, is_running
 from support.network_namespaces import NamespaceCluster, require_namespaces
 from support.node_process import NodeProcess
 from support.node_thread import NodeThread
+from support.peers import MemoryNetwork
+from wire.client import GrpcConnection
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -25,8 +27,38 @@ def _enable_signals() -> None:
     """Enable signals that shells disable for background jobs, and nohup: nodes would inherit that."""
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
-    if signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
+    if hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is signal.SIG_IGN:
         signal.signal(signal.SIGHUP, signal.SIG_DFL)
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeThread]:
+    """Start one node for the tests of a file. Each test uses its own names."""
+    with NodeThread(tmp_path_factory.mktemp("wire")) as running:
+        yield running
+    assert "Traceback" not in running.errors
+
+
+@pytest.fixture
+def new_node(tmp_path: Path) -> Iterator[NodeThread]:
+    """Start a node for a test of totals, or one that lets time pass."""
+    with NodeThread(tmp_path) as running:
+        yield running
+    assert "Traceback" not in running.errors
+
+
+@pytest.fixture
+def connection(node: NodeThread) -> Iterator[GrpcConnection]:
+    with GrpcConnection(node.grpc_port) as opened:
+        opened.set_up()
+        yield opened
+
+
+@pytest.fixture
+def new_connection(new_node: NodeThread) -> Iterator[GrpcConnection]:
+    with GrpcConnection(new_node.grpc_port) as opened:
+        opened.set_up()
+        yield opened
 
 
 @pytest.fixture
@@ -94,3 +126,13 @@ def separate(tmp_path: Path) -> Iterator[Callable[..., NamespaceCluster]]:
         cluster.__exit__(None, None, None)
         for node in cluster.nodes:
             assert "Traceback" not in node.errors
+
+
+@pytest.fixture
+def network() -> MemoryNetwork:
+    return MemoryNetwork()
+
+
+@pytest.fixture(params=["trio", "asyncio"])
+def backend(request: pytest.FixtureRequest) -> str:
+    return str(request.param)
