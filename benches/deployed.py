@@ -33,7 +33,7 @@ from support.node_process import COMMAND, NodeProcess, read_cpu_seconds
 from support.ordinary_site import edit_one_line, make_yaml
 from support.reviews import User
 from support.webhook_receiver import Receiver
-from wire.client import call_http
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -10,7 +10,7 @@ PLAIN := -m "not (slow or external or upgrade)" --ignore=tests/sdk --ignore=test
 # How much of each sweep over routes, seeds, platforms or repetitions runs: `part` or `whole`.
 SWEEPS ?= part
 check test: export NACOS_TEST_SWEEPS = $(SWEEPS)
-FAST := tests/unit tests/property tests/raft
+FAST := --ignore-glob='*/process' --ignore-glob='*/wire' $(addprefix --ignore=tests/,examples installed nacos simulation windows)
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
 # Runs the Rust tests with the options $(1), and beside them the Python tests with the options $(2).
@@ -84,7 +84,7 @@ test-stateful: test-build .venv/.test-tools
 
 ## model: check the model of eras with Spin; needs spin
 model: test-build .venv/.test-tools
-	$(BIN)/python -m pytest tests/raft/test_era_model.py --verbose -raP
+	$(BIN)/python -m pytest tests/features/sites/test_era_model.py --verbose -raP
 
 ## verify: linters, type checks and the rules for sources and pages; changes nothing
 verify: test-build .venv/.test-tools

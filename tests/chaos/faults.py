@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from support.cluster_process import ask, is_published, is_ready, is_running, publish
 from support.patience import PATIENCE_S
-from wire import phrases
+from support.wire import phrases
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

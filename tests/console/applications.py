@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any
 
-from wire import phrases
-from wire.client import GrpcConnection
+from support.wire import phrases
+from support.wire.client import GrpcConnection
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

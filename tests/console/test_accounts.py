@@ -10,8 +10,8 @@ from playwright.sync_api import expect
 from console.conftest import accessibility_errors
 from support.accounts import ADMINISTRATOR_PASSWORD, log_in
 from support.patience import PATIENCE_S
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page

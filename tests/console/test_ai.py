@@ -12,8 +12,8 @@ from console.conftest import accessibility_errors
 from nacos_core.features.ai import archives
 from support.ai_samples import REMOTE_SERVER
 from support.node_process import NodeProcess
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -17,8 +17,8 @@ from support.accounts import ADMINISTRATOR_PASSWORD
 from support.node_process import NodeProcess
 from support.reviews import KEY, Team, User, id_of
 from support.webhook_receiver import Receiver
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,7 +11,7 @@ from console.conftest import accessibility_errors
 from console.test_services import register
 from support.cluster_process import ClusterProcess, wait_for_log
 from support.patience import PATIENCE_S
-from wire.client import call_http
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

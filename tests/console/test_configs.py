@@ -10,8 +10,8 @@ from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors, watch_traces
 from support.node_process import NodeProcess
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

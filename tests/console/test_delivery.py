@@ -8,10 +8,10 @@ from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
 from console.test_configs import publish
+from features.config.wire.test_console_configs import md5
 from support.patience import PATIENCE_S
-from wire import phrases
-from wire.client import GrpcConnection, call_http
-from wire.config.test_console_configs import md5
+from support.wire import phrases
+from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
     from playwright.sync_api import Route

@@ -10,8 +10,8 @@ from playwright.sync_api import expect
 from console.conftest import accessibility_errors
 from console.test_services import register
 from console.test_shell import log_in
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from playwright.sync_api import Route

@@ -9,9 +9,9 @@ from playwright.sync_api import expect
 from console.conftest import accessibility_errors
 from console.test_configs import publish, published
 from console.test_replace import preview
-from wire import phrases
-from wire.client import GrpcConnection
-from wire.config.test_console_configs import get, md5
+from features.config.wire.test_console_configs import get, md5
+from support.wire import phrases
+from support.wire.client import GrpcConnection
 
 if TYPE_CHECKING:
     from console.conftest import OpenView

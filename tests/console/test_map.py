@@ -12,8 +12,8 @@ from console.applications import Applications
 from console.conftest import accessibility_errors
 from console.test_changes import is_within_the_screen
 from console.test_review import log_in
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from playwright.sync_api import Locator, Page

@@ -16,7 +16,7 @@ from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.tools import need
-from wire import phrases
+from support.wire import phrases
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

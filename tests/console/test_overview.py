@@ -18,8 +18,8 @@ from console.test_failures import fail_as_a_proxy
 from console.test_review import log_in
 from support.node_process import NodeProcess
 from support.reviews import User
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -13,8 +13,8 @@ import trio
 
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
-from wire import phrases
-from wire.client import HttpAnswer, call_http
+from support.wire import phrases
+from support.wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
     from support.accounts import Accounts

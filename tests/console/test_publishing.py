@@ -17,7 +17,7 @@ from console.test_values import TEMPLATE, VALUE, append_and_review, served
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.patience import wait_until
 from support.reviews import PROTECTION, User
-from wire import phrases
+from support.wire import phrases
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page

@@ -11,7 +11,7 @@ from console.test_configs import publish, published
 from console.test_review import log_in
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import User
-from wire import phrases
+from support.wire import phrases
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page

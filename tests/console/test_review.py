@@ -9,7 +9,7 @@ from playwright.sync_api import expect
 from console.conftest import accessibility_errors
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import User
-from wire import phrases
+from support.wire import phrases
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page

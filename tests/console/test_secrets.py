@@ -13,8 +13,8 @@ from console.conftest import accessibility_errors
 from console.test_configs import CONFIG, publish, published
 from console.test_replace import preview
 from console.test_shell import log_in
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page

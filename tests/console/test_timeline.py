@@ -17,7 +17,7 @@ from console.test_overview import ROLLOUT, lines
 from console.test_services import register
 from console.test_values import TEMPLATE, VALUE
 from support.reviews import User
-from wire import phrases
+from support.wire import phrases
 
 if TYPE_CHECKING:
     from playwright.sync_api import Locator, Page

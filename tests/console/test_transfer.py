@@ -8,8 +8,8 @@ from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
 from console.test_configs import publish, published
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from pathlib import Path

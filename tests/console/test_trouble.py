@@ -13,7 +13,7 @@ from console.test_configs import publish
 from console.test_failures import fail_as_a_proxy
 from console.test_values import TEMPLATE, VALUE
 from support.reviews import User
-from wire import phrases
+from support.wire import phrases
 
 if TYPE_CHECKING:
     from console.conftest import OpenView

@@ -13,8 +13,8 @@ from console.test_replace import confirm, preview
 from console.test_review import log_in
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import User
-from wire import phrases
-from wire.client import call_http
+from support.wire import phrases
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page

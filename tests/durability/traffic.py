@@ -17,8 +17,8 @@ from h2.exceptions import ProtocolError
 from nacos_core.simulation.history import Call, History
 from support.cluster_process import ask, is_published, publish, wait_published, wait_until
 from support.patience import PATIENCE_S
-from wire import phrases
-from wire.client import Closed, GrpcConnection, GrpcFailure
+from support.wire import phrases
+from support.wire.client import Closed, GrpcConnection, GrpcFailure
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

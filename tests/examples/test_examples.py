@@ -56,7 +56,7 @@ def test_python_example(name: str, tmp_path: Path) -> None:
     [("flask", "gunicorn --bind 127.0.0.1:0 --no-control-socket"), ("django", "uvicorn --port 0")],
 )
 def test_python_example_registers_under_its_server(name: str, command: str, nacos_server, tmp_path: Path) -> None:
-    """The test clients of the frameworks register nothing. `tests/process/integrations` runs the FastAPI example."""
+    """The test clients of the frameworks register nothing. `tests/integrations/process` runs the FastAPI example."""
     with serve(copy(name, tmp_path), nacos_server.url, f"{command} orders:app"):
         nacos_server.wait_for("naming.register", name="orders", timeout_seconds=PATIENCE_S)
         with (

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from support.accounts import ADMINISTRATOR_PASSWORD, SCRYPT_WITHIN_S, log_in
 from support.node_process import NodeProcess
-from wire.client import GrpcConnection, HttpAnswer, call_http
+from support.wire.client import GrpcConnection, HttpAnswer, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -21,7 +21,7 @@ from released import content
 from released.content import AUTH, CONFIG, HISTORY, LOCK_MS, RAFT, Server
 from support.accounts import ADMINISTRATOR_PASSWORD, log_in
 from support.node_process import NodeProcess
-from wire.client import GrpcConnection, call_http
+from support.wire.client import GrpcConnection, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable

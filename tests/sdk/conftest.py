@@ -12,7 +12,7 @@ pytest.register_assert_rewrite("harness", "scenarios", "mcp_scenarios")  # befor
 from harness import Client, ClientKind  # noqa: E402
 from support.node_process import NodeProcess  # noqa: E402
 from support.tools import need  # noqa: E402
-from wire.client import call_http  # noqa: E402
+from support.wire.client import call_http  # noqa: E402
 
 Start = Callable[..., Client]
 """Starts a client; keyword arguments are added to its environment."""

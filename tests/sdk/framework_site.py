@@ -11,7 +11,7 @@ from java_build import TOOLCHAIN, build_framework
 from support.accounts import log_in
 from support.node_process import NodeProcess
 from support.tools import need
-from wire.client import call_http
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -14,7 +14,7 @@ from java_build import FOLDER, TOOLCHAIN, build
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import ClusterProcess
 from support.node_process import NodeProcess
-from wire.client import call_http
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -29,7 +29,7 @@ from support.cluster_process import ClusterProcess
 from support.patience import PATIENCE_S
 from support.ports import free_ports
 from support.tools import need
-from wire.client import call_http
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

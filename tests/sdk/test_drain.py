@@ -14,8 +14,8 @@ from scenarios import wait_until
 from support.cluster_process import ClusterProcess
 from support.commands import Commands
 from support.patience import PATIENCE_S
+from support.wire.client import call_http
 from test_cluster import CONSISTENCY
-from wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable

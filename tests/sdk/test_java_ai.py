@@ -32,7 +32,7 @@ from java_objects import (
 from scenarios import wait_until
 from support import ai_samples
 from support.patience import PATIENCE_S
-from wire.client import call_http
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

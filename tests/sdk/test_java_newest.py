@@ -12,7 +12,7 @@ from java_objects import CLIENT, NACOS, JavaObject, Site, open_jvm, open_site
 from scenarios import wait_until
 from support.cluster_process import wait_ready
 from support.patience import PATIENCE_S
-from wire.client import call_http
+from support.wire.client import call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

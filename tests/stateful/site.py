@@ -25,7 +25,7 @@ from support.accounts import ADMINISTRATOR_PASSWORD, log_in
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
 from support.reviews import User
-from wire.client import call_http
+from support.wire.client import call_http
 
 GROUP = "DEFAULT_GROUP"
 CONFIGS = [Item("config", namespace, name) for namespace, name in product(NAMESPACES, NAMES)]

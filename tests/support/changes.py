@@ -9,7 +9,7 @@ from support.reviews import CONFIG, KEY, User, upload_of
 from support.values import done
 
 if TYPE_CHECKING:
-    from wire.client import HttpAnswer
+    from support.wire.client import HttpAnswer
 
 CHANGE = "/nacos/v3/admin/change"
 INSTANCE = "/nacos/v3/admin/ns/instance"

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Self
 from support.node_process import NodeProcess
 from support.patience import PATIENCE_S
 from support.ports import free_ports
-from wire import phrases
-from wire.client import HttpAnswer, call_http
+from support.wire import phrases
+from support.wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -17,8 +17,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Self
 
 from support.patience import PATIENCE_S
-from wire import phrases
-from wire.client import ask_http
+from support.wire import phrases
+from support.wire.client import ask_http
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -13,12 +13,12 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Protocol, Self
 
 from support.patience import PATIENCE_S
-from wire.client import Closed, GrpcConnection, ask_http, call_http
+from support.wire.client import Closed, GrpcConnection, ask_http, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from wire.client import GrpcAnswer
+    from support.wire.client import GrpcAnswer
 
 SERVICE = "orders"
 KEY = {"namespace": "public", "serviceName": SERVICE, "groupName": "DEFAULT_GROUP"}

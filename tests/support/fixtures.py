@@ -13,7 +13,7 @@ from support.network_namespaces import NamespaceCluster, require_namespaces
 from support.node_process import NodeProcess
 from support.node_thread import NodeThread
 from support.peers import MemoryNetwork
-from wire.client import GrpcConnection
+from support.wire.client import GrpcConnection
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -13,7 +13,7 @@ from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.grpc_messages import Message
 from nacos_core.features.naming.switches import Switches
 from nacos_core.server.push.driver import Pushes
-from wire import phrases
+from support.wire import phrases
 
 NO_LIMIT = 2**40
 

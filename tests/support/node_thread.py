@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from nacos_core.node import Node
-    from wire.client import GrpcConnection
+    from support.wire.client import GrpcConnection
 
 PUSH_DELAY_S = 1.0
 """Longer than the server collects changes, and shorter than its wait for an acknowledgement."""

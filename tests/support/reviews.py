@@ -7,7 +7,7 @@ import zipfile
 from typing import TYPE_CHECKING, Any
 
 from support.accounts import Accounts
-from wire.client import HttpAnswer, call_http
+from support.wire.client import HttpAnswer, call_http
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

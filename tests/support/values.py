@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from support.reviews import KEY, User
 
 if TYPE_CHECKING:
-    from wire.client import HttpAnswer
+    from support.wire.client import HttpAnswer
 
 VALUE = "/nacos/v3/admin/cs/value"
 APPLY = "/nacos/v3/admin/cs/apply"

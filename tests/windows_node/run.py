@@ -32,8 +32,8 @@ _OF_CHECKOUT += ["-o", "addopts=--import-mode=importlib --strict-markers -p no:c
 _OF_CHECKOUT += ["-m", "not (slow or external or upgrade)"]
 IN_WINE = {
     "installed": ["-c", to_windows(TESTS / "installed" / "installed.ini"), to_windows(TESTS / "installed")],
-    "fixtures": [*_OF_CHECKOUT, to_windows(TESTS / "unit" / "testing")],
-    "wire": [*_OF_CHECKOUT, to_windows(TESTS / "wire")],
+    "fixtures": [*_OF_CHECKOUT, to_windows(TESTS / "testing")],
+    "wire": [*_OF_CHECKOUT, *sorted({to_windows(test.parent) for test in TESTS.rglob("wire/test_*.py")})],
 }
 """The arguments of pytest for each part that runs in Wine. The others use a node in Wine from Linux."""
 

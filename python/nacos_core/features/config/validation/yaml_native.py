@@ -1,7 +1,7 @@
 """Parses ordinary YAML with libyaml, which is many times faster than ``yaml_syntax``.
 
 libyaml accepts more than SnakeYAML, so it gets only texts without the features in which they differ. It never decides
-that a text is invalid. tests/property/test_native_yaml.py compares both parsers.
+that a text is invalid. tests/features/config/test_native_yaml.py compares both parsers.
 """
 
 import re

@@ -1,0 +1,74 @@
+"""The operations of 0.5.0 work beside its members, and do not wait for the end of the upgrade."""
+
+import sys
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+import nacos_core
+from compatibility.process.test_finish_upgrade import ALARMS, start, upgrade, wait_compared
+from compatibility.process.test_rolling_upgrade import RELEASED_0_5, WITHIN_S, gauge, restart
+from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from support.patience import wait_until
+from support.reviews import User
+
+
+def after(days):
+    return datetime.now(UTC) + timedelta(days=days)
+
+
+def operate(client):
+    """Make the writes that later versions apply differently."""
+    config, values, gray, changes = client.config, client.values, client.gray, client.changes
+    config.set("sale", "on", at=after(1))
+    config.set("sale", "off", at=after(2))
+
+    config.set("a", "1")
+    second = config.set("a", "2")
+    event = next(iter(config.history("a")))
+    changes.withdraw(config.set("a", "3", cas_md5=second.details, at=after(1)).id)
+    changes.withdraw(changes.undo(f"change-{event.id}", at=after(1)).id)
+    changes.undo(config.set("a", "4", cas_md5=second.details, steps=[50, 100]).id)
+    config.roll_back("a", event.id, at=after(40))
+
+    values.set("dsn", "horse-battery-7", secret=True)
+    values.remove("dsn")
+    values.set("host", "plain")
+    values.share("host", ["other"], at=after(1))
+    config.set("db.yaml", "password: staple-paper-8\n")
+    values.extract(at=after(1))
+
+    gray.start("b", "1", percent=5)
+    config.unset("b")
+    gray.start("b", "2", percent=5)
+    gray.start("b", None, percent=50)
+    gray.promote("b", at=after(1))
+
+
+def test_operations_of_0_5_work_before_the_upgrade_is_finished(cluster_of):
+    cluster = cluster_of()
+    new, *others = start(cluster, *[RELEASED_0_5] * 3)
+    restart(new, sys.executable)
+    cluster.leader()
+    for namespace, node in (("new", new), ("old", others[0])):
+        with nacos_core.connect(node.address, namespace=namespace, request_timeout_seconds=WITHIN_S) as client:
+            client.namespaces.create(namespace)
+            operate(client)
+            if node is new:  # the only exception: the members of 0.5.0 would stop masking the secret
+                with pytest.raises(nacos_core.ServerRefused, match="not finished"):
+                    client.values.set("dsn", "plain")
+            else:
+                client.values.set("dsn", "plain")
+            with pytest.raises(nacos_core.ServerRefused):
+                client.cluster.finish_upgrade()
+
+    written = max(gauge(node, "raft_applied_index") for node in cluster.nodes)
+    for node in others:
+        # Only members of one release are compared. A snapshot keeps the data as 0.5.0 has applied it.
+        wait_until(lambda node=node: gauge(node, "raft_applied_index") >= written)
+        User(node.port, "").do("POST", "/nacos/v3/admin/core/ops/raft", command="doSnapshot", value=node.address)
+        wait_until(lambda node=node: gauge(node, "raft_snapshot_index") >= written)
+        restart(node, sys.executable)
+    wait_compared(cluster.nodes)
+    assert upgrade(new)["oldestRelease"] == "0.5.0"
+    assert [alarm for node in cluster.nodes for alarm in ALARMS if alarm in node.errors] == []

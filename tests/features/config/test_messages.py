@@ -1,0 +1,110 @@
+"""Messages of changes in the replicated state, and in a cluster with an older member."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import msgspec
+import pytest
+
+from features.replicas.test_replicas import apply, settle, until
+from nacos_core.features.config.commands import (
+    DescribeConfig,
+    PromoteGray,
+    PublishConfig,
+    PublishGray,
+    RemoveConfig,
+    RemoveGray,
+    RollbackConfig,
+    Transaction,
+)
+from nacos_core.features.replicas.tasks.versions import Versions
+from nacos_core.node.features import make_state_machine
+from nacos_core.replication.commands import encode
+from nacos_core.replication.versions import MembersTooOld, VersionState
+from replication.test_state_machine import KEY, a_hub, as_run
+from support.distro_nodes import Nodes, play
+
+if TYPE_CHECKING:
+    from nacos_core._core import Hub
+    from nacos_core.replication.commands import Command
+    from nacos_core.replication.state_machine import StateMachine
+
+PUBLISH = PublishConfig(*KEY, b"1", "text")
+GRAY = PublishGray(*KEY, "g", 0, "percent", "5", b"2", "")
+STORY = (
+    *(PUBLISH, GRAY, PromoteGray(*KEY, "g"), GRAY, RemoveGray(*KEY, "g")),
+    *(DescribeConfig(*KEY, "d", None), RollbackConfig(*KEY, 3), RemoveConfig(*KEY)),
+)
+
+
+def because(command: Command, message: str) -> Command:
+    return msgspec.structs.replace(command, message=message)
+
+
+def applied(*commands: Command) -> StateMachine:
+    machine = make_state_machine(a_hub(), lambda: 1000)
+    machine.apply(as_run([encode(each) for each in commands]))
+    assert machine.failures_count == 0
+    return machine
+
+
+def messages(hub: Hub) -> list[str]:
+    return [event.message for event in reversed(hub.configs.history(*KEY, 0, 100)[1])]
+
+
+def test_each_change_keeps_its_message_through_a_snapshot() -> None:
+    machine, restored = applied(*(because(each, str(at)) for at, each in enumerate(STORY))), applied(GRAY)
+    restored.restore(machine.freeze().encode())
+    assert messages(machine.hub) == messages(restored.hub) == list("012234567"), "a promotion has two events"
+    assert machine.freeze().digests() == restored.freeze().digests() != applied(*STORY).freeze().digests()
+
+
+def test_message_without_a_change_alters_no_other_event() -> None:
+    refused = PublishConfig(*KEY, b"2", "text", cas_md5="other", message="refused")
+    machine = applied(because(PUBLISH, "first"), because(PUBLISH, "same"), refused, PublishConfig(*KEY, b"3", "text"))
+    assert messages(machine.hub) == ["first", ""]
+
+
+def test_core_applies_only_publications_without_a_message() -> None:
+    """The first is in the format of 0.1.0, which lacks the last field."""
+    older = msgspec.msgpack.encode(msgspec.msgpack.decode(encode(PUBLISH))[:-1])
+    run = as_run([older, encode(PUBLISH), encode(because(PUBLISH, "why"))])
+    assert len(a_hub().configs.publish_run(run, 0)[0]) == 2
+
+
+@pytest.mark.parametrize("command", STORY)
+def test_only_a_message_needs_the_new_version(command: Command) -> None:
+    explained = because(command, "why")
+    assert (command.needed_version(), command.for_older_members()) == (0, None)
+    assert (explained.needed_version(), explained.for_older_members()) == (2, command)
+    assert explained.describe()[1] in ("why", "release g: why")  # type: ignore[index]
+
+
+def test_transaction_needs_the_version_of_its_parts() -> None:
+    parts = ([], [RemoveConfig(*KEY)], [RemoveConfig(*KEY, message="why")])
+    assert [Transaction(*KEY, "", [PUBLISH], list(each)).needed_version() for each in parts] == [0, 0, 2]
+
+
+def test_older_member_costs_the_message_but_not_the_change(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def story(nodes: Nodes) -> None:
+        *_, follower = members = await settle(nodes)
+        with monkeypatch.context() as mixed:
+            mixed.setattr(Versions, "by_address", lambda self: {"n1:8848": 2, "n2:8848": 2, "n3:8848": 1})
+            await apply(follower, because(PUBLISH, "lost"))
+            with pytest.raises(MembersTooOld):
+                await apply(follower, PublishGray(*KEY, "g", 0, "tagv2", "a=b", b"2", "", message="why"))
+        assert follower.state_machine[VersionState].used == 0
+        await apply(follower, RemoveConfig(*KEY, message="kept"))
+        await until(lambda: all(messages(each.state_machine.hub) == ["", "kept"] for each in members))
+
+    play(story)
+
+
+@pytest.mark.parametrize(("message", "items_count"), [("", 18), ("why", 19)])
+def test_publication_for_older_members_has_no_empty_message(message: str, items_count: int) -> None:
+    """The core of 0.1.0 reads 18 items, and leaves a longer publication to Python."""
+    command = PublishConfig("public", "G", "a", b"1", "text", omitted=3, message=message)
+    encoded = command.encode_for_older_members()
+    assert len(msgspec.msgpack.decode(encoded)) == items_count
+    assert msgspec.msgpack.decode(encoded, type=PublishConfig) == command

@@ -1,0 +1,227 @@
+"""The step that finishes an upgrade, and the changes that end the way back without it."""
+
+from __future__ import annotations
+
+import json
+import os
+import runpy
+from pathlib import Path
+
+import msgspec
+import pytest
+import trio
+
+from nacos_core import _core, open_node
+from nacos_core._core import Hub
+from nacos_core.consensus.membership.enrolment_driver import Enrolment
+from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, PromoteMember, RemoveMember
+from nacos_core.errors import CasMismatch, CommandRefused
+from nacos_core.features.config.commands import PublishConfig, Transaction
+from nacos_core.features.locks.commands import AcquireLock, ClaimLock, ProlongLocks
+from nacos_core.features.locks.model import MUTEX, Claimant
+from nacos_core.features.namespaces.commands import CreateNamespace
+from nacos_core.features.replicas.commands import FinishUpgrade
+from nacos_core.features.replicas.tasks.versions import Versions
+from nacos_core.features.review.commands import Override, Permit, Protect, SaveRequest, Unprotect
+from nacos_core.features.webhooks.commands import RemoveTarget
+from nacos_core.node.features import make_state_machine
+from nacos_core.replication.commands import Command, encode, find_needed_version
+from nacos_core.replication.versions import VERSION, MembersTooOld, UpgradeUnfinished, VersionState
+from nacos_core.tools import doctor
+from nacos_core.tools.backup import restore
+from nacos_core.tools.cluster import command as cluster
+from released import content
+from support.distro_nodes import NAMES, Nodes, play
+from support.node_process import NodeProcess
+from support.paths import ROOT
+from support.wire.client import call_http
+
+NEWEST = ProlongLocks(1)
+KEY = ("public", "G", "a")
+RELEASED = Path(content.__file__).parent
+
+
+async def apply(node, command) -> object:
+    return await node._proposer.apply(command)
+
+
+def versions(node) -> tuple[int, int]:
+    return node.state_machine[VersionState].needed, node.state_machine[VersionState].used
+
+
+@pytest.fixture
+def old_founder(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The last node introduces itself as one of 0.2.0 does."""
+    introduce = Enrolment.introduce
+
+    def introduce_old(self: Enrolment):
+        found = introduce(self)
+        return msgspec.structs.replace(found, version=0) if found.node_id == NAMES[-1] else found
+
+    monkeypatch.setattr(Enrolment, "introduce", introduce_old)
+
+
+@pytest.fixture
+def old_folder(tmp_path: Path) -> Path:
+    return content.unpack(RELEASED / "data.tar.xz", tmp_path)
+
+
+async def test_new_folder_needs_no_step(tmp_path: Path) -> None:
+    for _ in range(2):
+        async with open_node(port=None, data=tmp_path) as node:
+            assert await apply(node, NEWEST) == 0
+
+
+@pytest.mark.thorough
+def test_new_cluster_needs_no_step() -> None:
+    async def story(nodes: Nodes) -> None:
+        await trio.sleep(0.5)
+        assert await apply(nodes["n2"], NEWEST) == 0
+
+    play(story)
+
+
+@pytest.mark.thorough
+def test_cluster_with_an_old_founder_waits_for_the_step(old_founder) -> None:
+    async def story(nodes: Nodes) -> None:
+        await trio.sleep(0.5)
+        last_index = nodes["n1"].raft.last_log_index
+        with pytest.raises(UpgradeUnfinished, match="run `nacos-core cluster finish-upgrade`"):
+            await apply(nodes["n1"], NEWEST)
+        assert nodes["n1"].raft.last_log_index == last_index
+        await nodes["n2"].finish_upgrade()
+        await trio.sleep(0.5)
+        for name in NAMES:
+            assert nodes.machines[name].process.log.snapshot_index > last_index
+            assert (await apply(nodes[name], NEWEST), versions(nodes[name])) == (0, (VERSION, VERSION))
+
+    play(story)
+
+
+async def test_step_is_refused_while_a_member_is_older(old_folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Versions, "by_address", lambda self: {"new:1": VERSION, "old:1": VERSION - 1, "lost:1": None})
+    async with open_node(port=None, data=old_folder) as node:
+        for command in (FinishUpgrade(VERSION), NEWEST):
+            with pytest.raises(MembersTooOld, match="upgrade and start lost:1, old:1,"):
+                await apply(node, command)
+        assert versions(node) == (0, 0)
+
+
+async def test_step_lasts_and_passes_protected_namespaces(old_folder: Path) -> None:
+    async with open_node(port=None, data=old_folder) as node:
+        await apply(node, Protect("dev"))
+        await node.finish_upgrade()
+    async with open_node(port=None, data=old_folder) as node:
+        assert await apply(node, NEWEST) == 0
+
+
+@pytest.mark.parametrize("command", [RemoveTarget("unknown"), Unprotect("dev")], ids=["webhook", "protection"])
+@pytest.mark.thorough
+async def test_removal_that_finds_nothing_leaves_the_way_back(old_folder: Path, command: Command) -> None:
+    async with open_node(port=None, data=old_folder) as node:
+        assert (await apply(node, command), versions(node)) == (False, (0, 0))
+
+
+def test_commands_inside_others_need_their_version(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(PublishConfig, "needed_version", lambda self: 7)
+    state, inner = (
+        make_state_machine(Hub(digest_key=bytes(16), abilities={}, require_tokens=False), lambda: 0),
+        PublishConfig(*KEY, b"1", "text"),
+    )
+    carriers = [
+        Permit("ann", inner),
+        Override("ann", Transaction(*KEY, "", [inner], []), "urgent"),
+        SaveRequest(0, "ann", "why", None, False, [encode(inner)]),
+    ]
+    assert [find_needed_version(each, state) for each in carriers] == [7, 7, 7]
+    assert find_needed_version(Permit("ann", CreateNamespace("dev", "dev")), state) == 2
+
+
+async def test_optional_field_of_a_new_version_is_dropped_until_the_step(
+    old_folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(PublishConfig, "needed_version", lambda self: VERSION if self.message else 0)
+    command = PublishConfig(*KEY, b"1", "text", message="why")
+    async with open_node(port=None, data=old_folder) as node:
+        for each in (command, Permit("ann", command)):
+            assert b"why" not in node._context.own(Versions).encode(each)
+        await node.finish_upgrade()
+        assert b"why" in node._context.own(Versions).encode(command)
+
+
+def test_manual_lists_each_command_and_field_that_needs_a_version(monkeypatch) -> None:
+    scripts = ROOT / "docs" / "scripts"
+    monkeypatch.syspath_prepend(scripts)
+    tables = runpy.run_path(str(scripts / "tables.py"))
+    commands = {tag: each for tag, each in tables["COMMANDS"].items() if each is not FinishUpgrade}
+    listed = [tag for patterns in tables["NEWER_COMMANDS"].values() for tag in tables["find_tags"](patterns)]
+    assert sorted(listed) == sorted(tag for tag, each in commands.items() if each.min_version)
+    examples = [each for some in tables["NEWER_FIELDS"].values() for each in some]
+    shown = {type(each).needed_version for each in examples if each.needed_version()}
+    assert shown == {each.needed_version for each in commands.values()} - {Command.needed_version}
+
+
+async def test_only_a_change_that_was_made_ends_the_way_back(old_folder: Path) -> None:
+    async with open_node(port=None, data=old_folder) as node:
+        await apply(node, PublishConfig(*KEY, b"1", "text"))
+        await apply(node, AcquireLock("k", 600_000))
+        with pytest.raises(CasMismatch):
+            await apply(node, PublishConfig(*KEY, b"2", "text", cas_md5="0" * 32, message="why"))
+        with pytest.raises(CommandRefused):
+            await apply(node, SaveRequest(7, "ann", "why", None, False, []))
+        assert "taken" in await apply(node, ClaimLock((MUTEX, "k"), Claimant("a", "", "", None), 1000))
+        assert versions(node) == (0, 0)
+        assert b"cluster.use" not in node._log.pack(node._log.first_index, node._log.last_index, 2**20)[1]
+
+        await apply(node, PublishConfig(*KEY, b"2", "text", message="why"))
+        await node._raft.wait_applied(lambda: versions(node) == (2, 2))  # the mark for members of 0.2.0
+
+
+def test_snapshot_before_the_mark_is_refused_by_0_1_0_and_causes_no_repair() -> None:
+    one, other, restored = (
+        make_state_machine(_core.Hub(digest_key=bytes(16), abilities={}, require_tokens=False), lambda: 1)
+        for _ in range(3)
+    )
+    for machine in (one, other):
+        machine.apply([(1, 1000, encode(Protect("dev")))])
+    other[VersionState].needed = 0  # as after a snapshot of 0.2.0
+    assert one.freeze().digests() == other.freeze().digests()
+    restored.restore(one.freeze().encode())
+    assert (msgspec.msgpack.decode(one.freeze().encode())[0], restored[VersionState].needed) == (3, 2)
+
+
+def test_founding_version_survives_changes_of_the_members() -> None:
+    members = [Member("a", "a:1", 2)]
+    configuration = Configuration.make("c", members, VERSION)
+    for change in (AddMember(Member("b", "b:1", 2, "joining")), PromoteMember("b"), RemoveMember("a")):
+        configuration = Configuration.decode(configuration.changed(change).encode())
+    assert configuration.founding_version == VERSION
+    assert Configuration.decode(b"\xc1" + encode(["c", members])).founding_version == 0, "an entry of 0.2.0"
+
+
+@pytest.mark.parametrize("is_old", [False, True])
+async def test_restored_backup_needs_the_step_if_its_cluster_did(is_old: bool, tmp_path: Path) -> None:
+    backup = RELEASED / "format-1.backup" if is_old else tmp_path / "backup"
+    if not is_old:
+        async with open_node() as node:
+            answer = await trio.to_thread.run_sync(call_http, node.http_port, "GET", "/nacos/v3/admin/core/backup")
+            backup.write_bytes(answer.content)
+    assert restore.main([os.fspath(backup), "--data", os.fspath(tmp_path / "data")]) == 0
+    async with open_node(port=None, data=tmp_path / "data") as node:
+        assert node.state_machine[VersionState].allows(VERSION, node._context.cluster.founding_version) != is_old
+
+
+def test_commands_show_and_finish_the_upgrade(old_folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    with NodeProcess(old_folder.parent) as node:
+
+        def run(tool, *arguments: str) -> str:
+            assert tool.main([*arguments, "--server", node.address]) == 0
+            return capsys.readouterr().out
+
+        for shown in (run(cluster, "list"), run(doctor)):
+            assert "is not finished" in shown
+            assert "nacos-core cluster finish-upgrade" in shown
+        assert json.loads(run(cluster, "list", "--json"))["upgrade"]["oldestRelease"] == "0.1.0"
+        for _ in range(2):
+            assert "going back to an earlier version is not possible" in run(cluster, "finish-upgrade")
+        assert "upgrade" not in run(cluster, "list") + run(doctor)

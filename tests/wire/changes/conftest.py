@@ -1,5 +1,0 @@
-"""The server and the users of the tests of values."""
-
-from wire.values.conftest import admin, server, team
-
-__all__ = ["admin", "server", "team"]
