@@ -11,11 +11,23 @@ from nacos_core.system.platforms import PLATFORM
 MIB: Final = 1024 * 1024
 STORED_SHARE: Final = 5
 """Stored data may take this part of the memory. A repair needs it twice; test_memory_limit.py measures the peaks."""
+PROGRAM_BYTES: Final = 64 * MIB
+"""The memory of a node without data."""
+REST_SHARE: Final = 3
+"""Stored data may take this part of the memory beside the program: a repair holds it twice, with its reserve."""
+SMALLEST_SHARE: Final = 10
+"""Stored data may always take this part, so that a single node with very little memory still accepts writes."""
 _MARGIN_BYTES: Final = 32 * MIB
 """Memory that must stay free during a load, for the next large entry and for the first requests."""
 _UNWATCHED_BYTES: Final = MIB
 
 LARGE_BUFFER_BYTES: Final = 1024 * 1024
+
+
+def find_stored_bytes_max(memory_bytes: int) -> int:
+    """Return how much data a member with this memory may store."""
+    beside_program_bytes = (memory_bytes - PROGRAM_BYTES) // REST_SHARE
+    return max(memory_bytes // SMALLEST_SHARE, min(memory_bytes // STORED_SHARE, beside_program_bytes))
 
 
 class LoadWatch:
@@ -70,7 +82,8 @@ def _find_margin(limit_bytes: int) -> int:
 
 def _refuse(used_bytes: int, data_bytes: int, limit_bytes: int) -> DataTooLarge:
     start_bytes = max(used_bytes + 2 * data_bytes + _MARGIN_BYTES, limit_bytes + _MARGIN_BYTES)
-    full_bytes = max(start_bytes, data_bytes * STORED_SHARE * 5 // 4)
+    grown_bytes = data_bytes * 5 // 4
+    full_bytes = max(start_bytes, grown_bytes * STORED_SHARE, PROGRAM_BYTES + grown_bytes * REST_SHARE)
     return DataTooLarge(
         f"the stored data needs about {data_bytes // MIB} MiB and does not fit into the memory limit of "
         f"{limit_bytes // MIB} MiB. No data was lost. Raise the limit to {start_bytes // MIB} MiB to read and remove "

@@ -18,6 +18,7 @@ from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, r
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, RollbackConfig
 from nacos_core.features.locks.commands import AcquireLock, ReleaseLock
 from nacos_core.features.memory import feature
+from nacos_core.features.memory.rules import Room
 from nacos_core.features.memory.tasks import transition
 from nacos_core.features.memory.tasks.admission import MemoryAdmission
 from nacos_core.features.namespaces.commands import CreateNamespace
@@ -27,7 +28,7 @@ from nacos_core.features.review.commands import ApproveRequest, Permit, RejectRe
 from nacos_core.features.review.state import Reviews
 from nacos_core.node.features import FEATURES
 from nacos_core.replication.commands import encode
-from nacos_core.system.memory import MIB, STORED_SHARE
+from nacos_core.system.memory import MIB, SMALLEST_SHARE
 from support.distro_nodes import NAMES, Nodes, play
 from support.skipping_nodes import copy, kinds, on_machine
 
@@ -49,7 +50,7 @@ def set_memory(monkeypatch: pytest.MonkeyPatch, memory_bytes: int) -> None:
 
 @pytest.fixture(autouse=True)
 def _small_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    set_memory(monkeypatch, LIMIT * STORED_SHARE)
+    set_memory(monkeypatch, LIMIT * SMALLEST_SHARE)
 
 
 @pytest.fixture
@@ -263,7 +264,7 @@ def test_smallest_member_decides_also_while_it_is_down(monkeypatch: pytest.Monke
         await trio.sleep(3)
 
     async def story(nodes: Nodes) -> None:
-        await restart(nodes, LIMIT * STORED_SHARE, "n3")
+        await restart(nodes, LIMIT * SMALLEST_SHARE, "n3")
         nodes.kill("n3")
         await restart(nodes, 1024 * MIB, "n1", "n2")
         assert await fill(nodes["n1"]) == 9
@@ -275,3 +276,8 @@ def test_smallest_member_decides_also_while_it_is_down(monkeypatch: pytest.Monke
         assert {nodes[name]._context.own(MemoryAdmission).limits.room.memory_bytes for name in NAMES} == {1024 * MIB}
 
     play(story)
+
+
+@pytest.mark.parametrize(("memory_mib", "stored_mib"), [(80, 8), (100, 12), (128, 21), (160, 32), (256, 51)])
+def test_limit_of_a_small_member_leaves_room_for_the_program(memory_mib: int, stored_mib: int) -> None:
+    assert Room(memory_mib * MIB).limit_bytes // MIB == stored_mib

@@ -19,7 +19,7 @@ from nacos_core.node.features import FEATURES
 from nacos_core.node.runtime import Runtime
 from nacos_core.server.feature import Feature
 from nacos_core.server.writes import Step, passes_no_batch
-from nacos_core.system.memory import STORED_SHARE
+from nacos_core.system.memory import SMALLEST_SHARE
 from support.accounts import ADMINISTRATOR_PASSWORD
 from support.reviews import CONFIG, Team
 from support.wire.client import GrpcConnection, call_http
@@ -268,7 +268,7 @@ async def test_step_without_a_check_of_batches_causes_a_warning(log, caplog):
 
 
 async def test_batches_stay_within_the_memory(log, monkeypatch):
-    monkeypatch.setattr(memory, "memory_bytes_max", lambda: 200 * 1024 * STORED_SHARE)
+    monkeypatch.setattr(memory, "memory_bytes_max", lambda: 200 * 1024 * SMALLEST_SHARE)
     async with open_connected() as (_, connection):
         answers = [await publish(connection, dataId=f"c{number}", content="x" * 20_000) for number in range(20)]
     assert [success for success, _ in itertools.groupby(each.body["success"] for each in answers)] == [True, False]

@@ -6,7 +6,7 @@ from nacos_core.errors import MemoryFull
 from nacos_core.replication.commands import Growth
 from nacos_core.replication.retention import WARNING_PERCENT, Tiers
 from nacos_core.replication.versions import FINISH_COMMAND
-from nacos_core.system.memory import MIB, STORED_SHARE
+from nacos_core.system.memory import MIB, find_stored_bytes_max
 from nacos_core.system.troubles import Trouble
 
 STORED_BYTES_MAX: Final = 3 * 1024 * MIB
@@ -49,7 +49,7 @@ class Room(NamedTuple):
     @property
     def limit_bytes(self) -> int:
         """The size of the stored data above which ordinary writes are refused."""
-        return min(self.memory_bytes // STORED_SHARE, STORED_BYTES_MAX)
+        return min(find_stored_bytes_max(self.memory_bytes), STORED_BYTES_MAX)
 
     def find_missing(self, stored_bytes: int, growth: Growth) -> int:
         """Return how many bytes a write lacks; 0 if it fits."""

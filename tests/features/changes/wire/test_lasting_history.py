@@ -8,7 +8,7 @@ from nacos_core.features.change_log import state as change_log
 from nacos_core.features.memory import feature, past, rules
 from nacos_core.features.memory.rules import Room
 from nacos_core.replication.commands import Growth
-from nacos_core.system.memory import MIB, STORED_SHARE
+from nacos_core.system.memory import MIB, SMALLEST_SHARE
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.changes import ADDRESS, CHANGE, INSTANCE, list_changes, undo
 from support.cluster_process import wait_until
@@ -25,7 +25,7 @@ LIMIT = 2 * MIB
 
 @pytest.fixture(autouse=True)
 def _small_memory(monkeypatch):
-    monkeypatch.setattr(feature, "memory_bytes_max", lambda: LIMIT * STORED_SHARE)
+    monkeypatch.setattr(feature, "memory_bytes_max", lambda: LIMIT * SMALLEST_SHARE)
 
 
 def noise(seed, size=50_000):

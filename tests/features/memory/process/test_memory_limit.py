@@ -33,12 +33,13 @@ from support.cluster_process import (
 )
 from support.node_process import COMMAND, WITHOUT_TRAILING_ENTRIES, NodeProcess
 from support.patience import PATIENCE_S
+from support.slow import slow_after
 from support.wire import phrases
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs Linux, for ulimit -d")]
+pytestmark = [pytest.mark.thorough, pytest.mark.skipif(sys.platform != "linux", reason="needs Linux, for ulimit -d")]
 
 MIB = 1024 * 1024
 FULL = b"memory for stored data is full"
@@ -147,7 +148,7 @@ def take_snapshot(node: NodeProcess) -> None:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", slow_after(1, KINDS))
 def test_full_cluster_survives_snapshot_backup_repair_and_start(kind: str, tmp_path: Path) -> None:
     build, clients_count, memory_mib = KINDS[kind]
     keys = ["--data-key-file", str(tmp_path / "keys")] if kind.startswith("encrypted") else []
@@ -207,7 +208,7 @@ def remove(node: NodeProcess, data_id: str) -> bool:
     return is_published(ask(node, "DELETE", phrases.V1_CONFIG, dataId=data_id, group=phrases.GROUP))
 
 
-@pytest.mark.parametrize("has_snapshot", [False, True])
+@pytest.mark.parametrize("has_snapshot", slow_after(1, [False, True]))
 def test_too_large_folder_names_the_memory_that_it_needs(has_snapshot: bool, tmp_path: Path) -> None:
     def add(node: NodeProcess, number: int) -> bytes:
         return send(node, *write_config(2_000_000, number))[1]
