@@ -1,7 +1,7 @@
 # Benchmarks
 
 .PHONY: bench generator compare site-bench threads encryption-bench tls-bench restart-bench client-bench sites-bench
-.PHONY: cluster-bench scale load results
+.PHONY: pauses-bench cluster-bench scale load results
 
 ## results: measure all tables of benches/RESULTS.md, and write it and docs/site.svg; needs root, ip and Go
 results: build generator .venv/.test-tools
@@ -45,6 +45,10 @@ client-bench: build
 ## sites-bench: measure writes and the lag with a standby site behind a slow link; needs root and ip
 sites-bench: build generator
 	$(BIN)/python benches/two_sites.py $(ARGS)
+
+## pauses-bench: check the promised pauses of official clients under faults and promotions; needs the tools of `chaos`
+pauses-bench: build .venv/.test-tools
+	NACOS_TEST_BOUNDS=promised $(BIN)/python -m pytest -s -m slow tests/chaos $(ARGS)
 
 ## cluster-bench: measure leader failures, writes and recovery of a three-node cluster
 cluster-bench: build generator

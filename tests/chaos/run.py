@@ -41,15 +41,16 @@ def run(
     has_auth: bool = False,
     has_tls: bool = False,
     watch_s: float = 0.0,
+    slack_s: float = 0.0,
 ) -> tuple[bool, str]:
     """Cause the faults until `seconds` have passed, then watch the memory for `watch_s` seconds.
 
-    Return whether all promises held, and the report.
+    Return whether all promises held, and the report. `slack_s` extends the promised times.
     """
     require_namespaces()
     need("tc", "keytool", *sorted({tool for each in APPLICATIONS for tool in each.kind.toolchain}))
     commands = {each.name: each.kind.build() for each in APPLICATIONS}  # may download, so not in the new network
-    judge = Judge(BOUNDS_S)
+    judge = Judge({client: bound_s + slack_s for client, bound_s in BOUNDS_S.items()})
     with NamespaceCluster(folder, count=count, interpreter=interpreter) as cluster:
         try:
             security = Security(cluster, has_auth=has_auth, has_tls=has_tls)

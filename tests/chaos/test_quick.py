@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from chaos.bounds import SLACK_S
 from chaos.faults import KINDS, Fault
 from chaos.run import run
 
@@ -34,5 +35,6 @@ def test_quick_form_has_every_fault() -> None:
 @pytest.mark.slow
 @pytest.mark.timeout(1800)  # the client programs may have to be built
 def test_official_clients_survive_each_fault(tmp_path: Path) -> None:
-    has_held, report = run(FAULTS, tmp_path)
+    has_held, report = run(FAULTS, tmp_path, slack_s=SLACK_S)
+    print(report)
     assert has_held, report

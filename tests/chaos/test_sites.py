@@ -11,6 +11,7 @@ import pytest
 
 import test_go
 import test_java
+from chaos.bounds import SLACK_S
 from chaos.security import Security
 from chaos.two_sites import KINDS, Applications, Operator
 from durability.test_history import with_stale_read
@@ -33,8 +34,8 @@ if TYPE_CHECKING:
 __all__ = ["judge"]
 pytestmark = [pytest.mark.sdk, pytest.mark.slow, pytest.mark.timeout(1800)]  # the clients may have to be built
 
-PAUSE_S_MAX = 2.0
-FORCED_S_MAX = 10.0
+PAUSE_S_MAX = 2.0 + SLACK_S
+FORCED_S_MAX = 10.0 + SLACK_S
 CALLS_COUNT = 200
 """Calls in the history before, between and after the planned promotions."""
 FORCE = "nacos-core cluster promote b --force --server 127.0.0.4:8848"

@@ -264,8 +264,13 @@ class Client:
     def is_running(self) -> bool:
         return self._process.poll() is None
 
+    @property
+    def errors(self) -> str:
+        """Return the standard error of the program, which has the log of a Java SDK."""
+        return (self._folder / "stderr").read_text(errors="replace")
+
     def describe(self) -> str:
-        errors = (self._folder / "stderr").read_text(errors="replace")[-3000:]
+        errors = self.errors[-3000:]
         return f"{self.kind.name}, exit code {self._process.poll()}, standard error ends: {errors!r}"
 
     def send_signal(self, number: int) -> None:

@@ -12,7 +12,8 @@ import pytest
 import test_go
 import test_java
 import test_python
-from harness import Client, ClientError, instance, ports, unique
+from harness import Client, instance, ports, unique
+from races import Publisher
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.cluster_process import ask, wait_ready
 from support.commands import Commands
@@ -23,26 +24,20 @@ JAVA_2_2 = replace(test_java.V2, name="java-2.2", build=partial(test_java.sdk_cl
 KINDS = [test_java.V1, JAVA_2_2, test_java.V3, test_go.TestGo.kind, test_python.TestPython3.kind]
 
 
-class Application:
+class Application(Publisher):
     """Provides a service, follows another one and a configuration, and publishes all the time."""
 
     def __init__(self, client, name, port):
-        self.client, self.name, self.failures, self.count = client.wait_ready(), name, [], 0
+        super().__init__(client.wait_ready(), name)
+        self.client, self.name, self.may_move = client, name, False
         assert client.register("orders", instance(port))
         self.subscription, self.listener = client.subscribe("pay"), client.listen("shared")
         self._is_over, self._thread = threading.Event(), threading.Thread(target=self._write)
-        self.turn = threading.Lock()
         self._thread.start()
 
     def _write(self):
         while not self._is_over.wait(0.2):
-            self.count += 1
-            try:
-                with self.turn:
-                    if not self.client.publish(self.name, str(self.count)):
-                        self.failures.append("false")
-            except ClientError as error:
-                self.failures.append(str(error))
+            self.publish()
 
     def close(self):
         self._is_over.set()
@@ -107,12 +102,14 @@ def test_site_is_locked_without_a_failed_request(command_of, tmp_path, monkeypat
         check_served(nodes[0], accounts, running, 1)
 
         def switch_while_running(mode, port):
-            # In any restart, the Python SDK may give a request up before it has reconnected (reference/clusters.md).
-            with next(each.turn for each in running if "python" in each.name):
-                switch(site.cluster, mode)
-                check_served(nodes[0], accounts, running, port)
+            for each in running:
+                each.may_move = True
+            switch(site.cluster, mode)
+            check_served(nodes[0], accounts, running, port)
             counts = {each: each.count for each in running}
             wait_until(lambda: all(each.count > count + 1 for each, count in counts.items()))
+            for each in running:
+                each.may_move = False
 
         switch_while_running("observe", 2)
 

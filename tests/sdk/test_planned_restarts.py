@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
@@ -11,7 +10,8 @@ import pytest
 
 import test_java
 import test_python
-from harness import GROUP, Client, ClientError, instance, ports
+from harness import GROUP, Client, instance, ports
+from races import Publisher
 from scenarios import wait_until
 from support.cluster_process import ClusterProcess, ask, is_running, wait_ready
 from support.patience import PATIENCE_S
@@ -30,17 +30,10 @@ SERVICE = "orders"
 
 def write(client: Client, is_over: threading.Event) -> list[str]:
     """Publish until ``is_over``, and return the failures."""
-    failures, count, longest_s = [], 0, 0.0
+    publisher = Publisher(client, client.kind.name)
     while not is_over.wait(0.1):
-        count, began = count + 1, time.monotonic()
-        try:
-            if not client.publish(client.kind.name, str(count)):
-                failures.append(f"{client.kind.name}: false")
-        except ClientError as error:
-            failures.append(f"{client.kind.name}: {error}")
-        longest_s = max(longest_s, time.monotonic() - began)
-    print(f"{client.kind.name}: {count} writes, {len(failures)} failed, the longest took {longest_s:.2f} s")
-    return failures
+        publisher.publish()
+    return publisher.failures
 
 
 def read_lists(cluster: ClusterProcess, is_over: threading.Event) -> list[list[int]]:
@@ -79,8 +72,7 @@ def test_rolling_restart_fails_no_write_and_hides_no_provider(
                 assert client.wait_ready().register(SERVICE, instance(port))
                 assert client.publish(client.kind.name, "0")
             wait_until(lambda: all(map(have_all_returned, cluster.nodes)), PATIENCE_S, "all providers are listed")
-            # On a busy machine the Python SDK gives a request up before it has reconnected (reference/clusters.md).
-            writers = [pool.submit(write, client, is_over) for client in clients if "java" in client.kind.name]
+            writers = [pool.submit(write, client, is_over) for client in clients]
             reader = pool.submit(read_lists, cluster, is_over)
             for node in cluster.nodes:
                 node.process.terminate()
@@ -89,7 +81,9 @@ def test_rolling_restart_fails_no_write_and_hides_no_provider(
                 node.launch()
                 wait_ready(node)
             wait_until(lambda: all(map(have_all_returned, cluster.nodes)), PATIENCE_S + 30, "all have registered again")
-            assert clients[-1].publish(clients[-1].kind.name, "1")
+            is_over.set()
+            pool.shutdown()
+            assert all(client.publish(client.kind.name, "last") for client in clients)
         finally:
             is_over.set()
             pool.shutdown()
