@@ -18,7 +18,7 @@ import support.sweeps
 import support.tools
 from support.client_clock import ClientClock
 from support.fork_server import use_quick_hashes
-from support.scheduling import Scheduling
+from support.scheduling import Scheduling, sort_long_first
 
 _EXTERNAL_FOLDERS = {Path(__file__).parent / name for name in ("sdk", "console")}
 _WINDOWS = Path(__file__).parent / "windows"
@@ -80,6 +80,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> Schedul
 
 @pytest.hookimpl(tryfirst=True)  # before `-m` selects tests
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    sort_long_first(items)
     for item in items:
         if item.path.parent in _EXTERNAL_FOLDERS:
             item.add_marker(pytest.mark.external)

@@ -42,13 +42,13 @@ def test_writes_survive_a_kill_of_each_member(emulated: str, tmp_path: Path) -> 
     written: dict[str, str] = {}
     with ClusterProcess(tmp_path, "--log-level", "info") as cluster:
         first, second, third = cluster.nodes
-        first.use(emulated)
+        first.use(emulated, may_fork=False)
         cluster.start()
         for node, interpreter in ((second, emulated), (first, sys.executable), (third, emulated)):
             write_more(cluster, written)
             node.kill()
             write_more(cluster, written)
-            node.use(interpreter)
+            node.use(interpreter, may_fork=False)
             node.launch()
             wait_ready(node)
             assert cluster.wait_same(list(written)) == list(written.values())

@@ -12,6 +12,7 @@ Blocks of further languages are ignored, unless a comment names them.
 which is also its home and appears in output as `/home/me`. Write files only there. The user is `me`, the time zone is
 UTC, `nacos-core` and `python` are those of the checkout, and `$CHECKOUT` is its path. The shell has a network of its
 own, with all ports of 127.0.0.x free, and every process ends with the page. Commands have no terminal and no input.
+In the test of a guide, commands that end by themselves are forks of one process, which saves their imports.
 
 **Comments** stand on lines of their own, and readers do not see them. A translation needs none of them.
 

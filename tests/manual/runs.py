@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import time
 from typing import TYPE_CHECKING
@@ -9,7 +10,7 @@ from typing import TYPE_CHECKING
 from manual.outputs import Outputs
 from manual.pages import PageError, Step, read_steps
 from manual.shell import open_shell
-from support.patience import PATIENCE_S
+from support.patience import PATIENCE_S, pause_after
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -17,15 +18,20 @@ if TYPE_CHECKING:
 
     from manual.shell import Shell
 
-_READY = "ready in"
+_READY = re.compile(r"\bready in")  # not "address already in use"
 
 
 def run_page(
-    text: str, folder: Path, show: Callable[[str], None] | None = None, patience_s: float = PATIENCE_S
+    text: str,
+    folder: Path,
+    show: Callable[[str], None] | None = None,
+    patience_s: float = PATIENCE_S,
+    *,
+    forks_commands: bool = False,
 ) -> None:
     """Run a page, and raise PageError at its first fault. With `show`, report all output and go on after faults."""
     steps = read_steps(text)
-    with open_shell(folder) as shell:
+    with open_shell(folder, forks_commands=forks_commands) as shell:
         run = _Run(shell, show or (lambda _: None), patience_s)
         for step in steps:
             try:
@@ -105,7 +111,7 @@ class _Run:
         self._seen[name] = 0
 
     def _await_ready(self, name: str) -> None:
-        if not self._await_output(name, lambda: _READY in self._shell.output_of(name)):
+        if not self._await_output(name, lambda: bool(_READY.search(self._shell.output_of(name)))):
             raise PageError(f"{name} did not get ready:\n{self._shell.output_of(name)}")
 
     def _await_lines(self, name: str, shown: list[str]) -> None:
@@ -129,11 +135,11 @@ class _Run:
         return is_there()
 
     def _repeat(self, attempt: Callable[[], bool]) -> bool:
-        end = time.monotonic() + self._patience_s
+        began = time.monotonic()
         while not attempt():
-            if time.monotonic() > end:
+            if time.monotonic() > began + self._patience_s:
                 return False
-            time.sleep(0.1)
+            pause_after(began)
         return True
 
 

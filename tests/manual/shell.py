@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import select
 import shlex
+import socket
 import subprocess
 import sys
 from contextlib import contextmanager
@@ -20,7 +21,13 @@ if TYPE_CHECKING:
 
 UNSHARE = shlex.split("unshare --net --uts --pid --fork --kill-child --mount-proc --map-root-user")
 _COMMAND_S = 3 * PATIENCE_S  # a command may itself wait for several events
-_PREPARE = "ip link set lo up && python -c 'import socket; socket.sethostname(\"localhost\")'"
+_PREPARE = "ip link set lo up && python -IS -c 'import socket; socket.sethostname(\"localhost\")'"
+_FORK_COMMANDS = """
+python "$CHECKOUT/tests/support/fork_server.py" {server} &
+exec {server}>&-
+nacos-core() {{ python -IS "$CHECKOUT/tests/support/fork_client.py" {client} "$@"; }}
+"""
+"""Commands that keep running start an interpreter nevertheless, because they get signals."""
 
 
 class Shell:
@@ -43,7 +50,7 @@ class Shell:
     def start(self, name: str, command: str) -> None:
         """Start a command in a process group of its own. The group's leader outlives Ctrl-C to wait for the command."""
         script, output = self._record(command)
-        job = f"(trap : INT; source {_quote(script)}) </dev/null >{_quote(output)} 2>&1"
+        job = f"(trap : INT; unset -f nacos-core; source {_quote(script)}) </dev/null >{_quote(output)} 2>&1"
         self._running[name] = self._ask(f"set -m; {job} & set +m; echo $!"), output
 
     def output_of(self, name: str) -> str:
@@ -54,6 +61,12 @@ class Shell:
 
     def signal(self, name: str, signal: str) -> None:
         self._ask(f"kill -{signal} -- -{self._find(name)[0]}; echo")
+
+    def end_jobs(self) -> None:
+        """Kill the jobs and wait for them. If they ended with the namespace, `--costs` would miss their time."""
+        for name in self._running:
+            self.signal(name, "KILL")
+        self._bash.communicate(b"kill -KILL $(jobs -p); wait; sleep 0.05\n", PATIENCE_S)
 
     def _find(self, name: str) -> tuple[str, Path]:
         if name not in self._running:
@@ -86,7 +99,7 @@ def _quote(path: Path) -> str:
 
 
 @contextmanager
-def open_shell(folder: Path) -> Iterator[Shell]:
+def open_shell(folder: Path, *, forks_commands: bool = False) -> Iterator[Shell]:
     """Start a shell. It is the first process of its namespace, so the kernel ends all others with it."""
     home, records, temporary = (folder.resolve() / name for name in ("home", "records", "tmp"))
     for each in (home, records, temporary):
@@ -110,14 +123,20 @@ def open_shell(folder: Path) -> Iterator[Shell]:
         "COLUMNS": "120",
     }
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
+    server, client = socket.socketpair()
+    ends = {"server": server.fileno(), "client": client.fileno()}
     # Tests that run in the background inherit an ignored Ctrl-C, which a shell cannot turn on again.
-    with subprocess.Popen(
-        [*UNSHARE, "env", "--default-signal", "bash"], cwd=home, env=environment, bufsize=0, **pipes
-    ) as bash:
+    command = [*UNSHARE, "env", "--default-signal", "bash"]
+    with server, client:
+        bash = subprocess.Popen(command, cwd=home, env=environment, bufsize=0, pass_fds=[*ends.values()], **pipes)
+    with bash:
         try:
             shell = Shell(bash, home, records)
             code, output = shell.run(_PREPARE)
             assert code == 0, output
+            if forks_commands:
+                shell.run(_FORK_COMMANDS.format_map(ends))
             yield shell
+            shell.end_jobs()
         finally:
             bash.kill()

@@ -16,4 +16,4 @@ def test_page_works_as_shown(page: Path, tmp_path: Path) -> None:
     text = page.read_text("utf-8")
     if "$ promtool" in text:
         need("promtool", "prometheus")
-    run_page(text, tmp_path)
+    run_page(text, tmp_path, forks_commands=page.parent.name != "start")  # the first steps use the installed program

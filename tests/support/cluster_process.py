@@ -8,7 +8,7 @@ import time
 from typing import TYPE_CHECKING, Self
 
 from support.node_process import NodeProcess
-from support.patience import PATIENCE_S
+from support.patience import PATIENCE_S, pause_after
 from support.ports import free_ports
 from support.wire import phrases
 from support.wire.client import HttpAnswer, call_http
@@ -148,10 +148,10 @@ def wait_published(node: NodeProcess, data_id: str, content: str, within_s: floa
 
 
 def wait_until(is_so: Callable[[], bool], within_s: float, complaint: Callable[[], str]) -> None:
-    deadline = time.monotonic() + within_s
+    began = time.monotonic()
     while not is_so():
-        assert time.monotonic() < deadline, complaint()
-        time.sleep(0.01)
+        assert time.monotonic() < began + within_s, complaint()
+        pause_after(began)
 
 
 def wait_without_leader(node: NodeProcess) -> None:

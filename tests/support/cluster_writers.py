@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
 ANSWER_WITHIN_S = 4.0
 """A node reports an unknown outcome within 2.5 s."""
-REST_S = 0.005
-"""Pause after a refused write."""
+REST_S = 0.02
+"""Pause after a refused write, and after each write of a calm writer."""
 
 
 @dataclass
@@ -45,8 +45,9 @@ class Judge:
 class Writer(threading.Thread):
     """Writes until ``finish`` is called. It changes to the next node if one does not respond."""
 
-    def __init__(self, number: int, nodes: Sequence[NodeProcess]) -> None:
+    def __init__(self, number: int, nodes: Sequence[NodeProcess], *, is_calm: bool = False) -> None:
         super().__init__(daemon=True)
+        self._is_calm = is_calm
         self.plain = Judge()
         self.chain = Judge()
         self.plain_id, self.chain_id = f"plain-{number}", f"chain-{number}"
@@ -67,6 +68,8 @@ class Writer(threading.Thread):
                 self._write_plain()
             else:
                 self._write_chain()
+            if self._is_calm:
+                time.sleep(REST_S)
         if self._connection is not None:
             self._connection.close()
 
@@ -162,10 +165,10 @@ class Writer(threading.Thread):
 
 
 class Writers:
-    """Several writers that run while the block runs."""
+    """Several writers that run while the block runs. Calm ones suffice unless a crash must hit a write."""
 
-    def __init__(self, nodes: Sequence[NodeProcess], count: int = 4) -> None:
-        self.all = [Writer(number, nodes) for number in range(count)]
+    def __init__(self, nodes: Sequence[NodeProcess], count: int = 4, *, is_calm: bool = False) -> None:
+        self.all = [Writer(number, nodes, is_calm=is_calm) for number in range(count)]
 
     def __enter__(self) -> Self:
         for writer in self.all:

@@ -1,17 +1,18 @@
 """Runs nacos-core in forks of one process that has imported everything, because imports take most of a start.
 
-Each command and each node still has its own process, streams, folder and environment.
+Each command and each node still has its own process, streams, folder and environment. The interpreters of the
+releases run this file too, so it uses only the standard library and the entry point of the command.
 """
 
 from __future__ import annotations
 
+import atexit
 import json
 import os
 import select
 import signal
 import socket
 import sys
-import traceback
 import warnings
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -20,8 +21,29 @@ if TYPE_CHECKING:
     from typing import NoReturn
 
 LENGTH_BYTES = 4
-LIBRARIES = ("anyio._backends._asyncio", "encodings.idna", "httpcore", "httpx")
-FOLDERS = ("client", "consensus", "features", "node", "server", "system", "testing", "tools")
+LIBRARIES = (
+    "anyio._backends._asyncio",
+    "encodings.idna",
+    "h2.connection",
+    "httpcore",
+    "httpx",
+    "jinja2",
+    "rich.table",
+    "yaml",
+)
+FOLDERS = (
+    "client",
+    "consensus",
+    "features",
+    "migration",
+    "node",
+    "results",
+    "seeds",
+    "server",
+    "system",
+    "testing",
+    "tools",
+)
 """Of the package. Nodes and commands normally import most of these modules only when they need them."""
 FULL_COST = {"HASH_COST_OF_TESTS": "full"}
 """Environment of nodes whose password hashes cost as much as in the product, for tests of the duration of logins."""
@@ -92,38 +114,53 @@ def _run(command: dict[str, Any], streams: list[int]) -> NoReturn:
     os.environ.update(command["environment"])
     os.chdir(command["folder"])
     sys.stdin, sys.stdout, sys.stderr = (open(number, mode) for number, mode in enumerate("rww"))  # noqa: SIM115
+    if os.environ.get("PYTHONUNBUFFERED"):
+        for output in (sys.stdout, sys.stderr):
+            output.reconfigure(line_buffering=True)
     if command["is_strict"]:
         warnings.simplefilter("error")
     if not FULL_COST.items() <= os.environ.items():
-        use_quick_hashes()
-    code: Any = 1
+        with suppress(ImportError):  # the first releases have the module elsewhere
+            use_quick_hashes()
     try:
-        code = main(command["arguments"])
+        _Exit.code = main(command["arguments"])
     except SystemExit as end:
-        code = end.code or 0
-    except BaseException:
-        traceback.print_exc()
-    for output in (sys.stdout, sys.stderr):
-        output.flush()
-        output_of(output).flush()
-    os._exit(code)
+        _Exit.code = end.code or 0
+    sys.exit()
+
+
+class _Exit:
+    """Ends a process after its threads and exit handlers. Freeing all modules would take longer than most commands."""
+
+    code: Any = 1
+
+    @classmethod
+    def leave(cls) -> NoReturn:
+        sys.stdout.flush()
+        sys.stderr.flush()
+        os._exit(cls.code)
 
 
 if __name__ == "__main__":
+    atexit.register(_Exit.leave)  # before those of libraries, because the first handler runs last
+
     import gc
     from importlib import import_module
     from pathlib import Path
 
+    gc.disable()
+
     import nacos_core
     from nacos_core.cli import main
-    from nacos_core.system.output import output_of
+    from nacos_core.errors import NacosCoreError
 
     for module in LIBRARIES:
-        import_module(module)
+        with suppress(ImportError):  # in a release that does not use it
+            import_module(module)
     package = Path(nacos_core.__file__).parent
     for path in sorted(path for folder in FOLDERS for path in (package / folder).rglob("[a-z]*.py")):
-        with suppress(ImportError):  # of an extra
+        with suppress(ImportError, NacosCoreError):  # an extra is missing
             import_module(".".join(path.relative_to(package.parent).with_suffix("").parts))
-    gc.collect()
     gc.freeze()
+    gc.enable()
     serve(socket.socket(fileno=int(sys.argv[1])))

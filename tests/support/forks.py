@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import atexit
-import json
 import os
 import select
 import signal
@@ -17,7 +16,7 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from support.fork_server import LENGTH_BYTES
+from support.fork_client import request_fork
 from support.own_network import is_in_own_network
 from support.patience import PATIENCE_S
 
@@ -26,11 +25,11 @@ if TYPE_CHECKING:
 
 
 @cache
-def _server() -> socket.socket:
-    """Start the server. It ends with this process."""
+def _server(interpreter: str) -> socket.socket:
+    """Start the server for one version. It ends with this process."""
     here, there = socket.socketpair()
     with there:
-        command = [sys.executable, str(Path(__file__).with_name("fork_server.py")), str(there.fileno())]
+        command = [interpreter, str(Path(__file__).with_name("fork_server.py")), str(there.fileno())]
         process = subprocess.Popen(command, pass_fds=[there.fileno()], stdin=subprocess.DEVNULL, cwd="/")
     atexit.register(process.wait)
     atexit.register(here.close)  # ends the process; functions run in reverse order
@@ -48,6 +47,7 @@ class ForkedProcess:
         streams: Sequence[int],
         *,
         is_strict: bool = False,
+        interpreter: str = sys.executable,
     ) -> None:
         assert not is_in_own_network(), "a fork would run in the network of the machine: give the node a command"
         self.args = arguments
@@ -58,13 +58,7 @@ class ForkedProcess:
             "environment": dict(environment),
             "is_strict": is_strict,
         }
-        message = json.dumps(command).encode()
-        self._reports, report = os.pipe()
-        try:
-            socket.send_fds(_server(), [len(message).to_bytes(LENGTH_BYTES, "big")], [*streams, report])
-        finally:
-            os.close(report)
-        _server().sendall(message)
+        self._reports = request_fork(_server(interpreter), command, streams)
         self.pid = int(self._next_report(PATIENCE_S) or 0)
 
     def _next_report(self, within_s: float) -> bytes:

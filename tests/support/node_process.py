@@ -97,6 +97,7 @@ class NodeProcess:
         """Duration of the last start, until the node reported that it is ready."""
         self._command = list(command or (() if hasattr(os, "fork") else COMMAND))
         """Empty: fork a process that has imported the package, which saves most of a start."""
+        self._interpreter = sys.executable
         self._process: subprocess.Popen[bytes] | ForkedProcess | None = None
 
     @property
@@ -147,13 +148,24 @@ class NodeProcess:
         if not self.port:
             self.port = printed_port(self.lines)
 
-    def use(self, interpreter: str, program: str = "") -> None:
+    def use(self, interpreter: str, program: str = "", *, may_fork: bool = True) -> None:
         """Use the version installed for this interpreter from the next start on, perhaps through a program."""
-        self._command = [interpreter, "-c", program] if program else [interpreter, "-m", "nacos_core"]
+        self._interpreter = interpreter
+        if program:
+            self._command = [interpreter, "-c", program]
+        elif self._command or not may_fork:
+            self._command = [interpreter, *COMMAND[1:]]
 
     def command_line(self) -> list[str]:
         self.port = self.port or free_ports(1)[0]
-        return [*(self._command or COMMAND), *self.arguments, "--port", str(self.port), "--data", str(self.data)]
+        return [
+            *(self._command or (self._interpreter, *COMMAND[1:])),
+            *self.arguments,
+            "--port",
+            str(self.port),
+            "--data",
+            str(self.data),
+        ]
 
     def launch(self) -> None:
         """Start the process without waiting."""
@@ -168,7 +180,9 @@ class NodeProcess:
                 with Path(os.devnull).open("rb") as nothing:
                     streams = [stream.fileno() for stream in (nothing, output, errors)]
                     arguments = command[len(COMMAND) :]
-                    self._process = ForkedProcess(arguments, self.folder, self.environment, streams)
+                    self._process = ForkedProcess(
+                        arguments, self.folder, self.environment, streams, interpreter=self._interpreter
+                    )
         self._output = _Output(reading)
         self.lines = self._output.lines
 

@@ -14,10 +14,15 @@ benchmarks measure the rest.
 """
 
 
+def pause_after(began: float) -> None:
+    """Sleep between two checks. The pauses grow, so that a long wait leaves the processors to other tests."""
+    time.sleep(min(0.01 + (time.monotonic() - began) / 10, 0.25))
+
+
 def wait_until(read: Callable[[], Value]) -> Value:
     """Return the first true result."""
-    end = time.monotonic() + PATIENCE_S
+    began = time.monotonic()
     while not (value := read()):
-        assert time.monotonic() < end, "the condition did not come true"
-        time.sleep(0.01)
+        assert time.monotonic() < began + PATIENCE_S, "the condition did not come true"
+        pause_after(began)
     return value

@@ -1,17 +1,33 @@
-"""Distributes the tests to the workers of a run."""
+"""Distributes the tests to the workers of a run, so that no long test is left alone at its end."""
 
 from __future__ import annotations
 
 import re
+from typing import TYPE_CHECKING
 
 from xdist.scheduler import LoadFileScheduling
 
-_INDEPENDENT = re.compile(r"tests/simulation/test_(\w*mutants|promises|restarts|clocks|member_list)\.py::")
+if TYPE_CHECKING:
+    import pytest
+
+_INDEPENDENT = re.compile(
+    r"tests/(simulation/test_(\w*mutants|promises|restarts|clocks|sites)|manual/test_guides)\.py::"
+)
 """Long files whose tests share neither servers nor results."""
+_FIRST_FOLDERS = ("packages", "sdk", "durability", "manual", "process", "examples", "console", "simulation")
+"""Their tests take long, or wait for real time while other tests can use the processors."""
+
+
+def sort_long_first(items: list[pytest.Item]) -> None:
+    def rank(item: pytest.Item) -> int:
+        folders = item.nodeid.partition("::")[0].split("/")
+        return next((number for number, name in enumerate(_FIRST_FOLDERS) if name in folders), len(_FIRST_FOLDERS))
+
+    items.sort(key=rank)
 
 
 class Scheduling(LoadFileScheduling):
-    """One worker runs all tests of a file, except for long simulations: they would leave processors idle at the end."""
+    """One worker runs all tests of a file, because they share servers."""
 
     def _split_scope(self, nodeid: str) -> str:
         return nodeid if _INDEPENDENT.match(nodeid) else super()._split_scope(nodeid)

@@ -1,8 +1,7 @@
 """Rolling upgrade of a cluster from each released version, and back, while clients write.
 
 NACOS_CORE_RELEASED is the path of an interpreter with 0.1.0, and NACOS_CORE_RELEASED_0_2 to _0_5 those with 0.2.0 to
-0.5.0. `make test-upgrade` installs them. It runs the tests with the last release, and the rolling upgrade from each.
-The other tests with older releases are slow ones.
+0.5.0. `make test-upgrade` installs them. Tests with older releases than the last are slow ones.
 """
 
 from __future__ import annotations
@@ -48,7 +47,7 @@ WITHIN_S = 60.0
 
 pytestmark = [
     pytest.mark.upgrade,
-    pytest.mark.skipif(not all(map(os.path.exists, RELEASES.values())), reason="needs the releases: make test-upgrade"),
+    pytest.mark.skipif(not os.path.exists(RELEASED_0_5), reason="needs the releases: make test-upgrade"),
     pytest.mark.timeout(900),
 ]
 SLOW_MARKS = [*pytestmark, pytest.mark.slow]
@@ -61,7 +60,7 @@ def each_release(*names: str) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("release", [*older, list(RELEASES)[-1]])
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@each_release("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(
     cluster_of: Callable[..., ClusterProcess], release: str
 ) -> None:
@@ -69,7 +68,7 @@ def test_rolling_upgrade_and_downgrade_lose_no_acknowledged_write(
     for node in cluster.nodes:
         node.use(released)
     cluster.start()
-    with Writers(cluster.nodes, count=2) as writers:
+    with Writers(cluster.nodes, count=2, is_calm=True) as writers:
         for interpreter in (sys.executable, released):
             for node in cluster.nodes:
                 writers.wait_acknowledged(WRITES_BETWEEN_RESTARTS, WITHIN_S)
@@ -96,9 +95,9 @@ def wait_for_version(nodes: Sequence[NodeProcess], version: int) -> None:
     wait_until(lambda: found() == {version}, WITHIN_S, lambda: str(found()))
 
 
-def restart(node: NodeProcess, interpreter: str) -> None:
+def restart(node: NodeProcess, interpreter: str, program: str = "") -> None:
     node.end(within_s=WITHIN_S)
-    node.use(interpreter)
+    node.use(interpreter, program)
     node.launch()
     wait_ready(node, WITHIN_S)
 
@@ -108,20 +107,18 @@ def test_command_of_a_new_version_waits_for_all_members_and_ends_the_way_back(
     cluster_of: Callable[..., ClusterProcess], tmp_path: Path
 ) -> None:
     """The new members run a program in which creating a namespace needs 0.2.0, which has no explicit step."""
-    program = tmp_path / "python"
-    program.write_text(
-        f"#!{sys.executable}\n"
+    program = (
         "import sys\n"
         "from nacos_core import cli\n"
         "from nacos_core.features.namespaces.commands import CreateNamespace\n"
         "CreateNamespace.min_version = 2\n"
-        "sys.exit(cli.main(sys.argv[3:]))\n"
+        "sys.exit(cli.main(sys.argv[1:]))\n"
     )
-    program.chmod(0o700)
     cluster = cluster_of()
     first, second, last = cluster.nodes
-    for node, interpreter in zip(cluster.nodes, (program, program, RELEASED), strict=True):
-        node.use(str(interpreter))
+    first.use(sys.executable, program)
+    second.use(sys.executable, program)
+    last.use(RELEASED)
     cluster.start()
 
     def create() -> HttpAnswer:
@@ -134,7 +131,7 @@ def test_command_of_a_new_version_waits_for_all_members_and_ends_the_way_back(
     assert f"upgrade and start {last.address}" in create().text
     folder_before = shutil.copytree(last.data, tmp_path / "before")
 
-    last.use(str(program))
+    last.use(sys.executable, program)
     last.launch()
     wait_for_version([first, second], VERSION)
     wait_ready(last, WITHIN_S)
@@ -142,7 +139,7 @@ def test_command_of_a_new_version_waits_for_all_members_and_ends_the_way_back(
     wait_for_version([first, second], 1)
     assert f"upgrade and start {last.address}" in create().text
 
-    restart(last, str(program))
+    restart(last, sys.executable, program)
     wait_for_version([first, second], VERSION)
     cluster.leader()
     assert create().status == 200

@@ -21,12 +21,13 @@ MODEL = ROOT / "docs/development/eras.pml"
 ONE_STANDBY, THREE_STANDBYS = 0b0011, 0b1111
 
 
-def search(folder: Path, **options: int) -> str:
+def search(folder: Path, *, is_long: bool = False, **options: int) -> str:
+    """Optimizing the verifier takes longer than a short search."""
     need("spin", "gcc")
     shutil.copy(MODEL, folder)
     for command in (
         ["spin", *(f"-D{name.upper()}={value}" for name, value in options.items()), "-a", MODEL.name],
-        ["gcc", "-O2", "-w", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"],
+        ["gcc", "-O2" if is_long else "-O0", "-w", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"],
         ["./pan", "-n"],
     ):
         output = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, text=True, check=True).stdout
@@ -71,6 +72,6 @@ def test_order_to_a_stale_member_loses_data_without_the_lineage(tmp_path: Path) 
     ],
 )
 def test_present_rules_keep_the_promises(tmp_path: Path, founders: int, commits: int, orders: int) -> None:
-    output = search(tmp_path, founders=founders, commits=commits, orders=orders, eras=orders)
+    output = search(tmp_path, is_long=True, founders=founders, commits=commits, orders=orders, eras=orders)
     assert "errors: 0" in output
     assert not re.search("Search not completed|depth too small", output)

@@ -161,7 +161,7 @@ def test_cluster_turns_it_on_member_by_member(cluster_of: Callable[..., ClusterP
     cluster.start()
     first, second, third = cluster.nodes
     wait_published(first, "db", SECRET)
-    with Writers(cluster.nodes, count=1) as writers:
+    with Writers(cluster.nodes, count=1, is_calm=True) as writers:
         for node in cluster.nodes:
             assert status(first)[node.address]["state"] in ("off", "unknown")
             node.kill()
