@@ -11,17 +11,17 @@ SHELL := /bin/sh
 serve: build
 	$(BIN)/python -m nacos_core $(ARGS)
 
-## test: the Rust tests, and the Python tests that need no other program; SWEEPS=whole runs all of each sweep
+## test: the main cases of every feature, with the extension of `serve`; needs no other program
 TESTS ?= $(PLAIN)
-test: test-build
-	@$(call test_both,,$(TESTS))
+test: extension
+	@$(call test_both,$(TESTS))
 
 ## check: linters, type checks and tests without servers
 check: verify
 	$(PYTEST) $(PLAIN) $(FAST)
 
 ## fix: run the formatters and apply automatic fixes of the linters
-fix: test-build .venv/.test-tools
+fix: extension .venv/.test-tools
 	cargo fmt --all
 	$(BIN)/ruff check --fix
 	$(BIN)/ruff format
@@ -35,7 +35,7 @@ docs: .venv/.test-tools
 	$(BIN)/python docs/scripts/manual.py target/manual
 
 ## api: write the generated pages of docs/reference; needed after a change of the code that they show
-api: test-build
+api: extension
 	$(BIN)/python docs/scripts/api.py
 	$(BIN)/python docs/scripts/tables.py
 

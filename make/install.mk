@@ -1,6 +1,6 @@
 # The installation into .venv
 
-.PHONY: test-build optimized
+.PHONY: extension test-build optimized
 
 # The first suitable interpreter on PATH: new enough, with TLS for downloads and with venv.
 PYTHON ?= $(shell IFS=:; for folder in $$PATH; do \
@@ -21,8 +21,11 @@ export MATURIN_NO_MISSING_BUILD_BACKEND_WARNING := 1# the build backend calls ma
 
 SOURCES := Cargo.toml Cargo.lock pyproject.toml $(shell find rust/core rust/python -name '*.rs' -o -name Cargo.toml)
 
-# .venv contains one compiled extension: the optimized one of `make build`, or the one of the tests. Its stamp file names
-# the profile, and is newer than all sources while the extension is up to date.
+# The profile of the extension for tests and checks. `quick` compiles a change faster, and checks the core's assertions.
+PROFILE := release
+
+# .venv contains one compiled extension. Its stamp file names the profile, and is newer than all sources while the
+# extension is up to date.
 
 # Installs the package with the profile $(1), and builds the web console meanwhile. While pip prepares a new .venv, a free
 # processor compiles the largest libraries that do not depend on Python. If that fails, the main build reports the reason.
@@ -34,7 +37,10 @@ install = test -e .venv/.maturin \
 	wait $$console || { cat .venv/console.log; echo "make: the node works, but without its web console" >&2; }; \
 	exit $$status
 
-## test-build: the same with an extension that compiles quickly and checks assertions
+extension:
+	@$(call install,$(PROFILE))
+
+## test-build: `build` with an extension that compiles quickly and checks assertions
 test-build:
 	@$(call install,quick)
 

@@ -62,7 +62,7 @@ rust-targets:
 	rustup target add $(TARGETS)
 
 ## screenshot: take the picture of the web console for the README; needs Chromium
-screenshot: test-build .venv/.test-tools
+screenshot: extension .venv/.test-tools
 	$(BIN)/python docs/scripts/screenshot.py
 
 ## notices: update the licence notices of the linked Rust crates; needed after a change of Cargo.lock

@@ -6,14 +6,14 @@
 test-windows:
 	@for tool in wine micromamba; do command -v $$tool >/dev/null \
 		|| { echo "make: test-windows needs $$tool on PATH: install it (docs/reference/windows.md)" >&2; exit 1; }; done
-	@$(OTHER_MAKE) test-build .venv/.test-tools
+	@$(OTHER_MAKE) extension .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m windows.wine $(TARGET)/windows $(ARGS)
 
 ## test-windows-node: the wheel for Windows in Wine 10; needs micromamba, MinGW, Java, Maven (docs/reference/windows.md)
 test-windows-node:
 	@for tool in micromamba x86_64-w64-mingw32-gcc; do command -v $$tool >/dev/null \
 		|| { echo "make: test-windows-node needs $$tool on PATH: install it (docs/reference/windows.md)" >&2; exit 1; }; done
-	@$(OTHER_MAKE) test-build .venv/.test-tools
+	@$(OTHER_MAKE) extension .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m windows_node.run $(TARGET)/windows-node $(ARGS)
 
 ## test-windows-reactor: the tests of the wire with an extension that handles sockets as on Windows
@@ -39,5 +39,5 @@ test-arm64:
 		|| { echo "make: test-arm64 needs $$tool on PATH: install it (docs/development/releasing.md)" >&2; exit 1; }; done
 	@test -n "$(ARM64_WHEEL)" \
 		|| { echo "make: dist/ has no wheel for arm64: run make wheel-aarch64-unknown-linux-gnu" >&2; exit 1; }
-	@$(OTHER_MAKE) test-build .venv/.test-tools
+	@$(OTHER_MAKE) extension .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m arm64.qemu $(TARGET)/arm64 $(ARM64_WHEEL) $(ARGS)

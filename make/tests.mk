@@ -1,10 +1,10 @@
 # Further tests and checks
 
 .PHONY: test-ci test-external test-nacos test-kubernetes test-durability previous-version test-upgrade test-all chaos
-.PHONY: test-stateful model verify rust-tests races fuzz python-tests
+.PHONY: last-version test-stateful model verify rust-tests races fuzz python-tests
 
 # Some tests wait for other processes, so there are more workers than processors. One worker runs all tests of a file,
-# because they share servers. Folders with slow files come first.
+# because they share servers.
 PYTEST := $(BIN)/python -m pytest --numprocesses=4 --dist=loadfile --no-loadscope-reorder --durations=15
 PLAIN := -m "not (slow or external or upgrade)" --ignore=tests/sdk --ignore=tests/console
 # How much of each sweep over routes, seeds, platforms or repetitions runs: `part` or `whole`.
@@ -13,46 +13,48 @@ check test: export NACOS_TEST_SWEEPS = $(SWEEPS)
 FAST := --ignore-glob='*/process' --ignore-glob='*/wire' $(addprefix --ignore=tests/,examples installed nacos simulation windows)
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
-# Runs the Rust tests with the options $(1), and beside them the Python tests with the options $(2).
-test_both = $(OTHER_MAKE) rust-tests ARGS="$(1)" >.venv/rust-tests.log 2>&1 & rust=$$!; \
-	$(OTHER_MAKE) .venv/.tests && $(PYTEST) $(2); status=$$?; \
-	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
-	exit $$status
-
-## test-ci: `test` with whole sweeps, `test-external` and `test-upgrade` in one run, which keeps all workers busy
-test-ci: previous-version .venv/.test-tools
-	$(OTHER_MAKE) test SWEEPS=whole TESTS='-m "not slow"'
-
-## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run` installs them
-test-external: test-build .venv/.test-tools .venv/.tests
-	$(PYTEST) -m "external and not slow"
-
-## test-nacos: the client, the commands and `migrate` against a throw-away Nacos, as in NACOS=127.0.0.1:8848
-test-nacos: test-build .venv/.test-tools
-	@test -n "$(NACOS)" || { echo "make: name a Nacos whose data may be lost, as in NACOS=127.0.0.1:8848" >&2; exit 1; }
-	NACOS_TEST_SERVER=$(NACOS) $(BIN)/python -m pytest tests/nacos $(ARGS)
-
-## test-kubernetes: the image and the chart on a real Kubernetes and Docker, which it starts in namespaces; needs root
-test-kubernetes: test-build .venv/.test-tools
-	$(BIN)/python -m pytest tests/kubernetes --verbose -raP $(ARGS)
-
-## test-durability: power losses, damaged folders and a history for Porcupine, with real processes; needs root and Go
-test-durability: test-build .venv/.test-tools
-	NACOS_TEST_DURABILITY=long $(BIN)/python -m pytest tests/durability --numprocesses=2 --verbose -raP $(ARGS)
-
 # The releases 0.1.0 to 0.5.0. Without optimization each compiles in two minutes.
 RELEASE_0_1 := $(TARGET)/release-ec5e1eb
 RELEASE_0_2 := $(TARGET)/release-1ed1eb3b
 RELEASE_0_3 := $(TARGET)/release-48fd8a68
 RELEASE_0_4 := $(TARGET)/release-52a97678
 RELEASE_0_5 := $(TARGET)/release-ed3e01ea
+
+# Runs the Rust tests and beside them the Python tests with the options $(1).
+test_both = $(OTHER_MAKE) rust-tests ARGS= >.venv/rust-tests.log 2>&1 & rust=$$!; \
+	$(OTHER_MAKE) .venv/.tests && $(PYTEST) $(1); status=$$?; \
+	wait $$rust && grep '^test result' .venv/rust-tests.log || { cat .venv/rust-tests.log; status=1; }; \
+	exit $$status
+
+## test-ci: `test` with the core's assertions, whole sweeps, mutants, `test-external` and `test-upgrade`
+test-ci: last-version .venv/.test-tools
+	$(OTHER_MAKE) test PROFILE=quick SWEEPS=whole TESTS='-m "not slow"'
+
+## test-external: the tests with Java, Go, Node.js, a browser, other servers or root; `.ci/run` installs them
+test-external: extension .venv/.test-tools .venv/.tests
+	$(PYTEST) -m "external and not slow"
+
+## test-nacos: the client, the commands and `migrate` against a throw-away Nacos, as in NACOS=127.0.0.1:8848
+test-nacos: extension .venv/.test-tools
+	@test -n "$(NACOS)" || { echo "make: name a Nacos whose data may be lost, as in NACOS=127.0.0.1:8848" >&2; exit 1; }
+	NACOS_TEST_SERVER=$(NACOS) $(BIN)/python -m pytest tests/nacos $(ARGS)
+
+## test-kubernetes: the image and the chart on a real Kubernetes and Docker, which it starts in namespaces; needs root
+test-kubernetes: extension .venv/.test-tools
+	$(BIN)/python -m pytest tests/kubernetes --verbose -raP $(ARGS)
+
+## test-durability: power losses, damaged folders and a history for Porcupine, with real processes; needs root and Go
+test-durability: extension .venv/.test-tools
+	NACOS_TEST_DURABILITY=long $(BIN)/python -m pytest tests/durability --numprocesses=2 --verbose -raP $(ARGS)
+
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED ?= $(RELEASE_0_1)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_2 ?= $(RELEASE_0_2)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_3 ?= $(RELEASE_0_3)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_4 ?= $(RELEASE_0_4)/bin/python
 test-upgrade test-ci test-all python-tests: export NACOS_CORE_RELEASED_0_5 ?= $(RELEASE_0_5)/bin/python
 
-previous-version: $(addsuffix /installed,$(RELEASE_0_5) $(RELEASE_0_4) $(RELEASE_0_3) $(RELEASE_0_2) $(RELEASE_0_1))
+last-version: $(RELEASE_0_5)/installed
+previous-version: last-version $(addsuffix /installed,$(RELEASE_0_4) $(RELEASE_0_3) $(RELEASE_0_2) $(RELEASE_0_1))
 
 $(RELEASE_0_1)/installed: BUILD_OPTIONS := --config-settings build-args='--features tls'
 $(TARGET)/release-%/installed:
@@ -64,30 +66,31 @@ $(TARGET)/release-%/installed:
 	@touch $@
 
 ## test-upgrade: upgrade clusters of the releases member by member, and go back; needs the git history
-test-upgrade: test-build .venv/.test-tools .venv/.tests previous-version
-	$(PYTEST) -m "upgrade and not slow"
+test-upgrade: extension .venv/.test-tools .venv/.tests previous-version
+	$(PYTEST) -m upgrade
 
-## test-all: linters and all tests; the slow ones cover old SDKs and releases, frameworks, packages, mutants, the whole API
-test-all: verify test-ci
-	@$(call test_both,--ignored mutants,-m slow --ignore=tests/chaos)
-	@# Alone, because they bound the pause of a client, which a busy machine prolongs.
-	$(BIN)/python -m pytest -m slow tests/chaos
+## test-all: linters, `test-ci` and the slow tests: further seeds, older clients and releases, packages and chaos
+test-all: PROFILE := quick
+test-all: verify test-ci previous-version
+	$(PYTEST) -m slow --ignore=tests/chaos
+	@# After the others, because official clients give a request up when the machine is overloaded.
+	$(PYTEST) -m slow tests/chaos --numprocesses=2
 	$(OTHER_MAKE) test-windows-reactor
 
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
-chaos: test-build .venv/.test-tools
+chaos: extension .venv/.test-tools
 	PYTHONPATH=tests:tests/sdk $(BIN)/python -m chaos $(ARGS)
 
 ## test-stateful: 100,000 random steps of changes against a model, or as in ARGS="--seed 82 --steps 5000"
-test-stateful: test-build .venv/.test-tools
+test-stateful: extension .venv/.test-tools
 	PYTHONPATH=tests $(BIN)/python -m stateful $(ARGS)
 
 ## model: check the model of eras with Spin; needs spin
-model: test-build .venv/.test-tools
+model: extension .venv/.test-tools
 	$(BIN)/python -m pytest tests/features/sites/test_era_model.py --verbose -raP
 
 ## verify: linters, type checks and the rules for sources and pages; changes nothing
-verify: test-build .venv/.test-tools
+verify: extension .venv/.test-tools
 	cargo fmt --all --check
 	$(BIN)/ruff check --no-cache
 	$(BIN)/ruff format --check
@@ -107,7 +110,7 @@ rust-tests:
 CARGO_TEST := cargo test --profile quick --config profile.quick.package.nacos-core.opt-level=0 --locked --quiet
 RUST_TESTS_whole := $(CARGO_TEST) --package nacos-core --package nacos-load --tests --
 # Fewer random cases and crashes. The tests of memory use and of the load generator would need further builds.
-RUST_TESTS_part := PROPTEST_CASES=24 $(CARGO_TEST) --package nacos-core --lib -- --skip log_crash_at_any_operation
+RUST_TESTS_part := PROPTEST_CASES=24 $(CARGO_TEST) --package nacos-core --lib -- --skip log_crash_at_any_operation --skip mutants
 
 ## races: run the Rust tests with real threads under ThreadSanitizer; needs `rustup component add rust-src`
 races:
@@ -123,5 +126,5 @@ fuzz:
 		&& RUSTC_BOOTSTRAP=1 cargo fuzz run --fuzz-dir rust/fuzz --target-dir target/fuzz --sanitizer none $$name \
 		target/fuzz/corpus/$$name rust/fuzz/seeds/$$name -- -max_total_time=$(FUZZ_SECONDS) || exit; done
 
-python-tests: test-build .venv/.test-tools
+python-tests: extension .venv/.test-tools
 	$(PYTEST)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 LONG_MS = 600_000
 
-pytestmark = [pytest.mark.sdk, pytest.mark.slow, pytest.mark.timeout(600)]  # the first test builds the program
+pytestmark = [pytest.mark.sdk, pytest.mark.timeout(600)]  # the first test builds the program
 
 
 @pytest.fixture(scope="module")

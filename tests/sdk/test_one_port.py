@@ -5,8 +5,8 @@ from contextlib import closing
 
 import pytest
 
+import test_java
 import test_python
-import test_rust
 from every_kind import KINDS
 from harness import Client, instance, unique
 from scenarios import wait_listening
@@ -14,12 +14,12 @@ from windows.relay import Relay
 
 pytestmark = [pytest.mark.sdk, pytest.mark.timeout(1800)]
 ONE_PORT = {"CLIENT_USES_ONE_PORT": "1", "JAVA_TOOL_OPTIONS": "-Dnacos.server.grpc.port.offset=0"}
-SLOW_BUILDS = (test_rust.TestRust.kind, test_python.TestPython2.kind)
+OLDER = (test_java.V1, test_java.V2, test_python.TestPython2.kind)
 
 
 @pytest.mark.parametrize(
     "kind",
-    [pytest.param(each, id=each.name, marks=[pytest.mark.slow] if each in SLOW_BUILDS else []) for each in KINDS],
+    [pytest.param(each, id=each.name, marks=[pytest.mark.slow] if each in OLDER else []) for each in KINDS],
 )
 def test_client_needs_only_the_http_port(kind, command_of, server, tmp_path):
     service, data_id = unique("service"), unique("data")

@@ -36,8 +36,7 @@ def build(name: str = "plain", *options: str) -> list[str]:
     return [str(program)]
 
 
-@pytest.mark.slow  # compiling the client takes minutes
-@pytest.mark.timeout(1800)
+@pytest.mark.timeout(1800)  # compiling the client takes minutes
 class TestRust(Scenarios):
     kind = ClientKind(
         name="rust",

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import inspect
+import json
+import os
 import textwrap
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
 
 if TYPE_CHECKING:
@@ -12,6 +15,10 @@ if TYPE_CHECKING:
     import pytest
 
     from nacos_core.simulation.result import RunResult
+
+
+FIRST_SEEDS = Path(__file__).with_name("first_seeds.json")
+"""For each mutant that seed 1 misses, a seed that has detected it. An outdated entry costs only time."""
 
 
 class World(Protocol):
@@ -23,6 +30,8 @@ class World(Protocol):
 class Mutant(Protocol):
     """A patch, the simulation that reveals it, and the invariants that may detect it."""
 
+    @property
+    def name(self) -> str: ...
     @property
     def patch(self) -> Callable[[pytest.MonkeyPatch], None]: ...
     @property
@@ -51,12 +60,21 @@ def worlds_of(mutants: Iterable[Mutant]) -> dict[str, Callable[[int], World]]:
 def assert_found(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     """Check that one of the seeds detects the mutant, by an expected invariant."""
     mutant.patch(monkeypatch)
-    for seed in range(1, mutant.seeds_count + 1):
+    name = f"{mutant.patch.__module__.removeprefix('tests.')}: {mutant.name}"
+    first = json.loads(FIRST_SEEDS.read_text()).get(name, 1)
+    for seed in sorted(range(1, mutant.seeds_count + 1), key=lambda each: each != first):
         report = mutant.world(seed).run()
         if report.failure:
             assert report.rule in mutant.rules, report.details
+            if seed != first and os.environ.get("NACOS_TEST_RECORD"):
+                _record_first_seed(name, seed)
             return
     raise AssertionError(f"{mutant.seeds_count} seeds of {mutant.world.__name__} have not detected the mutant")
+
+
+def _record_first_seed(name: str, seed: int) -> None:
+    seeds = json.loads(FIRST_SEEDS.read_text()) | {name: seed}
+    FIRST_SEEDS.write_text(json.dumps(seeds, indent=2, sort_keys=True) + "\n")
 
 
 def assert_nothing_found(world: Callable[[int], World], seeds_count: int) -> None:

@@ -15,8 +15,7 @@ from support.slow import slow_after
 from support.sweeps import extent
 
 
-@pytest.mark.sweep(1)
-@pytest.mark.parametrize("seed", slow_after(2, range(1, 7)))
+@pytest.mark.parametrize("seed", slow_after(1, range(1, 7)))
 def test_seed_has_no_violation(seed: int) -> None:
     seconds = extent(3.0, 12.0)
     report = ChangesSimulation(seed, seconds=seconds).run()

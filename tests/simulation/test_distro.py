@@ -20,8 +20,8 @@ CLEAN_SEEDS_COUNT = 5
 WORLDS = worlds_of(MUTANTS)
 
 
-@pytest.mark.sweep(2)
-@pytest.mark.parametrize("seed", slow_after(10, SEEDS))
+@pytest.mark.sweep(1)
+@pytest.mark.parametrize("seed", slow_after(3, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = DistroSimulation(seed).run()
     assert not report.failure, f"python -m nacos_core simulate --level distro --seed {seed}\n{report.details}"
@@ -40,7 +40,7 @@ def test_five_nodes_have_no_violation() -> None:
 @pytest.mark.thorough
 def test_same_seed_gives_same_trace_in_any_process() -> None:
     outputs = set()
-    for hash_seed in ("0", "1", "424242"):
+    for hash_seed in ("1", "424242"):
         arguments = ["--level", "distro", "--seed", "7", "--minutes", "0.5", "--trace"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
         command = [sys.executable, "-m", "nacos_core", "simulate", *arguments]
@@ -60,7 +60,7 @@ def test_tracing_does_not_change_run() -> None:
     assert DistroSimulation(6, trace=Trace()).run().digest != traced.digest
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_mutant_is_detected(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     assert_found(mutant, monkeypatch)

@@ -12,7 +12,6 @@ import pytest
 from nacos_core.simulation import clients
 from nacos_core.simulation.history import Call, History
 from simulation import mutants
-from support.slow import slow_after
 
 if TYPE_CHECKING:
     from support.porcupine import Judge
@@ -27,7 +26,7 @@ def test_histories_of_many_clients_are_linearizable(judge: Judge) -> None:
 
 
 @pytest.mark.external
-@pytest.mark.parametrize("mutant", slow_after(1, ["read_before_the_no_op", "read_with_an_earlier_round"]))
+@pytest.mark.parametrize("mutant", ["read_before_the_no_op", "read_with_an_earlier_round"])
 def test_judge_detects_stale_reads(mutant: str, judge: Judge, monkeypatch: pytest.MonkeyPatch) -> None:
     """Disable the check inside the simulation, which knows the order of the operations."""
     monkeypatch.setattr(clients._ClientCall, "_check_position", lambda self, position: None)

@@ -7,7 +7,7 @@ import pytest
 from simulation.mutants import MUTANTS, Mutant
 from simulation.mutation import assert_found, assert_nothing_found, worlds_of
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 CLEAN_SEEDS_COUNT = 15
 WORLDS = worlds_of(MUTANTS)
 
@@ -17,6 +17,7 @@ def test_mutant_is_detected(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> 
     assert_found(mutant, monkeypatch)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WORLDS)
 def test_simulation_of_mutants_passes_unchanged_code(name: str) -> None:
     assert_nothing_found(WORLDS[name], CLEAN_SEEDS_COUNT)

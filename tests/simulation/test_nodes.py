@@ -94,7 +94,7 @@ async def return_true(*_: object) -> bool:
 
 
 @pytest.mark.external
-@pytest.mark.parametrize("mutant", slow_after(0, ["acquire_what_is_held", "count_tokens_by_lock", "release_nothing"]))
+@pytest.mark.parametrize("mutant", ["acquire_what_is_held", "count_tokens_by_lock", "release_nothing"])
 def test_judge_detects_wrong_locks(mutant: str, judge: Judge, monkeypatch: pytest.MonkeyPatch) -> None:
     """Disable the checks inside the simulation, which use the log."""
     monkeypatch.setattr(Ledger, "on_stepped", lambda self, process, lock_keys: None)
@@ -209,7 +209,7 @@ def assert_detected(seeds: int, rules: set[str]) -> None:
     assert rule in rules
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_acknowledgement_before_sync_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     from nacos_core.consensus.raft.replica import Replica
 

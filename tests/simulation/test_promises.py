@@ -13,6 +13,8 @@ from nacos_core.tools import simulate as command
 from support.distro_nodes import play
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from support.distro_nodes import Nodes
 
 FAST_EPISODES = (
@@ -24,6 +26,7 @@ FAST_EPISODES = (
     "failed-command",
     "late-release",
 )
+RESTART_EPISODES = ("cached-names", "moved-together")
 
 
 def assert_promises_hold(episode: str, seed: int, nodes_count: int) -> None:
@@ -39,9 +42,15 @@ def test_episode_keeps_promises(episode: str) -> None:
     assert_promises_hold(episode, 1, 3)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("seed", "nodes_count"), [(2, 3), (3, 5)])
-@pytest.mark.parametrize("episode", EPISODES)
+def list_other_runs() -> Iterator[object]:
+    """CI plays each episode once."""
+    for episode in EPISODES:
+        is_played = episode in (*FAST_EPISODES, *RESTART_EPISODES)
+        yield pytest.param(episode, 2, 3, marks=pytest.mark.slow if is_played else pytest.mark.thorough)
+        yield pytest.param(episode, 3, 5, marks=pytest.mark.slow)
+
+
+@pytest.mark.parametrize(("episode", "seed", "nodes_count"), list(list_other_runs()))
 def test_episode_with_other_details_keeps_promises(episode: str, seed: int, nodes_count: int) -> None:
     assert_promises_hold(episode, seed, nodes_count)
 

@@ -7,7 +7,7 @@ import pytest
 from simulation.mutation import assert_found
 from simulation.promises_mutants import MUTANTS, Mutant
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.thorough
 
 
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)

@@ -60,6 +60,10 @@ class Mutant(NamedTuple):
     world: Callable[[int], SitesSimulation] = without_random_faults
     seeds_count: int = 10
 
+    @property
+    def name(self) -> str:
+        return self.patch.__name__
+
 
 def wait_for_the_standby(patch):
     rewrite(patch, RaftDriver._update_leader, "machine.peers, machine.far)", "machine.peers)")
@@ -171,7 +175,7 @@ MUTANTS = [
 ]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.patch.__name__)
+@pytest.mark.thorough
+@pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_mutant_is_detected(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     assert_found(mutant, monkeypatch)

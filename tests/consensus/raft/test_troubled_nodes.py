@@ -254,7 +254,7 @@ def test_member_with_writes_that_the_others_lost_refuses_clients_and_keeps_them(
     play_two_histories(seed)
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", [1, 2])
 def test_mutant_that_overlooks_another_history_is_detected(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Follower, "is_contradicted", lambda self, message: False)

@@ -184,7 +184,7 @@ async def test_replaced_client_in_the_last_step_needs_an_earlier_step(fleet: Fle
     assert (await fleet.until())["state"] == state
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @story
 async def test_failure_during_a_deployment_is_still_found(fleet: Fleet) -> None:
     await fleet.add()
@@ -229,7 +229,7 @@ async def test_new_leader_knows_a_crash_that_nobody_has_seen(fleet: Fleet) -> No
     assert "disconnected and returned" in (await fleet.until())["reason"]
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @story
 async def test_silent_member_needs_a_person_only_for_its_canaries(fleet: Fleet) -> None:
     await fleet.add()
@@ -245,7 +245,7 @@ async def test_silent_member_needs_a_person_only_for_its_canaries(fleet: Fleet) 
     assert (await fleet.until())["reason"] == "all steps have passed"
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @story
 async def test_no_listener_needs_a_person(fleet: Fleet) -> None:
     await fleet.start("new")
@@ -272,7 +272,7 @@ async def test_shared_address_needs_a_person(fleet: Fleet) -> None:
     assert (await fleet.until())["state"] == "taken-back"
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @story
 async def test_paused_rollout_stays_and_still_guards(fleet: Fleet) -> None:
     await fleet.add()
@@ -318,7 +318,7 @@ async def test_change_by_another_person_is_kept(
     assert await fleet.versions() == versions
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 @story
 async def test_removal_and_second_rollout(fleet: Fleet) -> None:
     await fleet.add(2)

@@ -54,7 +54,17 @@ def fuzz(document: dict[str, Any], node: NodeProcess) -> int:
         *(sys.executable, "-c", FUZZER, "--no-color", "run", "document.json"),
         *("--url", f"http://{node.address}", "--checks", CHECKS, "--phases", "coverage,fuzzing"),
         *("--max-examples", str(EXAMPLES_COUNT), "--request-timeout", str(REQUEST_TIMEOUT_S)),
-        *("--max-failures", "5", "--continue-on-failure", "--warnings", "off", "--suppress-health-check", "all"),
+        *(
+            "--seed",
+            "1",
+            "--max-failures",
+            "5",
+            "--continue-on-failure",
+            "--warnings",
+            "off",
+            "--suppress-health-check",
+            "all",
+        ),
     ]
     # The HTTP client would search the whole environment for proxies at each request.
     environment = {"PYTHONPATH": os.environ["PYTHONPATH"], "no_proxy": node.host}

@@ -1,11 +1,12 @@
 """Sessions hold on members of both versions, and restrictions wait for the end of the upgrade."""
 
-from compatibility.process.test_rolling_upgrade import RELEASED_0_4
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_4, SLOW_MARKS
 from support.accounts import AUTH, Accounts
 from support.cluster_process import ask
 from support.ordinary_site import open_site
 from support.patience import wait_until
+
+pytestmark = SLOW_MARKS
 
 
 def test_session_of_0_4_can_be_ended_after_the_upgrade(tmp_path):

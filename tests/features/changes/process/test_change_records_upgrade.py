@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import nacos_core
 from compatibility.process.test_finish_upgrade import ALARMS, UPGRADE
-from compatibility.process.test_rolling_upgrade import RELEASED_0_3, WITHIN_S, pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_3, SLOW_MARKS, WITHIN_S
 from support.accounts import ADMINISTRATOR_PASSWORD, wait_for_administrator
 from support.changes import ADDRESS, INSTANCE, apply_contents, import_configs, list_changes, undo
 from support.cluster_process import wait_ready, wait_until
@@ -13,7 +13,8 @@ from support.node_process import WITHOUT_TRAILING_ENTRIES
 from support.reviews import KEY, PROTECTION, Team, User
 from support.values import done, publish_template, served, set_value
 
-__all__ = ["pytestmark"]
+pytestmark = SLOW_MARKS
+
 ROLLOUT = "/nacos/v3/admin/cs/rollout"
 RAFT = "/nacos/v3/admin/core/ops/raft"
 STAGES = ("mixed", "unfinished", "finished")

@@ -1,10 +1,11 @@
 """The history of 0.4.0 opens whole, and both versions evict alike until the upgrade is finished."""
 
-from compatibility.process.test_rolling_upgrade import RELEASED_0_4
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_4, SLOW_MARKS
 from support.changes import CHANGE
 from support.ordinary_site import open_site
 from support.reviews import User
+
+pytestmark = SLOW_MARKS
 
 HISTORY = "/nacos/v3/admin/cs/history"
 RULES = {"namespaceId": "prod", "groupName": "SENTINEL_GROUP", "dataId": "flow-rules"}

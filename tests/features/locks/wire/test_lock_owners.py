@@ -193,7 +193,7 @@ def test_lost_member_frees_the_locks_that_nobody_renews(restarts: bool) -> None:
             assert [each["key"] for each in listed(other)] == ["k"]
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_renewal_that_a_paused_member_has_kept_does_not_end_the_lock(tmp_path: Path) -> None:
     with ClusterProcess(tmp_path) as cluster:
         cluster.start()

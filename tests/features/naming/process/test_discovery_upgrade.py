@@ -3,7 +3,7 @@
 import sys
 
 from compatibility.process.test_finish_upgrade import ALARMS, start
-from compatibility.process.test_rolling_upgrade import RELEASED_0_3, pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_3, SLOW_MARKS
 from features.changes.process.test_change_records_upgrade import RAFT
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, wait_for_administrator
 from support.commands import Commands
@@ -11,7 +11,8 @@ from support.patience import wait_until
 from support.reviews import User
 from support.webhook_receiver import Receiver
 
-__all__ = ["pytestmark"]
+pytestmark = SLOW_MARKS
+
 NAMING = "/nacos/v3/admin/ns"
 ORDERS = {"serviceName": "orders", "ip": "10.0.0.1"}
 DATABASE = {"serviceName": "database", "ip": "10.0.0.2", "port": 5432, "clusterName": "DEFAULT"}

@@ -4,12 +4,13 @@ import sys
 
 import nacos_core
 from compatibility.process.test_finish_upgrade import ALARMS, UPGRADE, start, wait_compared
-from compatibility.process.test_rolling_upgrade import RELEASED_0_4, gauge, restart
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_4, SLOW_MARKS, gauge, restart
 from features.review.wire.test_planned_changes import at, find_id
 from support.commands import Commands
 from support.patience import wait_until
 from support.reviews import User
+
+pytestmark = SLOW_MARKS
 
 
 def test_new_rules_wait_for_the_end_of_the_upgrade(cluster_of):

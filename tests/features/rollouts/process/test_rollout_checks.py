@@ -142,7 +142,7 @@ def test_checks_survive_review_and_restart_and_webhooks_hear(tmp_path: Path) -> 
 
 
 @pytest.mark.external
-@pytest.mark.slow
+@pytest.mark.external
 def test_prometheus_judges_values(node: NodeProcess, run: Callable, tmp_path: Path) -> None:
     need("prometheus")
     (port,) = free_ports(1)

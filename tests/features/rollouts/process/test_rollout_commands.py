@@ -69,7 +69,7 @@ def test_fatal_value_reaches_one_of_20_applications(tmp_path: Path, capsys: pyte
             wait_until_all_run_with("pool=20")
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_restored_node_continues_a_rollout(tmp_path: Path) -> None:
     def find() -> dict:
         return call_http(node.port, "GET", f"{ADMIN}/cs/rollout/list", KEY).json["data"][0]

@@ -6,11 +6,8 @@ import shutil
 import sys
 from typing import TYPE_CHECKING
 
-import pytest
-
 from compatibility.process.test_finish_upgrade import finish
-from compatibility.process.test_rolling_upgrade import RELEASED_0_4, WITHIN_S, wait_for_version
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_4, SLOW_MARKS, WITHIN_S, wait_for_version
 from features.sites.process.test_sites_upgrade import add_released_standby, promote, start_released_primary
 from features.sites.process.test_two_sites import add, at, two_sites
 from support.cluster_process import read, wait_for_log, wait_published, wait_ready, wait_until
@@ -21,6 +18,8 @@ if TYPE_CHECKING:
 
     from support.cluster_process import ClusterProcess
     from support.node_process import NodeProcess
+
+pytestmark = SLOW_MARKS
 
 REFUSAL = "cluster version 6: upgrade node"
 
@@ -50,7 +49,6 @@ def let_promote_itself(retired: NodeProcess, member: NodeProcess) -> None:
     copy.rename(member.data)
 
 
-@pytest.mark.slow
 def test_machine_that_has_promoted_itself_replaces_no_data(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of(count=1)
     (a,) = start_released_primary(cluster)

@@ -5,8 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
-from compatibility.process.test_rolling_upgrade import RELEASED_0_4, WITHIN_S
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_4, SLOW_MARKS, WITHIN_S
 from features.sites.process.test_two_sites import add, at, troubles, wait_trouble
 from nacos_core.node.backup_content import BackupContent
 from support.cluster_process import is_ready, read, wait_published, wait_ready, wait_until, wait_without_leader
@@ -14,6 +13,8 @@ from support.cluster_process import is_ready, read, wait_published, wait_ready, 
 if TYPE_CHECKING:
     from features.sites.process.test_two_sites import MakeCluster
     from support.node_process import NodeProcess
+
+pytestmark = SLOW_MARKS
 
 
 def read_digests(node: NodeProcess) -> dict[str, bytes]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
+import pytest
+
 from compatibility.process.test_finish_upgrade import ALARMS
 from compatibility.process.test_rolling_upgrade import (
     RELEASED_0_3,
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
     from support.node_process import NodeProcess
 
 
+@pytest.mark.slow
 def test_site_waits_for_the_upgrade_and_then_refuses_older_members(cluster_of: Callable[..., ClusterProcess]) -> None:
     cluster = cluster_of(count=2)
     old, new = cluster.nodes
@@ -82,7 +85,7 @@ def test_two_sites_are_upgraded_promoted_and_downgraded(
     cluster = cluster_of(count=2)
     primary = start_released_primary(cluster, RELEASES[release])
     standby = [add_released_standby(cluster, RELEASES[release])]
-    with Writers(cluster.nodes, count=2) as writers:
+    with Writers(cluster.nodes, count=2, is_calm=True) as writers:
         for interpreter, site, first, second in (
             (sys.executable, "b", standby, primary),
             (RELEASES[release], "a", primary, standby),

@@ -213,7 +213,7 @@ def test_only_voter_with_a_standby_starts_without_its_identity(cluster_of: MakeC
     assert read(primary, "before") == "1"
 
 
-@pytest.mark.slow
+@pytest.mark.thorough
 def test_member_that_healed_during_the_cut_keeps_its_changes(cluster_of: MakeCluster) -> None:
     """It has got them in a snapshot, under an id that the promoted site has never known."""
     cluster = cluster_of()

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from compatibility.process.test_rolling_upgrade import RELEASED_0_4
-from compatibility.process.test_rolling_upgrade import pytestmark as pytestmark
+from compatibility.process.test_rolling_upgrade import RELEASED_0_4, SLOW_MARKS
 from features.sites.process.test_two_sites import at, wait_trouble
 from features.sites.process.test_unmerged import force, summarize, wait_list
 from nacos_core.tools import cli
@@ -18,6 +17,8 @@ if TYPE_CHECKING:
 
     from features.sites.process.test_two_sites import MakeCluster
     from support.node_process import NodeProcess
+
+pytestmark = SLOW_MARKS
 
 
 @pytest.mark.parametrize("released_sites", ["ab", "a", "b"])

@@ -2,17 +2,15 @@
 
 import sys
 
-import pytest
-
 from compatibility.process.test_finish_upgrade import ALARMS, UPGRADE, start
-from compatibility.process.test_rolling_upgrade import RELEASED_0_2, RELEASED_0_3, WITHIN_S, pytestmark, restart
+from compatibility.process.test_rolling_upgrade import RELEASED_0_2, RELEASED_0_3, SLOW_MARKS, WITHIN_S, restart
 from released.content import NAMESPACE, differences
 from released.content_0_3 import STAGE, read_values, write_values
 from support.cluster_process import wait_until
 from support.reviews import User
 from support.values import done, publish_template, served, set_value
 
-__all__ = ["pytestmark"]
+pytestmark = SLOW_MARKS
 
 
 def test_values_of_0_3_0_stay_the_same_through_an_upgrade_and_back(cluster_of):
@@ -31,7 +29,6 @@ def test_values_of_0_3_0_stay_the_same_through_an_upgrade_and_back(cluster_of):
     assert [alarm for node in nodes for alarm in ALARMS if alarm in node.errors] == []
 
 
-@pytest.mark.slow
 def test_values_wait_for_the_finished_upgrade(cluster_of):
     cluster = cluster_of()
     new, _, old = start(cluster, sys.executable, sys.executable, RELEASED_0_2)

@@ -77,7 +77,6 @@ fn first_failure(cases: u32) -> Option<String> {
 }
 
 #[test]
-#[ignore = "slow: `make test-all` runs it"]
 fn mutants_without_any_one_rule_are_detected() {
     assert_eq!(first_failure(1_000), None);
     for (rule, complaint) in [
