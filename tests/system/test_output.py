@@ -45,3 +45,12 @@ def test_program_goes_on_after_its_reader_has_gone() -> None:
     with start(PATIENCE_S) as process:
         process.stderr.close()
         assert (process.stdout.read(), process.wait(PATIENCE_S)) == ("went on\n", 0)
+
+
+def test_program_ends_quietly_after_its_reader_has_gone() -> None:
+    """The development mode reports errors of files that close at the exit, as Python 3.13 always does."""
+    program = "import sys; from nacos_core.system import output; input(); output.output_of(sys.stdout).write_line('a')"
+    pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+    with subprocess.Popen([sys.executable, "-X", "dev", "-c", program], **pipes) as process:
+        process.stdout.close()
+        assert process.communicate(b"\n", PATIENCE_S)[1] == b""

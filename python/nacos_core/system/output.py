@@ -65,8 +65,16 @@ class Output:
                     return
             if dropped_count:
                 lines.appendleft(self.describe_loss(dropped_count))
-            with suppress(OSError):  # the reader has gone
-                self._write("\n".join(lines))
+            with suppress(OSError):
+                try:
+                    self._write("\n".join(lines))
+                except BrokenPipeError:
+                    self._drop_buffer()
+
+    def _drop_buffer(self) -> None:
+        """Forget the text for a reader that has gone. Python would try again at its exit, and print the error."""
+        with self._stream as broken:
+            self._stream = _open_again(broken)
 
     def _write(self, text: str) -> None:
         print(f"{text}\n", end="", file=self._stream, flush=True)
