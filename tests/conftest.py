@@ -22,6 +22,7 @@ from support.scheduling import Scheduling, sort_long_first
 
 _EXTERNAL_FOLDERS = {Path(__file__).parent / name for name in ("sdk", "console")}
 _WINDOWS = Path(__file__).parent / "windows"
+_INSTALLED = Path(__file__).parent / "installed"
 _GUARD = str(Path(__file__).parent / "support" / "offline")
 if _GUARD not in os.environ.get("PYTHONPATH", "").split(os.pathsep):
     os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [_GUARD, os.environ.get("PYTHONPATH")]))
@@ -84,6 +85,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if item.path.parent in _EXTERNAL_FOLDERS:
             item.add_marker(pytest.mark.external)
+        elif item.path.parent == _INSTALLED:
+            item.add_marker(pytest.mark.thorough)  # they repeat other tests with new interpreters, for wheels
         elif item.path.parent == _WINDOWS and item.path.name != "test_client.py":
             item.add_marker(pytest.mark.thorough)  # they repeat the tests of the commands with the habits of Windows
 

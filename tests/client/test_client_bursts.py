@@ -15,6 +15,7 @@ CALLS_COUNT = 1100
 """More than a server lets a client open, or reset."""
 
 
+@pytest.mark.thorough
 async def test_lock_outlasts_calls_that_wait_and_are_cancelled() -> None:
     with nacos_core.testing.server() as server:
         server.faults.delay("naming.list", 3600)

@@ -76,6 +76,7 @@ def client(server):
         yield opened
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("schema", [Orders, OrdersStruct, OrdersModel, OrdersFromEnvironment])
 def test_invalid_content_keeps_the_last_value_and_reloading_goes_on(server, client, schema, caplog) -> None:
     events = Events()

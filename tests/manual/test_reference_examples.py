@@ -25,6 +25,7 @@ def run(example: str, folder: Path) -> str:
     return done.stdout
 
 
+@pytest.mark.thorough
 def test_example_of_node_runs(tmp_path: Path) -> None:
     assert re.search(r"127\.0\.0\.1:\d+ greeting: hello .*10\.0\.0\.7", run(read_example("embedding.md"), tmp_path))
     assert list(tmp_path.iterdir()) == [], "the example creates no files"

@@ -112,6 +112,7 @@ def fill(old: Side) -> None:
     old.account("POST", "ann")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("version", [1, 3])
 def test_migrate_copies_everything_that_nacos_tells(
     node: Node, old: Side, monkeypatch: pytest.MonkeyPatch, version: int
@@ -164,6 +165,7 @@ def test_copies_of_followed_instances_become_lasting(node: Node, old: Side, new:
     assert new.instances()[1]["metadata"] == {"v": "1"}
 
 
+@pytest.mark.thorough
 def test_migrate_works_with_r_nacos_in_both_directions(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
     treat_as_nacos(monkeypatch, old.url, 1, is_rnacos=True)
     fill(old)
@@ -228,6 +230,7 @@ def test_migrate_copies_history_of_new_configurations(node: Node, capsys: pytest
     assert [each["opType"].strip() for each in events] == ["U", "U", "I"]
 
 
+@pytest.mark.thorough
 def test_gray_release_is_counted_once_with_many_pages(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nacos_core.client.any_server.configs.PAGE_COUNT", 1)
     for name in "abc":

@@ -92,6 +92,7 @@ def test_removals_are_copied(
     assert (named(run(target, source), "new"), outline(source)) == ({}, WITHOUT_RETIRED)
 
 
+@pytest.mark.thorough
 @with_copies
 def test_text_report_names_removals(old: Side, new: Side, capsys: pytest.CaptureFixture[str]) -> None:
     retire(old)
@@ -336,12 +337,14 @@ def confuse_kinds(monkeypatch, readings_count, *, is_own):
     monkeypatch.setattr(services, "list_instances", confused)
 
 
+@pytest.mark.thorough
 @with_copies
 def test_instance_with_a_wrong_kind_on_the_source_is_not_removed(old, new, monkeypatch):
     confuse_kinds(monkeypatch, 2, is_own=False)  # for the copy, and for the check of what is missing
     assert (named(run(old, new), "removed"), sorted(new.instances())) == ({}, [1, 2])
 
 
+@pytest.mark.thorough
 @with_copies
 def test_instance_with_a_wrong_kind_on_the_target_is_removed(old, new, monkeypatch):
     for port in (1, 2):

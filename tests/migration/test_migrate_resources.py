@@ -116,6 +116,7 @@ def test_all_kinds_arrive_and_later_runs_copy_the_differences(node: Node, source
     assert outline(node) == outline(source)
 
 
+@pytest.mark.thorough
 def test_resources_are_refused_by_a_target_without_the_registry(
     node: Node, source: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -171,6 +172,7 @@ def check_copies(found: dict[str, Any]) -> None:
     assert (card["url"], card["registrationType"]) == ("http://a", "SERVICE")
 
 
+@pytest.mark.thorough
 def test_running_nacos_gives_the_draft_of_an_mcp_server(
     node: Node, source: Node, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -217,6 +219,7 @@ def insert(table: str, columns: str, *rows: tuple[Any, ...]) -> str:
     return "".join(f"INSERT INTO `{table}` ({columns}) VALUES ({', '.join(map(quote, row))});\n" for row in rows)
 
 
+@pytest.mark.thorough
 def test_dump_gives_its_resources_and_names_the_rest(node: Node, tmp_path: Path) -> None:
     worker, files = group_of("agentspec__", "worker", "v1"), {"files": ["SKILL.md", "a/logo.png"]}
     listed = {"name": "trip 1", "latestPublishedVersion": "1.0.0", "versionDetails": [{"version": "1.0.0"}]}

@@ -66,6 +66,7 @@ def refused(report: Any, kind: str) -> dict[str, str]:
     return {each["name"]: each["reason"] for each in report[kind].get("refusedItems", [])}
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("compress", [gzip.compress, bz2.compress, lzma.compress, lambda data: pack({"n.sql": data})])
 def test_compressed_dump_is_read(node: Node, tmp_path: Path, compress: Callable[[bytes], bytes]) -> None:
     packed = compress(ONE.encode())

@@ -52,7 +52,7 @@ def reasons(report: Any, kind: str = "configurations") -> str:
     return " ".join(each["reason"] for each in report[kind]["refusedItems"])
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("version", [1, 3])
 def test_nacos_gets_finished_contents_only_on_request(
     ours: Commands, other: Commands, monkeypatch: pytest.MonkeyPatch, version: int

@@ -129,7 +129,7 @@ def check_retired(move: Move, side: Side) -> None:
     assert side.call("GET", "cs/capacity")["quota"] != 77
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @both_directions
 def test_repeated_run_removes_what_the_source_removed(move: Move, direction: str) -> None:
     source, target = move.sides(direction)

@@ -48,6 +48,7 @@ def move(nacos):
             move.request("DELETE", data_id, tenant)
 
 
+@pytest.mark.thorough
 def test_both_tenants_arrive_and_get_their_changes_back(move):
     names = [move.publish("usual", "a", None), move.publish("named", None, "b"), move.publish("both", "c", "c")]
     move.publish("both", None, "beta", is_beta=True)
@@ -64,6 +65,7 @@ def test_both_tenants_arrive_and_get_their_changes_back(move):
     assert move.contents(names[1]) == [None, None]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("preferred", ["empty", "public"])
 def test_different_versions_need_a_choice(move, preferred):
     split, same = move.publish("split", "empty", "public"), move.publish("same", "a", "a")

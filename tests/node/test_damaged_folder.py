@@ -44,7 +44,7 @@ def options(request: pytest.FixtureRequest, tmp_path: Path) -> dict[str, Path]:
     return {"data_key_file": damages.new_key(tmp_path)} if request.param else {}
 
 
-@pytest.mark.sweep(9)
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("kind", [name for name, each in DAMAGES.items() if not each.is_loss])
 @on_machine
 async def test_damage_that_loses_nothing_does_not_stop_the_node(

@@ -24,6 +24,7 @@ def add(client, budget: str, name: str, count: int) -> dict:
     return [client.call("SubscribeServiceRequest", phrases.subscribe(f"{name}{n}")) for n in range(count)][-1]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("budget", ["listeners", "subscriptions", "instances"])
 async def test_large_clients_are_refused_and_small_ones_served(autojump_clock, budget: str, caplog) -> None:
     world = World(**{budget: 800})

@@ -5,6 +5,7 @@ from __future__ import annotations
 from types import SimpleNamespace
 from typing import Any
 
+import pytest
 import trio
 import trio.testing
 
@@ -13,6 +14,7 @@ from nacos_core.server.samples import SAMPLE_SECONDS, SAMPLES_COUNT, AddressLoad
 from nacos_core.server.writes import Write
 
 
+@pytest.mark.thorough
 async def test_sample_has_the_rates_of_its_interval(autojump_clock: trio.testing.MockClock) -> None:
     counts = {"http_requests": 1000, "grpc_requests": 0, "connections": 7}
     services, configs = PushMetrics(), PushMetrics()

@@ -17,7 +17,7 @@ from simulation.mutation import rewrite
 LEASE, EARLY, RECOVERY = "Leases Count Elapsed Time", "Nothing Is Early", "Time Recovers"
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("fault", "offset_ms"),
     [("new leader", -45_000), ("restarted leader", 45_000), ("long jump", YEAR_MS), ("start", YEAR_MS)],

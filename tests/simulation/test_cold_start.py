@@ -14,6 +14,7 @@ async def register(nodes: Nodes, name: str, ip: str) -> None:
     await trio.sleep(0.5)
 
 
+@pytest.mark.thorough
 def test_member_with_silent_peers_refuses_lists_until_it_has_loaded() -> None:
     async def story(nodes: Nodes) -> None:
         nodes.kill("n1")

@@ -312,6 +312,7 @@ def test_instance_that_moves_behind_a_cut_link_stays_disabled() -> None:
     play_sites(story)
 
 
+@pytest.mark.thorough
 def test_broken_link_to_the_other_site_moves_no_address() -> None:
     async def story(nodes: Nodes) -> None:
         nodes.separate("n1", "s1")

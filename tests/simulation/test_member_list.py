@@ -303,6 +303,7 @@ async def test_members_are_found_at_new_addresses(site: Site, after: str) -> Non
     assert [site.read(host) for host in after] == ["second"] * 3
 
 
+@pytest.mark.thorough
 @simulated
 async def test_empty_node_does_not_replace_a_member_that_has_moved(site: Site) -> None:
     await site.form("abc")
@@ -366,6 +367,7 @@ async def test_copy_of_a_running_member_does_not_start(site: Site, listed: str, 
     assert site.voters("a") == "abc"
 
 
+@pytest.mark.thorough
 @simulated
 async def test_member_stops_if_its_copy_has_taken_its_place(site: Site) -> None:
     await site.form("abc")

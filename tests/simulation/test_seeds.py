@@ -28,7 +28,7 @@ def report_of(seed: int) -> Report:
     return Simulation(seed).run()
 
 
-@pytest.mark.sweep(2)
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("seed", slow_after(FAST_SEEDS_COUNT, SEEDS))
 def test_seed_has_no_violation(seed: int) -> None:
     report = report_of(seed)

@@ -37,8 +37,9 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
         return (yield)
     used, started = count_processor_seconds(), time.monotonic()
     result = yield
+    used = max(0, count_processor_seconds() - used)  # a process that loses its parent takes its time along
     with (item.config.invocation_params.dir / path).open("a") as file:
-        file.write(f"{count_processor_seconds() - used:.3f}\t{time.monotonic() - started:.3f}\t{item.nodeid}\n")
+        file.write(f"{used:.3f}\t{time.monotonic() - started:.3f}\t{item.nodeid}\n")
     return result
 
 

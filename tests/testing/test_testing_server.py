@@ -308,6 +308,7 @@ def test_forked_process_can_only_use_the_address(tmp_path: Path) -> None:
     assert (done.returncode, log_lines(done.stderr)) == (0, [])
 
 
+@pytest.mark.thorough
 def test_forked_process_does_not_keep_the_ports_of_a_killed_one(tmp_path: Path) -> None:
     done = run(FORKING, tmp_path, "stay")
     assert (done.returncode, log_lines(done.stderr)) == (0, [])

@@ -130,6 +130,7 @@ def test_edit_opens_the_template_in_the_editor(server, monkeypatch, run, tmp_pat
     assert os.listdir(tmp_path) == []
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("cause", ["not valid yaml", "has changed", "has removed", "nothing was published"])
 def test_edit_keeps_the_text_that_it_does_not_publish(server, editor, cause):
     def type_text(_):

@@ -69,6 +69,7 @@ def test_write_with_two_named_namespaces_is_refused(prod, monkeypatch):
     assert type_in("config set b 1 --context dev -n shop").code == 0
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("way", ["context", "server", "variable"])
 def test_printed_undo_reaches_the_server_of_its_write(prod, staging, monkeypatch, way):
     with monkeypatch.context() as patch:
@@ -184,6 +185,7 @@ def test_name_of_a_file_as_a_content_is_questioned(prod):
     assert (warned.code, "--file b.txt" in warned.err) == (0, True)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("line", ["config set b 1", "config remove a.yaml", "config rollback a.yaml 1 -y"])
 def test_repeated_write_says_that_nothing_changed(prod, line):
     first = type_in(line, piped=SCRIPT)

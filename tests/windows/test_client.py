@@ -213,7 +213,7 @@ except KeyboardInterrupt:
 """
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("source", [WAITING, WAITING_IN_ASYNCIO], ids=["blocking", "asyncio"])
 def test_ctrl_c_ends_a_waiting_call(
     client: nacos_core.BlockingClient, start: Callable[..., Program], source: str
@@ -236,6 +236,7 @@ with nacos_core.connect(request_timeout_seconds=60, cache="cache") as client, cl
 """
 
 
+@pytest.mark.thorough
 def test_waiting_call_lets_other_greenlets_run(start: Callable[..., Program]) -> None:
     code, output = start("-c", WITH_GEVENT).finish()
     assert (code, output.strip()) == (0, "from a greenlet")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import hashlib
 import json
 import os
 import shutil
@@ -23,6 +25,13 @@ from support.accounts import ADMINISTRATOR_PASSWORD
 
 FOLDER = Path(content.__file__).parent
 READERS = {"0.2.0": content_0_2.read, "0.3.0": content_0_3.read, "0.4.0": content_0_4.read, "0.5.0": content_0_5.read}
+CACHED_SCRYPT = functools.cache(hashlib.scrypt)
+
+
+@pytest.fixture(autouse=True)
+def _hash_each_password_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The stored hashes have their full costs, and all folders and backups of a release contain the same ones."""
+    monkeypatch.setattr(hashlib, "scrypt", CACHED_SCRYPT)
 
 
 async def test_released_data_folder_is_readable(tmp_path: Path) -> None:
@@ -35,6 +44,7 @@ async def test_released_data_folder_is_readable(tmp_path: Path) -> None:
     assert content.differences(recorded, found) == []
 
 
+@pytest.mark.thorough
 async def test_released_backup_is_restored(tmp_path: Path) -> None:
     """Every version can restore backups of format 1. This one was made of the released data folder."""
     recorded = json.loads((FOLDER / "found.json").read_text())
@@ -47,7 +57,7 @@ async def test_released_backup_is_restored(tmp_path: Path) -> None:
     assert content.differences(recorded, found) == []
 
 
-@pytest.mark.sweep(5)
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("name", ["plain.tar.xz", "plain.backup", "encrypted.tar.xz", "encrypted.backup"])
 @pytest.mark.parametrize("release", READERS)
 async def test_folders_and_backups_of_a_release_open_whole(

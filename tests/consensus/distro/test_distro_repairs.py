@@ -67,6 +67,7 @@ def test_equal_nodes_exchange_only_summaries() -> None:
     assert repairs(cluster, "b", "a") == (0, 0)
 
 
+@pytest.mark.thorough
 def test_only_lost_changes_are_repaired() -> None:
     cluster = full_cluster()
     cluster.drop = lose_changes("b")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
 import trio
 
 from nacos_core._core import Log
@@ -14,9 +15,8 @@ from support.raft_cluster import Cluster, members
 if TYPE_CHECKING:
     from pathlib import Path
 
-    import pytest
 
-
+@pytest.mark.thorough
 def test_damaged_snapshot_is_written_again(caplog: pytest.LogCaptureFixture) -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, late = sorted(nodes.machines, key=lambda name: not nodes[name].raft.is_leader)

@@ -26,6 +26,7 @@ def test_waiting_responses_cause_no_copies_of_a_large_entry() -> None:
     assert [second for second in range(1, 20) if resends(second)] == [9, 18]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("position", "size_bytes", "is_replaced"), [(0, 2 * MEGABYTE, False), (1, 2 * MEGABYTE, False), (0, 100, True)]
 )

@@ -67,6 +67,7 @@ def throttle(nodes: Nodes, bytes_per_second: int) -> None:
             nodes.wiring.throttle(one, other, bytes_per_second)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("position", [0, 1], ids=["leader", "follower"])
 def test_large_write_on_slow_links_causes_no_election(position: int) -> None:
     """Each transfer takes 4 s: longer than every election timeout, and than the usual wait for a write."""
@@ -86,6 +87,7 @@ def test_large_write_on_slow_links_causes_no_election(position: int) -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_snapshot_on_a_slow_link_causes_no_election() -> None:
     """The leader needs the receiver for its majority. The receiver is ready only when it has caught up."""
 
@@ -106,6 +108,7 @@ def test_snapshot_on_a_slow_link_causes_no_election() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_member_without_a_leader_serves_its_last_write() -> None:
     async def story(nodes: Nodes) -> None:
         _, _, name = await roles(nodes)
@@ -123,6 +126,7 @@ def test_member_without_a_leader_serves_its_last_write() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_member_with_an_old_folder_catches_up_and_writes() -> None:
     async def story(nodes: Nodes) -> None:
         leader, _, name = await roles(nodes)
@@ -171,6 +175,7 @@ def test_follower_with_a_full_disk_refuses_writes_at_once() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("fault", ["killed", "cut off"])
 def test_change_that_leaves_no_live_majority_is_refused(fault: str) -> None:
     """The member has failed at the very moment of the request, so the leader has not noticed it yet."""
@@ -191,6 +196,7 @@ def test_change_that_leaves_no_live_majority_is_refused(fault: str) -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_member_that_reaches_only_a_follower_does_not_disturb() -> None:
     async def story(nodes: Nodes) -> None:
         leader, other, cut = await roles(nodes)
@@ -248,7 +254,7 @@ def play_two_histories(seed: int) -> None:
     play(story, seed=seed)
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("seed", slow_after(2, range(1, 9)))
 def test_member_with_writes_that_the_others_lost_refuses_clients_and_keeps_them(seed: int) -> None:
     play_two_histories(seed)

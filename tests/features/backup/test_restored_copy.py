@@ -45,7 +45,7 @@ async def read_reason_of_rollout(node: Node) -> str:
     return reason
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("founding_version", [0, 3])
 @on_machine
 async def test_copy_waits_across_restarts_until_it_is_resumed(

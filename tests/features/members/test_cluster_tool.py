@@ -231,6 +231,7 @@ async def test_linearizable_read_over_http(cluster: EmbeddedCluster) -> None:
     assert (await trio.to_thread.run_sync(request)).status == 404
 
 
+@pytest.mark.thorough
 async def test_finish_upgrade_at_an_older_member_is_refused(
     cluster: EmbeddedCluster, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

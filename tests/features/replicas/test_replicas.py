@@ -269,6 +269,7 @@ def test_versions_of_stopped_members_are_remembered_by_the_log() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("version", [0, 1])
 def test_preview_is_told_from_its_successor(version: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Neither announces a version. Only 0.1.0 adds a report to its number of clients."""
@@ -342,6 +343,7 @@ def test_copy_of_the_leaders_snapshot_decides_no_dispute() -> None:
     play(story)
 
 
+@pytest.mark.thorough
 def test_wrong_members_that_agreed_meanwhile_do_not_outvote_the_right_one() -> None:
     async def story(nodes: Nodes) -> None:
         leader, *others = await settle(nodes)

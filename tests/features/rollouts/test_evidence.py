@@ -43,6 +43,7 @@ def collect_events(fleet: Fleet) -> list:
     return events
 
 
+@pytest.mark.thorough
 @story
 async def test_rejection_takes_it_back_whatever_the_tolerance(fleet: Fleet) -> None:
     events = collect_events(fleet)
@@ -178,6 +179,7 @@ def answer(monkeypatch: pytest.MonkeyPatch) -> Callable[[Callable[[str], int]], 
     return set_answers
 
 
+@pytest.mark.thorough
 @with_networks
 async def test_failing_url_takes_it_back_under_a_new_leader(fleet: Fleet, answer: Callable) -> None:
     await fleet.add(2)
@@ -239,7 +241,7 @@ async def test_check_that_fails_once_repeats_the_step(fleet: Fleet, answer: Call
     assert [each.round for each in fleet.nodes["n1"].state_machine[Rollouts]] == [2]
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize(
     ("failing", "status", "state", "words"),
     [
@@ -267,6 +269,7 @@ async def test_health_path_is_compared_with_the_others(
     assert (ended["state"], words in f"{ended['reason']} {ended['evidence']['summary']}") == (state, True), ended
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize(("ip", "words"), [("", "no instance to probe"), ("10.2.0.1", "does not allow it")])
 @with_networks
 async def test_health_path_without_an_allowed_instance_is_no_pass(

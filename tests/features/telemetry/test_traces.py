@@ -86,6 +86,7 @@ def run_traced(collector: Collector, folder: Path, use: Any) -> None:
     trio.run(run)
 
 
+@pytest.mark.thorough
 def test_node_without_traces_does_not_load_opentelemetry(tmp_path: Path) -> None:
     code = """
 import pathlib, sys, trio

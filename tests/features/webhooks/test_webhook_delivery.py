@@ -206,6 +206,7 @@ def test_service_is_reported_once_as_down_and_then_as_recovered(start, receiver)
     assert receiver.accepted("service.down")[0]["reasons"] == "set by its client (1)"
 
 
+@pytest.mark.thorough
 def test_restart_brings_back_no_removed_service(start, receiver) -> None:
     def list_services() -> list[str]:
         return call_http(port, "GET", "/nacos/v1/ns/service/list", {"pageNo": 1, "pageSize": 9}).json["doms"]
@@ -241,6 +242,7 @@ def test_service_that_is_down_names_the_reasons(start, receiver) -> None:
     assert event["summary"].endswith("has no serving instance. Reasons: deregistered (3).")
 
 
+@pytest.mark.thorough
 def test_cluster_without_a_majority_still_reports_its_trouble(start, receiver) -> None:
     with start(3) as cluster:
         add(cluster, receiver.url, events="cluster")

@@ -311,6 +311,7 @@ def test_forked_process_does_not_keep_connection_of_killed_parent(start: str, no
     assert run_program(start + inspect.cleandoc(program), node) == "1 0\ngone\n"
 
 
+@pytest.mark.thorough
 def test_reloading_server_does_not_wait_for_callers(
     node: NodeThread, client: nacos_core.BlockingClient, tmp_path: Path
 ) -> None:

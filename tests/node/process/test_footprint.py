@@ -23,6 +23,7 @@ OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 CONNECTIONS = 400
 
 
+@pytest.mark.thorough
 def test_idle_node_uses_little_memory(start_node: StartNode) -> None:
     node = start_node(command=COMMAND)
     assert call_http(node.port, "GET", "/nacos/v1/ns/operator/metrics").status == 200

@@ -5,12 +5,15 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
+import pytest
+
 import nacos_core
 from support.commands import Commands
 from support.node_process import COMMAND
 from support.wire.client import call_http
 
 
+@pytest.mark.thorough
 def test_node_works_after_its_package_was_removed(start_node, tmp_path: Path) -> None:
     copy = shutil.copytree(Path(nacos_core.__file__).parent, tmp_path / "site/nacos_core")
     has_console = (copy / "features/console/site/index.html.gz").exists()

@@ -40,6 +40,7 @@ def hub() -> _core.Hub:
     return hub
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("pattern", "read_bytes_at_least"),
     [("nowhere at all", 1000), ("*a*a*a*b", 0), ("*e*e*e*e*e*e*e*e*e*e*e*e*e*zz*", 1000), ("number", 0)],

@@ -8,6 +8,8 @@ import sys
 from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 
+import pytest
+
 from support.wire import phrases
 
 if TYPE_CHECKING:
@@ -20,6 +22,7 @@ runpy.run_module("nacos_core", run_name="__main__", alter_sys=True)
 """
 
 
+@pytest.mark.thorough
 def test_node_stores_changes_while_all_connections_are_used(start_node: StartNode) -> None:
     node = start_node(command=(sys.executable, "-c", PROGRAM))
     assert "may open only 600 files" in node.errors

@@ -61,6 +61,7 @@ def test_switch_disables_exactly_its_old_routes(disabled_api: DisabledApi) -> No
     assert [route for route in OLD if is_gone(node, *route)] == [route for route in OLD if api.AUDIENCES[route] is off]
 
 
+@pytest.mark.thorough
 def test_all_routes_are_available_by_default(node: NodeThread) -> None:
     assert [route for route in api.ROUTES if is_gone(node, *route)] == []
 

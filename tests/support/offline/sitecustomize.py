@@ -24,6 +24,8 @@ class LeftTheMachine(BaseException):
 
 def is_ours(host: str) -> bool:
     """Return whether an address belongs to this machine or to a network of the tests."""
+    if host == "127.0.0.1":  # nearly every connection, so it is not parsed
+        return True
     address = ip_address(host.partition("%")[0])
     address = getattr(address, "ipv4_mapped", None) or address
     more = [ip_network(each) for each in os.environ.get(NETWORKS, "").split(",") if each]
@@ -47,7 +49,7 @@ def is_defined_by_test(host: str | bytes | None) -> bool:
 def resolved(host: str | bytes | None) -> str:
     """Return the address of a host. Names of this machine are loopback; all other names are unknown."""
     name = host.decode() if isinstance(host, bytes) else host
-    if name in (None, "", "localhost", "ip6-localhost", socket.gethostname()):
+    if name in (None, "", "127.0.0.1", "localhost", "ip6-localhost", socket.gethostname()):
         return "127.0.0.1"
     with suppress(ValueError):
         return str(ip_address(name.partition("%")[0]))

@@ -60,6 +60,7 @@ def test_terminals_get_sentences_and_scripts_get_values(start_thread, tmp_path: 
     assert tool.run_ok("config", "get", "a") == "typed\n"
 
 
+@pytest.mark.thorough
 def test_terminal_asks_for_a_missing_password(tmp_path: Path) -> None:
     with NodeThread(tmp_path / "data", admin_password="typed in secret") as node:
         arguments = ("backup", "nacos.backup", "--username", "nacos", "--timeout", str(PATIENCE_S))

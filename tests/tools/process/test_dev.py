@@ -117,6 +117,7 @@ def test_dev_removes_the_address_file_of_an_earlier_run(tmp_path: Path) -> None:
     assert not file.exists()
 
 
+@pytest.mark.thorough
 def test_dev_stops_when_its_input_is_closed(dev: Callable[..., Dev]) -> None:
     node = dev("--exit-with-parent", stdin=subprocess.PIPE)
     assert node.address
@@ -296,6 +297,7 @@ def test_control_waits_for_a_request(controlled: Dev) -> None:
     assert message.startswith("no config.publish arrived within 0.01 s. The latest of 2 requests:")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("place", ["params", "data", "json"])
 def test_control_adds_and_removes_faults(controlled: Dev, place: str) -> None:
     control(controlled, "POST", "/reset")

@@ -43,6 +43,7 @@ def test_once_writes_a_private_file_and_reloads_only_after_a_change(agents, tmp_
     assert sorted(os.listdir(tmp_path)) == ["out", "reloads"]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("option", "file"), [("check", "out"), ("check", "{file}"), ("reload", "out")])
 def test_a_failure_is_a_rejection_without_the_output(agents, option, file):
     agents.start(*SYNC, f"--{option}", f"! grep bad {file}")

@@ -227,6 +227,7 @@ def test_private_resource_is_reported_and_then_hidden(node, accounts):
     assert [each.ask("GET", "/client/ai/mcp", mcpName="a").status for each in (ann, bob)] == [200, 404]
 
 
+@pytest.mark.thorough
 def test_large_report_is_cut_and_says_so(node, accounts):
     def flood(app):
         ask_many(

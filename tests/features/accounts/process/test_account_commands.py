@@ -137,6 +137,7 @@ def run_at_prompt(tool: Tool, *arguments: str, typed: list[str]) -> tuple[int, s
     return os.waitstatus_to_exitcode(os.waitpid(process, 0)[1]), shown.decode()
 
 
+@pytest.mark.thorough
 def test_password_prompt_hides_and_repeats_the_password(tool: Tool) -> None:
     code, shown = run_at_prompt(tool, "user", "add", "joe", *PATIENT, typed=["joes-own", "another"])
     assert (code, "the two passwords differ" in shown) == (2, True)

@@ -181,6 +181,7 @@ def test_conditions_and_older_servers_refuse_steps(admin, monkeypatch):
     assert admin.ok("changes") == listed
 
 
+@pytest.mark.thorough
 def test_rollback_in_steps_asks_before_it_drops_a_reference(server, admin):
     admin.ok("config", "set", "db", "pw=retired")
     admin.ok("config", "set", "db", "pw=${{ pw }}", "--values")

@@ -45,6 +45,7 @@ def skip_until(server, is_so):
     wait_until(lambda: server.advance(seconds=1) or is_so(), PATIENCE_S, lambda: "it has not happened")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("flood", ["one configuration", "many configurations", "removals"])
 def test_edit_removal_and_value_outlast_a_flood(team, flood):
     ann, program = team.ann, team.bob
@@ -85,6 +86,7 @@ def test_trouble_comes_before_the_first_loss_and_commands_say_what_is_missing(se
     assert "may be missing" in history.err
 
 
+@pytest.mark.thorough
 def test_small_edits_cost_little_and_keep_their_bytes(server, admin):
     chance = random.Random(1)
     contents = [make_yaml(chance, 200)]

@@ -79,6 +79,7 @@ def test_apply_without_the_option_warns_and_goes_on(server: nacos_core.testing.S
     assert (folder.run("apply"), "too large" in folder.errors, server.config.get("a.txt").text) == (0, True, "11")
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", [(), ("--one-by-one",)])
 def test_committed_change_is_no_drift_later(
     server: nacos_core.testing.Server, folder: Folder, options: tuple[str, ...]

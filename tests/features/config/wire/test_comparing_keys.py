@@ -15,6 +15,7 @@ def compare(node, data_id, source, target, **more):
     return call_http(node.port, "POST", "/nacos/v3/console/cs/config/keys", form=form | more).json["data"]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("data_id", "layout"),
     [

@@ -35,6 +35,7 @@ def stored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ConfigNamespace
         assert "Traceback" not in node.errors
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("type", BOMBS)
 @pytest.mark.parametrize("path", [V1, "/nacos/v2/cs/config", ADMIN])
 def test_http_publication_is_refused(stored: ConfigNamespace, path: str, type: str) -> None:

@@ -133,6 +133,7 @@ def test_rebalance_ignores_unreachable_members(cluster_of: MakeCluster, clients:
     clients.wait_redirects({one.port: 2})
 
 
+@pytest.mark.thorough
 def test_raft_operations_work_as_in_nacos(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import dns.message
 import dns.query
+import pytest
 
 import nacos_core
 from support.cluster_process import ClusterProcess, wait_ready, wait_until
@@ -37,6 +38,7 @@ def list_in_all_ways(node: NodeProcess, dns_port: int) -> set[tuple[str, ...]]:
     return {tuple(sorted(ips)) for ips in (listed(node), of_dns, *([it["ip"] for it in of] for of in (of_v2, of_v3)))}
 
 
+@pytest.mark.thorough
 def test_standby_lists_its_own_instances_first_and_those_of_a_lost_site_last(tmp_path: Path) -> None:
     with ClusterProcess(tmp_path, count=1) as cluster:
         (a,) = cluster.nodes

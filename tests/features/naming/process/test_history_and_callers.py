@@ -214,6 +214,7 @@ def test_callers_of_an_interface_are_applications_but_not_its_provider(tmp_path,
         assert (found["callees"], found["lastReadTime"]) == ([], None)
 
 
+@pytest.mark.thorough
 def test_client_that_polls_all_members_is_one_caller(tmp_path):
     with ClusterProcess(tmp_path) as cluster, socket.socket(type=socket.SOCK_DGRAM) as receiver:
         cluster.start()

@@ -178,6 +178,7 @@ def test_drain_warns_of_empty_and_protected_lists(site: Site) -> None:
     assert ("protection threshold" in warning, site.listed()) == (True, [81])
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("then", "status"), [("ignores", 409), ("acknowledges", 200), ("polls", 200), ("has ended", 200)]
 )

@@ -100,7 +100,7 @@ PROMPT_CHANGES = {
 }
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("name", NAMES)
 def test_each_change_of_a_public_prompt_needs_a_review(team: Team, name: str) -> None:
     for number, (label, (method, path, fields)) in enumerate(PROMPT_CHANGES.items()):

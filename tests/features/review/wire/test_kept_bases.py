@@ -58,6 +58,7 @@ def extract(client, **terms):
     return client.values.extract(**terms)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("first", [{}, {"review": "why"}, {"steps": [50]}], ids=str)
 def test_scheduled_write_names_the_earlier_change(client, first):
     other = client.config.set(NAME, OTHER, at=at(1), **first)
@@ -68,6 +69,7 @@ def test_scheduled_write_names_the_earlier_change(client, first):
                 write(client, at=at(2), review=review, **terms)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("write", [edit, undo, promote_release])
 def test_write_does_not_end_a_rollout(client, write):
     other = client.config.set(NAME, OTHER, steps=[50])
@@ -77,6 +79,7 @@ def test_write_does_not_end_a_rollout(client, write):
     assert client.config.set(NAME, "whole: 1").state == "done"
 
 
+@pytest.mark.thorough
 def test_approval_does_not_end_a_later_rollout(server, client):
     asked = edit(client, review="why")
     other = client.config.set(NAME, OTHER, steps=[50])
@@ -91,6 +94,7 @@ def test_members_refuse_what_the_proposer_has_missed(client, monkeypatch):
         edit(client, at=at(2))
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("terms", [{}, {"steps": [50]}], ids=str)
 def test_md5_of_the_planned_content_is_accepted(server, client, terms):
     edit(client, OTHER, at=at(1))

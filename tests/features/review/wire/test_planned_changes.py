@@ -90,6 +90,7 @@ def test_sale_begins_and_ends(server, ann):
         assert ann.read() == expected
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("kind", [("config", "set", "a.yaml"), ("value", "set", "discount")], ids=str)
 def test_known_conflict_is_refused_with_the_id(ann, kind):
     first = find_id(ann.ok(*kind, "1", *(time := at(2000))))
@@ -134,6 +135,7 @@ def test_reviewed_templates_and_values_build_on_each_other(server, team):
     assert {team.bob.state(id_of(each)) for each in answers} == {"applied"}
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("kind", ["steps", "time", "review"])
 def test_apply_is_opened_once_and_ends_with_its_revert(ann, kind):
     options = {"steps": STEPS, "time": at(1000), "review": ("--review", "sale")}[kind]
@@ -149,6 +151,7 @@ def test_apply_is_opened_once_and_ends_with_its_revert(ann, kind):
     assert {"-sale: off", "+sale: on", "+new: 1", "-0", "+50"} <= set(shown)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", [STEPS, ("--review", "sale")], ids=["steps", "review"])
 def test_next_commit_replaces_only_the_own_open_apply(server, ann, options):
     ann.commit(a="sale: on").apply(*options)
@@ -162,6 +165,7 @@ def test_next_commit_replaces_only_the_own_open_apply(server, ann, options):
     assert (first != second, refused.code, second in refused.err, ann.list_open()) == (True, 1, True, [second])
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("options", [(), ("--steps", "50", "--pause", "20")], ids=["at once", "in steps"])
 def test_scheduled_revert_builds_on_the_scheduled_commit(server, ann, options):
     assert ann.commit(50, a="sale: on", b="new: 1").apply(*at(1000), *options).code == 0
@@ -172,6 +176,7 @@ def test_scheduled_revert_builds_on_the_scheduled_commit(server, ann, options):
     assert "b.yaml" not in ann.ok("config", "list")
 
 
+@pytest.mark.thorough
 def test_commits_that_only_add_or_remove_pass_with_steps(server, ann):
     assert "no client listens to DEFAULT_GROUP/b.yaml" in ann.commit(a="sale: off", b="new: 1").apply(*STEPS).err
     pass_steadily(server, 20)
@@ -180,6 +185,7 @@ def test_commits_that_only_add_or_remove_pass_with_steps(server, ann):
     assert (removal.code, "-new: 1" in ann.ok("changes", "show", find_id(removal.out))) == (0, True)
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("start", [("config", "set"), ("rollout", "start")], ids=" ".join)
 def test_broken_content_starts_no_rollout_unless_forced(ann, start):
     command = (*start, "a.yaml", "db:\n  pool: 2\n host: one\n", *STEPS)
@@ -202,6 +208,7 @@ def test_minimum_for_nearest_first_is_listed(ann):
     assert "naming nearest" in ann.refused("changes", "undo", find_id(listed))
 
 
+@pytest.mark.thorough
 def test_likely_mistakes_get_a_warning(ann):
     printed = ann.run("config", "set", "bad.json", '{"a": ', "--namespace", "prdo")
     assert (printed.code, "not valid json" in printed.err, "no namespace prdo" in printed.err) == (0, True, True)
@@ -213,6 +220,7 @@ def test_likely_mistakes_get_a_warning(ann):
     assert "dotenv-expand" in ann.run("value", "set", "key", "--secret", stdin=b"Pa$word9").err
 
 
+@pytest.mark.thorough
 def test_plan_warns_that_the_variable_does_not_select_a_namespace(ann, monkeypatch):
     monkeypatch.setenv("NACOS_CORE_NAMESPACE", "test")
     assert "does not limit a folder to test" in ann.commit(a="sale: on").run("config", "plan", ann.folder).err

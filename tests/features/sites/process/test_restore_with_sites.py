@@ -63,7 +63,7 @@ def wait_without_troubles(*nodes: NodeProcess) -> None:
     wait_until(lambda: not any(map(troubles, nodes)), PATIENCE_S, lambda: str([*map(troubles, nodes)]))
 
 
-@pytest.mark.sweep(1)
+@pytest.mark.thorough
 @pytest.mark.parametrize("command", ["restore", "recover"])
 def test_second_site_begins_alone_and_the_first_becomes_its_standby(cluster_of: MakeCluster, command: str) -> None:
     cluster, first, second = two_sites(cluster_of, 2)

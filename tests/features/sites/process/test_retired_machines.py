@@ -12,6 +12,7 @@ from nacos_core.consensus.raft.eras import ERA_TERMS
 from support.cluster_process import is_published, publish, read, wait_published, wait_ready, wait_without_leader
 
 
+@pytest.mark.thorough
 def test_retired_machine_replaces_nothing_even_on_an_order(cluster_of) -> None:
     cluster, (primary,), (retired,) = two_sites(cluster_of, 1)
     wait_published(retired, "key", "old")

@@ -131,6 +131,7 @@ def test_wrong_sites_are_refused(cluster_of: MakeCluster) -> None:
     assert_exits(add(cluster, "--site", "A"), "Check --site, or add --standby")
 
 
+@pytest.mark.thorough
 def test_running_cluster_gets_a_site_by_restarts(cluster_of: MakeCluster) -> None:
     cluster = cluster_of(count=2)
     cluster.start()
@@ -146,6 +147,7 @@ def test_running_cluster_gets_a_site_by_restarts(cluster_of: MakeCluster) -> Non
     assert parts(members[0]) == [("a", "voter"), ("a", "voter"), ("b", "learner")]
 
 
+@pytest.mark.thorough
 @pytest.mark.parametrize("count", [1, pytest.param(3, marks=pytest.mark.slow)])
 def test_old_primary_yields_and_its_changes_can_be_applied_again(
     cluster_of: MakeCluster, tmp_path: Path, count: int
@@ -217,6 +219,7 @@ def test_old_primary_yields_and_its_changes_can_be_applied_again(
     assert old.ok("cluster", "promote", "a") == "a is the primary site\n"
 
 
+@pytest.mark.thorough
 def test_members_that_return_after_a_recovery_yield(cluster_of: MakeCluster) -> None:
     cluster = cluster_of()
     cluster.start()

@@ -71,6 +71,7 @@ def lose_writes(cluster_of: MakeCluster, *names: str) -> tuple[NodeProcess, Node
     return old, new
 
 
+@pytest.mark.thorough
 def test_folder_brings_back_values_and_reverts_nothing(cluster_of: MakeCluster, tmp_path: Path, password: str) -> None:
     _, (old,), (new,) = two_sites(cluster_of, 1, "--auth", "console")
     a, b = at(old), at(new)
@@ -132,6 +133,7 @@ def test_folder_brings_back_values_and_reverts_nothing(cluster_of: MakeCluster, 
     assert {now for _, now in summarize(wait_list(new))[1:]} == {"equal"}
 
 
+@pytest.mark.thorough
 def test_healing_keeps_the_readable_changes_and_the_log(cluster_of: MakeCluster) -> None:
     old, new = lose_writes(cluster_of, "intact", "damaged")
     segment = max(old.data.glob("log/segment*"))

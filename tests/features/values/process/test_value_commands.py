@@ -197,6 +197,7 @@ def test_finished_content_replaces_a_template_only_on_purpose(nacos: Commands) -
     assert nacos.run("config", "get", "app.yaml", "--template", "--json").json()["values"] is False
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     "command", [("config", "set"), ("config", "gray", "start", "--tag", "t"), ("rollout", "start")]
 )

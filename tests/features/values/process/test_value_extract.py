@@ -211,6 +211,7 @@ def test_server_without_values_or_namespace_is_named(nacos: Commands, monkeypatc
     assert "has no named values" in nacos.refused(*EXTRACT, "--yes")
 
 
+@pytest.mark.thorough
 def test_protected_namespace_gets_one_request() -> None:
     with stopped.server(seeds={"configs": CONFIGS}, auth=True, password=ADMINISTRATOR_PASSWORD) as server:
         admin = Commands(server.url, "--password", ADMINISTRATOR_PASSWORD)

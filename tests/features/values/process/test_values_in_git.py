@@ -232,6 +232,7 @@ def test_unmarked_file_with_references_is_pointed_out(team: Team) -> None:
     assert (team.is_in_step(), team.ok("config", "get", "ci.txt")) == (True, "${{ github.sha }}")
 
 
+@pytest.mark.thorough
 def test_export_keeps_the_common_files(team: Team) -> None:
     team.ok("value", "set", "pool", "60", "--namespace", "prod")
     for each in ("dev", "prod"):

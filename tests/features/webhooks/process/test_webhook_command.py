@@ -20,6 +20,7 @@ from support.wire.client import call_http
 PATH = "/nacos/v3/admin/core/webhook"
 
 
+@pytest.mark.thorough
 def test_webhook_is_managed_audited_and_checked_again_after_a_restart(start_node) -> None:
     environment = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
     node = start_node("--auth", "on", "--webhook-networks", "127.0.0.1/32", environment=environment)
