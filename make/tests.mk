@@ -104,13 +104,15 @@ verify: extension .venv/.test-tools
 
 # Optimizing these tests takes longer than running them. The binding has no Rust tests, and `verify` checks the examples.
 rust-tests: export PROPTEST_RNG_ALGORITHM := xs# the default generator is slow without optimization
+rust-tests: export CARGO_INCREMENTAL ?= $(if $(filter quick,$(PROFILE)),1,0)# it slows the first build
 rust-tests:
 	$(RUST_TESTS_$(or $(NACOS_TEST_SWEEPS),whole)) $(ARGS)
 
 CARGO_TEST := cargo test --profile quick --config profile.quick.package.nacos-core.opt-level=0 --locked --quiet
 RUST_TESTS_whole := $(CARGO_TEST) --package nacos-core --package nacos-load --tests --
-# Fewer random cases and crashes. The tests of memory use and of the load generator would need further builds.
-RUST_TESTS_part := PROPTEST_CASES=24 $(CARGO_TEST) --package nacos-core --lib -- --skip log_crash_at_any_operation --skip mutants
+# Fewer cases, crashes and schedules. The tests of memory use and of the load generator would need further builds.
+RUST_TESTS_part := PROPTEST_CASES=24 $(CARGO_TEST) --package nacos-core --lib -- \
+	$(addprefix --skip ,log_crash_at_any_operation full_disk_after_space schedule_tests mutants)
 
 ## races: run the Rust tests with real threads under ThreadSanitizer; needs `rustup component add rust-src`
 races:
