@@ -20,7 +20,8 @@ test-windows-node:
 test-windows-reactor: test-build .venv/.tests
 	@rm .venv/.quick # the next target installs the usual extension again
 	$(BIN)/maturin develop --profile quick --locked --features windows-reactor
-	$(PYTEST) $(PLAIN) tests/server/test_*.py tests/*/wire tests/features/*/wire $(ARGS)
+	$(PYTEST) $(PLAIN) tests/server/test_*.py tests/*/wire $(ARGS)
+	NACOS_TEST_SWEEPS=part $(PYTEST) $(PLAIN) tests/features/*/wire $(ARGS)
 
 ## macos-check: compile for macOS without linking; needs `rustup target add aarch64-apple-darwin`
 macos-check: # `true` stands for the C compiler of that system, whose output only the linker would read

@@ -98,6 +98,7 @@ def test_every_write_takes_a_time_and_refuses_a_misspelled_term(client, tmp_path
         client.changes.wait(change)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     "call",
     [

@@ -30,6 +30,7 @@ def wait_for(is_so) -> None:
     wait_until(is_so, PATIENCE_S, lambda: "it has not happened")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("type", ["NACOS_LOCK", "REENTRANT", "NON_REENTRANT"])
 def test_threads_hold_the_lock_in_turn_with_rising_tokens(client, type, monkeypatch) -> None:
     monkeypatch.setattr(locks, "_ASK_SECONDS", 3600)  # only notifications wake the waiters

@@ -176,6 +176,7 @@ def test_failed_condition_names_the_change_or_the_removal(client, terms):
     assert client.config.get("a").content == "as in Nacos"
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("terms", [{}, {"steps": [50]}, {"at": tomorrow()}])
 def test_result_of_another_cluster_is_refused(client, terms):
     own = client.config.set("a", "1", **terms)

@@ -127,6 +127,7 @@ def site(request: pytest.FixtureRequest, nacos_client: nacos_core.BlockingClient
         yield Site(request.param, nacos_client, tmp_path, stack)
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("service", "certified", "handshakes_count"),
     [("bank", "bank", 1), ("bank", IP, 2), ("my_bank", IP, 1), ("my_bank", "my_bank", 2)],

@@ -174,6 +174,7 @@ def test_failed_connect_is_retried_for_any_request(shop: Shop) -> None:
     assert [b"once" in body for _, _, body in provider.seen] == [True]
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("failure", [502, "drop"])
 def test_only_repeatable_requests_are_sent_twice(shop: Shop, failure: int | str) -> None:
     near, far = shop.add(status=failure, **FIRST), shop.add()

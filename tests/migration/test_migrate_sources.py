@@ -131,6 +131,7 @@ PAIRS = f"""{CONFIGS}
 ('', 'G', 'leftover', 'old', 'ann'), ('public', 'G', 'only', 'new', 'bob');"""
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("arguments", "more"),
     [

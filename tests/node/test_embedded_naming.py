@@ -10,6 +10,7 @@ import nacos_core
 from nacos_core.errors import InvalidParameter
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("fields", "expected"),
     [

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 INSTANCE = {"serviceName": "orders", "ip": "10.0.0.1", "port": "80"}
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("method", "path", "is_change"),
     [("GET", "instance/list", False), ("PUT", "instance/beat", False), ("DELETE", "instance", True)],

@@ -14,14 +14,24 @@ _INDEPENDENT = re.compile(
     r"tests/(simulation/test_(\w*mutants|promises|restarts|clocks|sites)|manual/test_guides)\.py::"
 )
 """Long files whose tests share neither servers nor results."""
-_FIRST_FOLDERS = ("packages", "sdk", "durability", "manual", "process", "examples", "console", "simulation")
-"""Their tests take long, or wait for real time while other tests can use the processors."""
+_FIRST = (
+    "packages",
+    "test_era_model.py",
+    "sdk",
+    "durability",
+    "manual",
+    "process",
+    "examples",
+    "console",
+    "simulation",
+)
+"""Folders and files whose tests take long, or wait for real time while other tests can use the processors."""
 
 
 def sort_long_first(items: list[pytest.Item]) -> None:
     def rank(item: pytest.Item) -> int:
-        folders = item.nodeid.partition("::")[0].split("/")
-        return next((number for number, name in enumerate(_FIRST_FOLDERS) if name in folders), len(_FIRST_FOLDERS))
+        path = item.nodeid.partition("::")[0].split("/")
+        return next((number for number, name in enumerate(_FIRST) if name in path), len(_FIRST))
 
     items.sort(key=rank)
 

@@ -46,6 +46,7 @@ def liveness(cluster: Cluster, name: str, other: str) -> Liveness:
     return member.liveness
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("shape", BROKEN)
 def test_broken_links_remove_nothing_and_pass_changes(shape: str) -> None:
     count, links = BROKEN[shape]

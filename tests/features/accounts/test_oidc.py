@@ -141,6 +141,7 @@ async def redeem(secret: str | None = "s", issuer: str = "https://id.example") -
     return await Provider(settings).redeem("code", "n", "verifier", "https://nacos.example/callback", NOW * 1000)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("secret", "methods", "header", "fields"),
     [
@@ -174,6 +175,7 @@ async def test_missing_groups_are_taken_from_user_info(remote: Remote) -> None:
     assert remote.requests["userinfo_endpoint"].headers["authorization"] == "Bearer for-user-info"
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("answer", "words"),
     [

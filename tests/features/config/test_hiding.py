@@ -359,6 +359,7 @@ def test_long_repetition_takes_linear_time(piece):
     assert secret_values.find_secrets(content, "text")[0][0] == len("secret: ")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     "piece", ["#name: password value: x\n", "#api:\n#key: \n", "#api: {key: x\r", 'api:\n#key: "x" ']
 )

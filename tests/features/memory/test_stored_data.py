@@ -116,6 +116,7 @@ KINDS: dict[str, Callable[[int], Command]] = {
 }
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("kind", KINDS)
 async def test_every_kind_of_data_is_refused_before_the_log(node: Node, kind: str) -> None:
     make = KINDS[kind]

@@ -24,6 +24,7 @@ READERS = {
 texts = st.lists(st.sampled_from([*WORDS, "a", "2026-01-02", "e3", "0x"]), min_size=1, max_size=4).map("".join)
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(("type", "places"), [(type, each) for type, all in PLACES.items() for each in all])
 @given(st.lists(texts, min_size=10, max_size=10))
 def test_reader_gets_exactly_the_text(type, places, some):

@@ -59,6 +59,7 @@ def subscribers(node: NodeThread, name: str, count: int) -> dict[str, str]:
     return {"serviceName": name}
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("path", "fill"),
     [

@@ -60,6 +60,7 @@ def test_a_failure_is_a_rejection_without_the_output(agents, option, file):
     agents.wait_for("mended", "out")
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("old", ["old", ""])
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM])
 def test_a_kill_during_the_check_leaves_the_last_good_file(agents, tmp_path, number, old):

@@ -243,6 +243,7 @@ def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, tupl
     assert "Traceback" not in running.errors
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize("kind", FILES)
 def test_private_resource_needs_its_owner_or_a_grant(guarded: dict[str, tuple[int, str]], kind: str) -> None:
     admin, ann, bob = (Registry(port, kind, token) for port, token in guarded.values())

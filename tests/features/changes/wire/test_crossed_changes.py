@@ -150,6 +150,7 @@ def release(client):
     client.gray.start("a", "${{ host }}", percent=5, values=True)
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("order", [1, -1])
 @pytest.mark.parametrize(
     ("first", "second"),
@@ -168,6 +169,7 @@ def test_schedule_that_a_release_would_outdate_is_refused(client, release, first
         WRITES[refused](client, refused_at)
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("first", "second"),
     [("widen", "set value"), ("set value", "widen"), ("stop", "start another"), ("widen", "promote")],

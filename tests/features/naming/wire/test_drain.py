@@ -147,6 +147,7 @@ def test_acknowledgement_of_an_older_list_does_not_count(site: Site) -> None:
     assert waiting(site.finish(request).json["data"]) == [("shop", "connected")]
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(("then", "status"), [("stays away", 409), ("returns", 200), ("unsubscribes", 200)])
 def test_subscriber_that_leaves_during_a_drain(site: Site, then: str, status: int) -> None:
     site.register()

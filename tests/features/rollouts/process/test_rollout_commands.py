@@ -150,6 +150,7 @@ def send(accounts: Accounts, method: str, path: str, token: str = "", **form: ob
     )
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize(
     ("name", "formal", "new", "words"),
     [

@@ -21,6 +21,7 @@ def roll_back(user, event, path=HISTORY, **fields):
     return user.ask("POST", f"{path}/rollback", **KEY, nid=event["id"], **fields)
 
 
+@pytest.mark.sweep(2)
 @pytest.mark.parametrize("path", [HISTORY, "/nacos/v3/console/cs/history"])
 @pytest.mark.parametrize("number", [0, -1], ids=["replaced version", "first version"])
 @pytest.mark.parametrize("is_removed", [False, True])

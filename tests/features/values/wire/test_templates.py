@@ -68,6 +68,7 @@ def test_missing_value_refuses_the_write_and_names_the_command(admin):
     assert served(admin) == "password: first-secret\n"
 
 
+@pytest.mark.sweep(1)
 @pytest.mark.parametrize(
     ("content", "fields", "text"),
     [
