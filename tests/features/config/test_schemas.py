@@ -137,7 +137,10 @@ NO_SCHEMAS = [
     ('{"pattern": "("}', 'at /pattern: "(" is not a "regex"'),
     ('{"pattern": "(?=a)b"}', "patterns must be small, without look-around and backreferences"),
     ('{"pattern": "((a{1,100}){1,100}){1,100}"}', "patterns must be small"),
-    ('{"not":' * 3000 + "{}" + "}" * 3000, "ecursion"),  # which parser gives up first depends on Python
+    (
+        '{"not":' * 3000 + "{}" + "}" * 3000,
+        "it is not JSON: maximum recursion depth" if sys.version_info < (3, 12) else "ecursion",
+    ),  # later versions may parse it, and then the validator refuses it
 ]
 
 
