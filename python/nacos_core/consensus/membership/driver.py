@@ -445,10 +445,9 @@ class ClusterDriver(Listener):
         return self.raft.replica.machine.state
 
     def _log_fields(self, node_id: str) -> str:
-        """Return id and address of a member as fields of a log line."""
-        configuration = self._state.configuration
-        member = configuration.find(node_id) if configuration is not None else None
-        return f"node={node_id}" if member is None else f"node={node_id} address={member.address}"
+        """Return id and address of a connected peer as fields of a log line."""
+        peer = self._peers.identity_of(node_id)  # the stored address may be a former one while this node catches up
+        return f"node={node_id}" if peer is None else f"node={node_id} address={peer.address}"
 
     def _name_peer(self, node_id: str) -> str:
         peer = self._peers.identity_of(node_id)
