@@ -71,11 +71,13 @@ test-upgrade: extension .venv/.test-tools .venv/.tests previous-version
 
 ## test-all: linters, `test-ci` and the slow tests: further seeds, older clients and releases, packages and chaos
 test-all: PROFILE := quick
-test-all: verify test-ci previous-version
-	$(PYTEST) -m slow --ignore=tests/chaos
-	@# After the others, because official clients give a request up when the machine is overloaded.
+test-all: verify previous-version .venv/.tests
+	@# Alone, because official clients give a request up when the machine is overloaded.
 	$(PYTEST) -m slow tests/chaos --numprocesses=2
+	$(PYTEST) -m slow --ignore=tests/chaos
 	$(OTHER_MAKE) test-windows-reactor
+	@# Last, because these run for each commit and are the least likely to fail.
+	$(OTHER_MAKE) test-ci
 
 ## chaos: official clients use a cluster under random faults, as in ARGS="--minutes 30"; needs root, ip, tc, Java, Maven, Go
 chaos: extension .venv/.test-tools

@@ -94,6 +94,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 @pytest.hookimpl(tryfirst=True)  # before fixtures
 def pytest_runtest_setup(item: pytest.Item) -> None:
     support.tools.is_plain_test = not any(map(item.get_closest_marker, ("external", "slow", "upgrade")))
+    needs_older_releases = all(map(item.get_closest_marker, ("slow", "upgrade")))
+    if needs_older_releases and not os.path.exists(os.environ.get("NACOS_CORE_RELEASED", "")):
+        pytest.skip("needs all releases: make test-upgrade")
 
 
 def pytest_collection_finish() -> None:
