@@ -79,7 +79,7 @@ def on_loopback(folder: Path, standby_count: int) -> ClusterProcess:
     cluster = ClusterProcess(folder / f"loopback-{standby_count}", count=3 + standby_count)
     primary = [node.address for node in cluster.nodes[:3]]
     for node in cluster.nodes:
-        node.use(sys.executable)
+        node.use(sys.executable, may_fork=False)
         node.arguments = ["--site", "b", "--standby", "--join", primary[0]]
         if node.address in primary:
             node.arguments = ["--site", "a", "--cluster", ",".join(primary)]

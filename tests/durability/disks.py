@@ -75,4 +75,4 @@ def ignore_syncs(node: NodeProcess, folder: Path) -> None:
     library = folder / "no_sync.so"
     subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", library, "-"], input=_NO_SYNC, text=True, check=True)
     node.environment["LD_PRELOAD"] = str(library)
-    node.use(sys.executable)
+    node.use(sys.executable, may_fork=False)  # only a new program loads the library
