@@ -102,3 +102,9 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 def pytest_collection_finish() -> None:
     """Exclude the thousands of collected tests from garbage collections, which would scan them again and again."""
     gc.freeze()
+
+
+@pytest.fixture
+def old_hashes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep the used version of a new node in this process low. Its first password would raise it."""
+    monkeypatch.setattr("nacos_core.features.accounts.tasks.hash_renewal.uses_argon2", lambda basis: False)

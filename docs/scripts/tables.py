@@ -11,9 +11,11 @@ from reference.commands import list_commands
 from reference.limits import list_limits
 from reference.metrics import list_metrics
 
-from nacos_core.features.accounts.commands import BindRole, PermitRole
+from nacos_core.features.accounts.commands import BindRole, CreateUser, PermitRole
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, Transaction
 from nacos_core.features.locks.commands import ReleaseLock
+from nacos_core.features.naming.commands import ChangeMetadata, RegisterPersistent
+from nacos_core.features.naming.nearest import SetNearest
 from nacos_core.features.rollouts.commands import BeginRound
 from nacos_core.features.rollouts.state import Baseline, Tally
 from nacos_core.features.webhooks.commands import AddTarget, Announce
@@ -72,6 +74,7 @@ NEWER_COMMANDS = {
     "scheduling a change without a [review](review.md). Until then a changed value does not outdate a request": (
         "review.schedule review.due.checked"
     ),
+    "renewing the [hash of a password](users.md#many-logins-at-once)": "user.rehash",
     "a minimum for [nearest first](sites-discovery.md#nearest-first)": "nearest.set",
     "a [history that lasts](history.md) for the retention time": "history.forget",
     "keeping and dismissing the [state of a service](discovery.md#the-state-of-a-service)": (
@@ -81,6 +84,7 @@ NEWER_COMMANDS = {
 """The changes as users know them, with the tags of their commands. Each ``min_version`` above 0 is here."""
 
 _KEY = ("public", "G", "a")
+_CHINESE_KEY = ("public", "G", "\u8ba2")
 NEWER_FIELDS: dict[str, list[Command]] = {
     "the roles `ROLE_ADMIN` and `ROLE_READ_ALL` for a user": [BindRole("ROLE_ADMIN", "ann")],
     "a permission for the role of a group": [PermitRole("dev", "*", "r", creates_role=True)],
@@ -90,6 +94,13 @@ NEWER_FIELDS: dict[str, list[Command]] = {
     ],
     "a [gray release](gray.md) with a `tagv2` rule": [PublishGray(*_KEY, "a", 1, "tagv2", "", b"", "text")],
     "the type [`env`](templates.md#env-files); until then it is stored as `text`": [PublishConfig(*_KEY, b"", "env")],
+    "a password as Argon2id; until then it is stored as scrypt": [CreateUser("ann", "$argon2id$")],
+    "[Chinese names, and metadata above 1,024 characters](differences.md#names-and-limits)": [
+        PublishConfig(*_CHINESE_KEY, b"", "text"),
+        RegisterPersistent(*_CHINESE_KEY, b""),
+        ChangeMetadata(*_CHINESE_KEY, b""),
+        SetNearest(_CHINESE_KEY, 1),
+    ],
     "a permission to view (`v`)": [PermitRole("dev", "*", "v")],
     "a permission to use secrets (`u`), or one for the type `value`": [
         PermitRole("dev", "*", "u"),

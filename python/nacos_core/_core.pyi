@@ -84,6 +84,7 @@ __all__ = [
     "TlsSession",
     "UdpSubscribed",
     "__version__",
+    "argon2id",
     "check_grant",
     "check_gray_rule",
     "duration_bounds",
@@ -158,6 +159,8 @@ class HttpRequest:
     """Client ip from proxy headers, else from the socket; clients can forge it."""
     remote_ip: str
     """Ip of the socket."""
+    is_from_tool: bool
+    """It claims to come from the web console or a command."""
     authorized: bool
     """Authentication is off, or the sender is authenticated."""
     user: str | None
@@ -178,6 +181,8 @@ class GrpcRequest:
     body: bytes
     client_ip: str
     remote_ip: str
+    is_from_tool: bool
+    """It claims to come from the web console or a command."""
     authorized: bool
     """This and the next two fields are as in `HttpRequest`."""
     user: str | None
@@ -543,6 +548,9 @@ class Template:
         """
     def surroundings(self, start: int, after_bytes_max: int) -> tuple[str, str, str]:
         """Return the texts before and after a place in its scalar, without escapes, and comment, item or value."""
+
+def argon2id(password: bytes, salt: bytes, memory_kib: int, passes: int) -> bytes:
+    """Return the digest of 32 bytes, with one lane. Other threads run meanwhile."""
 
 def check_grant(action: str, resource: str) -> None:
     """Raise `ValueError` unless `action` is r, w or rw, and `resource` is `namespace:group:type/name`, with `*` for any
@@ -992,6 +1000,15 @@ class Naming:
     @staticmethod
     def check_persistent(namespace: str, group: str, service: str, instance: bytes) -> None:
         """Check an instance before a proposal. Raise the errors of `apply_persistent`."""
+    def check_instance(self, namespace: str, group: str, service: str, instance: bytes) -> None:
+        """Check an instance as a registration would. Raise the errors of `apply_persistent`."""
+    def set_admission(self, metadata_characters_max: int, takes_wide: bool) -> None:
+        """Set which registrations this node accepts."""
+    def set_wide_overlays(self, is_wide: bool) -> None:
+        """Set whether the log may give an instance more metadata than members before 0.6.0 allow."""
+    @staticmethod
+    def is_wide(namespace: str, group: str, service: str, json: bytes) -> bool:
+        """Return whether members before 0.6.0 refuse a command with this instance or metadata change, if any."""
     def service_info(
         self,
         namespace: str,
@@ -1607,15 +1624,29 @@ class Access:
         """Return whether a user has a permission at an address."""
     def reaches(self, kind: str, key: tuple[str, str, str], namespace: str) -> bool:
         """Return whether enforcing a namespace closes a resource."""
-    def note_need(self, asker: Asker, namespace: str, need: str, now_ms: int, *, is_refused: bool) -> None:
+    def end_logins(self, kept: set[str]) -> None:
+        """Note that a new key has ended the logins of all users but these."""
+    def note_need(self, subject: Sequence[str], now_ms: int, *, is_refused: bool) -> None:
         """Note for the report that a request lacks something other than a permission."""
-    def note_standing(self, namespace: str, place: int, count: int, now_ms: int) -> int | None:
+    def note_invalid(self, subject: Sequence[str], now_ms: int) -> None:
+        """Note that a request is refused for its content. The group of the subject is the reason."""
+    def list_invalid(self, since_ms: int) -> list[tuple[list[str], int, int]]:
+        """Return these notes, in the form of `refusals`."""
+    def note_first_use(self, subject: Sequence[str], now_ms: int) -> None:
+        """Note that a request with a login has passed. Its need counts only if the application has no name."""
+    def first_uses(self) -> list[tuple[list[str], int]]: ...
+    def take_allowed_pushes(self) -> list[tuple[str, tuple[str, str, str]]]:
+        """Return kind and key of the pushes that lacked a permission, and have it now."""
+    def take_overflowed(self) -> list[int]:
+        """Return the connections that have missed pushes which the core had no room to remember."""
+    def note_standing(self, namespace: str, place: int, count: int, now_ms: int) -> tuple[int | None, list[list[str]]]:
         """Note the permissions that `count` clients lack for their subscriptions and instances.
 
-        An empty namespace means all. Return the next place if there are more clients.
+        An empty namespace means all. Return the next place if there are more clients, and the subjects of those whose
+        login is in doubt: of the kind `idle` or `stale`.
         """
-    def refusals(self) -> tuple[list[tuple[list[str], int, bool]], int]:
-        """Return each subject with its last time and whether it was refused; and the time of the latest evicted one.
+    def refusals(self) -> tuple[list[tuple[list[str], int, int]], int]:
+        """Return each subject with its last time and its number of refusals; and the time of the latest evicted one.
 
         A subject has application, address, user, action, kind, namespace, group and name.
         """

@@ -115,3 +115,6 @@ CLIENT_REFRESH_SECONDS: Final = 60.0
 """Interval at which listeners and subscriptions are sent again, in case a push was lost."""
 CLIENT_RETRY_SECONDS: Final = 1.0
 """Delay before a refused registration or subscription is sent again in the background."""
+
+METADATA_CHARACTERS_MAX: Final = 160 * 1024
+"""The highest setting for the metadata of an instance. The core has the same limit."""

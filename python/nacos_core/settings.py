@@ -426,6 +426,13 @@ class Settings:
         "remove a service that has had no instances for this time",
         more="Services that were created explicitly stay",
     )
+    metadata_max_length: int = _SERVICES.option(
+        65_536,
+        number(1024, limits.METADATA_CHARACTERS_MAX),
+        "COUNT",
+        "characters in the metadata of a registration",
+        more="Dubbo lists all methods of an interface there. Give all members the same value",
+    )
     health_check_networks: str = _SERVICES.option(
         "",
         options.parse_network_list,

@@ -355,3 +355,17 @@ def test_open_cluster_of_nacos_3_keeps_its_secret_with_both_switches_off(start: 
         start(given)
     chosen, _ = start({**given, "NACOS_AUTH_ADMIN_ENABLE": "false", "NACOS_AUTH_CONSOLE_ENABLE": "false"})
     assert (chosen.auth, chosen.cluster_secret) == (False, hashlib.sha256(b"\n\n").hexdigest().encode())
+
+
+@pytest.mark.parametrize(
+    ("given", "length", "note"),
+    [
+        ({"NACOS_NAMING_SERVICE_METADATA_LENGTH": "100000"}, 100_000, ""),
+        ({MAIN: "nacos.naming.service.metadata.length=9999999"}, 163_840, "9999999 is not supported"),
+        ({"NACOS_CORE_PARAM_CHECK_ENABLED": "false"}, 163_840, "names are checked"),
+        ({MAIN: "nacos.core.param.check.enabled=true"}, 65_536, ""),
+    ],
+)
+def test_limit_of_metadata_follows_the_settings_for_nacos(start: Start, given: Given, length: int, note: str) -> None:
+    found, notes = start(ALONE | given)
+    assert (found.metadata_max_length, note in notes) == (length, True)

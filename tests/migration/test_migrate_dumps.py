@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import bcrypt
 import httpx
 import pytest
+import trio
 
 import nacos_core
 from nacos_core.client.any_server.model import Config, Gray, Quota
@@ -180,7 +181,9 @@ async def test_first_login_replaces_the_hash_of_nacos() -> None:
         assert (await log_in("ann", "wrong")).status_code == 403
         assert accounts.password_hash("ann") == hash
         token = (await log_in("ann", "anns-own")).json()["accessToken"]
-        assert (accounts.password_hash("ann") or "").startswith("scrypt$")
+        with trio.fail_after(PATIENCE_S):
+            while not accounts.password_hash("ann").startswith("$argon2id$"):  # noqa: ASYNC110 - it follows the login
+                await trio.sleep(0.01)
         own = {"username": "ann", "newPassword": "next"}
         assert (await http.put("/user", data=own, headers={"accessToken": token})).json()["code"] == 0
         assert (await log_in("ann", "next")).status_code == 200

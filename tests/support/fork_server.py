@@ -50,13 +50,13 @@ FULL_COST = {"HASH_COST_OF_TESTS": "full"}
 
 
 def use_quick_hashes() -> None:
-    """Make new password hashes cheap: each costs a third of a second of processor time, and many tests log in.
+    """Make new password hashes cheap: many tests log in.
 
     A hash contains its costs, so every node can verify it.
     """
     from nacos_core.features.accounts import passwords
 
-    passwords.LOG2_N = 8  # type: ignore[misc]
+    passwords.LOG2_N, passwords.MEMORY_KIB = 8, 64  # type: ignore[misc]
 
 
 def serve(requests: socket.socket) -> None:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from nacos_core import _core
 from nacos_core.features.access import commands as access
 from nacos_core.features.accounts import commands as accounts
+from nacos_core.features.accounts.passwords import fingerprint
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, Version
 from nacos_core.features.change_log.commands import NoteBulkWrite, PartOf
@@ -152,6 +153,7 @@ def _accounts(state: StateMachine) -> Iterator[Command]:
     yield accounts.SetAdministrator("nacos", "hash", bytes(32))
     yield accounts.CreateUser("ann", "hash")
     yield accounts.SetPassword("ann", "other hash")
+    yield accounts.RenewHash("ann", f"$argon2id$hash {fingerprint('other hash')} seal")
     yield accounts.BindRole("team", "ann")
     yield accounts.PermitRole("team", "dev:*:*", "r")
     yield accounts.ForbidRole("team", "dev:*:*", "r")

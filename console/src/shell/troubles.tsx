@@ -12,6 +12,7 @@ export type Trouble = Data<"/nacos/v3/console/health/troubles">[number];
 /** Texts by kind. The English ones come from the node, so that they are the same everywhere. */
 const CHINESE: Record<string, string> = {
   address_taken: "{first} 被两个成员同时使用：请用 --advertise 为每个成员指定各自的地址",
+  application_refused: "有应用的请求反复被拒绝（{reason}）：运行 `nacos-core access report` 查看是哪个应用",
   audit_short: "审计日志即将写满，之后写入最多的用户的记录会在保留期结束前被删除：请把 audit.jsonl 发送到日志收集系统，或调低 --config-history-days",
   awaiting_promotion: "有站点被强制提升，该成员在取得该站点的数据之前不接受写入：若该站点接受写入，请修复链路；若没有站点接受写入，则提升已中断且不会自行继续，请对应当接管的站点再次运行 `nacos-core cluster promote SITE --force`",
   behind: "变更延迟到达或无法到达，存储的数据已过期：请检查磁盘、网络和日志",
@@ -70,7 +71,8 @@ function describe({ kind, text, members, origin }: Trouble): string {
   const promotion = PROMOTION.exec(text);
   if (promotion && !chinese.includes("--force")) chinese += `；若主站点已失去多数，请在备用站点运行 ${promotion[0]}`;
   const [first = "", second = ""] = members;
-  const values = { first, second, all: members.join("、"), origin, owner: first ? `成员 ${first} ` : "本节点" };
+  const reason = /\((.*)\)/.exec(text)?.[1] ?? "";
+  const values = { reason, first, second, all: members.join("、"), origin, owner: first ? `成员 ${first} ` : "本节点" };
   return translate([text, origin ? `在 {origin} 上，${chinese}` : chinese], values);
 }
 

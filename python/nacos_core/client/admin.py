@@ -31,7 +31,7 @@ from nacos_core.client.errors import (
     Unreachable,
 )
 from nacos_core.client.http_responses import NoSuchPath, OnReceipt, parse_response, read_response
-from nacos_core.client.location import identify, is_before, locate
+from nacos_core.client.location import AGENT, identify, is_before, locate
 from nacos_core.client.login import OLD_TOKEN, Login, explain_denial
 from nacos_core.client.paging import read_pages
 from nacos_core.client.remedies import explain
@@ -123,7 +123,7 @@ class Admin:
         self.timeout_seconds = timeout_seconds
         self._timeout = httpx.Timeout(max(timeout_seconds, answer_seconds), connect=timeout_seconds)
         self._http = httpx.AsyncClient(
-            headers=headers, timeout=self._timeout, trust_env=False, verify=http_context(tls)
+            headers={**AGENT, **(headers or {})}, timeout=self._timeout, trust_env=False, verify=http_context(tls)
         )
 
     async def __aenter__(self) -> Self:

@@ -15,7 +15,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.connection import Connection
 from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
-from nacos_core.client.location import locate, parse_state, request_state
+from nacos_core.client.location import AGENT, locate, parse_state, request_state
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import (
     PATH_REMEDY,
@@ -129,6 +129,10 @@ async def diagnose(
     version = "" if state is None else str(state.get("version") or "")
     if version.startswith("1.") and "startup_mode" not in (state or {}):  # which nacos-core sends, too
         findings.append(_problem("gRPC", f"Nacos {version} has no gRPC: use clients of 1.x, or a newer server"))
+    elif state is not None and await _is_console_port(server, tls, timeout_seconds):
+        findings.append(
+            _note("gRPC", "not checked: this is the port of the console, and applications use the main port")
+        )
     else:
         results = []
         for port in grpc_ports:
@@ -195,6 +199,13 @@ async def _check_http(
     return state
 
 
+async def _is_console_port(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> bool:
+    with suppress(httpx.HTTPError, ssl.SSLError):
+        async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
+            return "port of the console" in (await http.get(server.url_of("/nacos/v1/ns/operator/metrics"))).text
+    return False
+
+
 async def _read_troubles(http: httpx.AsyncClient, server: "ServerAddress") -> list[str]:
     """Return the troubles that the server names. nacos-core 0.1.0 has them only in ``/health``; Nacos has none."""
     with suppress(msgspec.MsgspecError):
@@ -211,7 +222,8 @@ async def _describe_room(
     """Say what takes the memory for stored data, unless that is nearly empty or the server does not tell this user."""
     try:
         async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
-            response = await http.get(server.url_of(_STORAGE_PATH), headers={"accessToken": token} if token else {})
+            headers = AGENT | ({"accessToken": token} if token else {})
+            response = await http.get(server.url_of(_STORAGE_PATH), headers=headers)
         stored = msgspec.json.decode(response.content, type=_Storage).data
     except (httpx.HTTPError, ssl.SSLError, msgspec.MsgspecError):
         return []

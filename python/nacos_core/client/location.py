@@ -15,6 +15,7 @@ import anyio
 import httpx
 import msgspec
 
+import nacos_core
 from nacos_core import limits
 from nacos_core.client.errors import Unreachable
 from nacos_core.client.remedies import explain
@@ -24,6 +25,8 @@ if TYPE_CHECKING:
     from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls
 
+AGENT: Final = {"user-agent": f"nacos-core/{nacos_core.__version__}"}
+"""With it, the port of the console also serves the routes of applications, to users who are logged in."""
 _STATE_PATHS: Final = ("/nacos/v3/admin/core/state", "/nacos/v1/console/server/state")
 """Nacos 1.x and 2.x have only the second path."""
 

@@ -35,8 +35,8 @@ def sign_in(context: Context, ask: Callable[[], tuple[str, str]], timeout_second
 
     servers = parse_servers(context.server)
     tls = tls_for(servers, context.ca_file, context.cert_file, context.key_file)
-    server, state = anyio.run(_find_server, servers, tls, timeout_seconds)
-    if state.get("auth_enabled") == "false" and state.get("login_page_enabled") != "true":
+    server, has_logins = anyio.run(_find_server, servers, tls, timeout_seconds)
+    if not has_logins:
         return context
     username, password = ask()
     session = anyio.run(Login(username, password, tls, timeout_seconds=timeout_seconds).fetch, server)
@@ -67,15 +67,24 @@ def sign_out(context: Context, timeout_seconds: float) -> None:
 
 async def _find_server(
     servers: Sequence[ServerAddress], tls: Tls | None, timeout_seconds: float
-) -> tuple[ServerAddress, dict[str, object]]:
-    """Return the first server that answers, with its state."""
+) -> tuple[ServerAddress, bool]:
+    """Return the first server that answers, and whether people log in there."""
     failures = []
     async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
         for each in servers:
             try:
-                return each, parse_state(await request_state(http, await locate(each, tls))) or {}
+                return each, await _has_logins(http, await locate(each, tls))
             except Unreachable as error:
                 failures.append(str(error))
             except (httpx.HTTPError, ssl.SSLError) as error:
                 failures.append(f"{each}: {explain(error, tls)}")
     raise Unreachable(f"no server answers: {'; '.join(failures)}")
+
+
+async def _has_logins(http: httpx.AsyncClient, server: ServerAddress) -> bool:
+    state = parse_state(await request_state(http, server)) or {}
+    if state.get("auth_enabled") != "false":
+        return True
+    # That field concerns only applications.
+    state |= parse_state(await http.get(server.url_of("/nacos/v3/console/server/state"))) or {}
+    return state.get("login_page_enabled") == "true"

@@ -17,6 +17,8 @@ FORCE_HEADER: Final = "nacos-force"
 """With ``true``, a write may put a text into a place of a template that cannot carry it (reference/templates.md)."""
 REFUSED: Final = "Code: 403, Message: authorization failed!"
 """Start of every refusal for lack of a right."""
+ADMINISTRATOR_ROLE: Final = "ROLE_ADMIN"
+"""Role of administrators. The first one, ``nacos``, always has it."""
 READER_ROLE: Final = "ROLE_READ_ALL"
 """Role of users who may read everything, also what only administrators can read otherwise, and change nothing."""
 

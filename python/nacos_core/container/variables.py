@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
+from nacos_core import limits
 from nacos_core.common.text_files import decode
 from nacos_core.container.authentication import translate_authentication
 from nacos_core.container.members import translate_members
@@ -98,7 +99,7 @@ def translate(
     database = _find_database(sources, given)
     sources.find(*NO_EFFECT, *DATABASE, *FIXED)
     _refuse_console(sources)
-    chosen = _translate_plain(sources)
+    chosen = _translate_plain(sources) | _translate_limits(sources, notes)
     is_pod = "STATEFULSET_NAME" in environment  # the chart sets authentication, and the pod has found the members
     asked = translate_authentication(sources, own, notes, is_open_by_default=bool(given) and not is_pod)
     if asked == "console" and not given and not is_pod:  # 0.1.0 protected applications too, and so must an upgrade
@@ -203,6 +204,26 @@ def _translate_plain(sources: Sources) -> dict[str, str]:
         if switch := sources.first(name):
             chosen[variable] = "on" if sources.is_on(switch) else "off"
     return chosen
+
+
+def _translate_limits(sources: Sources, notes: list[str]) -> dict[str, str]:
+    check, length = (
+        sources.first("nacos.core.param.check.enabled"),
+        sources.first("nacos.naming.service.metadata.length"),
+    )
+    highest = limits.METADATA_CHARACTERS_MAX
+    if check and not sources.is_on(check):
+        notes.append(
+            f"{check}: metadata may have {highest} characters, but names are checked (docs/reference/differences.md)"
+        )
+        return {"METADATA_MAX_LENGTH": str(highest)}
+    if not length:
+        return {}
+    if not re.fullmatch("[0-9]{1,10}", text := sources.value(length)):
+        raise SettingsError(f"{length} must be a number of characters, not {text!r}")
+    if (count := min(max(int(text), 1024), highest)) != int(text):
+        notes.append(f"{length}: {text} is not supported, metadata may have {count} characters")
+    return {"METADATA_MAX_LENGTH": str(count)}
 
 
 def _translate_access(

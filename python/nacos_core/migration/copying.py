@@ -20,6 +20,7 @@ from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.migration.forecast import find_config_refusal
 from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options
 from nacos_core.migration.report import Report
 from nacos_core.migration.source import Source, hidden_attributes
@@ -130,10 +131,16 @@ class ConfigCopier:
         if self._options.is_dry_run:
             for kind, configs in (("new", plan.new), ("changed", plan.changed)):
                 for each in configs:
-                    self._report.add("configurations", kind, _name(namespace, each.key))
+                    self._forecast(namespace, kind, each)
             return
         agreed = plan.agreed | await self._write(namespace, plan, batch, there, known)
         self._state.set(namespace, agreed)
+
+    def _forecast(self, namespace: str, kind: str, config: Config) -> None:
+        reason = (
+            find_config_refusal(namespace, self._fit(namespace, config), self._report) if self._target.is_own else ""
+        )
+        self._report.add("configurations", "refused" if reason else kind, _name(namespace, config.key), reason)
 
     def _is_unchanged(self, base: Base | None, listed: Listed, there: Listed | None) -> bool:
         """Return whether neither side has changed since the last run, as far as lists show it."""

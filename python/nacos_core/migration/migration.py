@@ -11,6 +11,7 @@ from nacos_core.client.any_server.model import ACCOUNT_KINDS, ALL_KINDS, REGISTR
 from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.common.optional_core import find_key_error
 from nacos_core.migration.account_copying import AccountCopier
 from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.ledger import Ledger, Options
@@ -155,6 +156,9 @@ class Migration:
         base = ledger.state.find(item)
         if namespace.id == DEFAULT_NAMESPACE or (before is not None and namespace.id in self._unlisted):
             self._report.add(item.kind, "equal", item.name)
+        elif self._options.is_dry_run and self._target.is_own and (error := find_key_error(namespace.id, "", "")):
+            self._report.add(item.kind, "refused", item.name, " ".join(error))
+            return False
         elif before is None:
             if await ledger.copy(item, digest, None, partial(self._target.create_namespace, namespace)) == "refused":
                 return False
@@ -171,7 +175,10 @@ class Migration:
             quotas = [each for each in await self._source.load_quotas(namespaces) if each.namespace in namespaces]
             there = await self._there.load_quotas(namespaces) if quotas else []
         except ServerRefused as error:
-            self._report.add("quotas", "refused", "all quotas", f"a server does not tell them: {error}")
+            if "bad SQL grammar" in str(error):  # Nacos 2.2 on Derby
+                self._report.note("quotas are not copied: this Nacos cannot read them from its database")
+            else:
+                self._report.add("quotas", "refused", "all quotas", f"a server does not tell them: {error}")
             return
         present = {(each.namespace, each.group): each.digest() for each in there}
 

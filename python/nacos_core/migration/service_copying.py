@@ -7,6 +7,8 @@ import msgspec
 from nacos_core.client.any_server import services
 from nacos_core.client.any_server.model import Instance, Item, Service
 from nacos_core.client.any_server.server import Server, run_all
+from nacos_core.client.errors import ServerRefused
+from nacos_core.migration.forecast import check_instances
 from nacos_core.migration.ledger import Ledger
 from nacos_core.migration.source import RunningServer, Source
 
@@ -24,7 +26,16 @@ class ServiceCopier:
             await run_all(lambda found: self._copy(namespace, *found), page)
 
     async def _copy(self, namespace: str, service: Service, instances: list[Instance]) -> None:
-        before = await services.get_service(self._target, namespace, service.key)
+        try:
+            before = await services.get_service(self._target, namespace, service.key)
+        except ServerRefused as error:
+            if "is illegal" not in str(error):
+                raise
+            self._ledger.report.add("services", "refused", Item("services", namespace, service.key).name, str(error))
+            return
+        if self._ledger.options.is_dry_run and self._target.is_own:
+            instances = await self._forecast(namespace, service, instances)
+        instances = [each for each in instances if not each.ephemeral]
         await self._copy_settings(namespace, service, before)
         if not self._with_instances:
             for each in instances:
@@ -34,6 +45,13 @@ class ServiceCopier:
             known = {each.place: each for each in present}
             for each in instances:
                 await self._copy_instance(namespace, service, each, known.get(each.place))
+
+    async def _forecast(self, namespace: str, service: Service, instances: list[Instance]) -> list[Instance]:
+        """Check all instances, also those that applications will register. Return the accepted ones."""
+        refused = await check_instances(self._target, namespace, service, instances, self._ledger.report)
+        for each in refused:
+            self._ledger.see(each.item(namespace, service.key))
+        return [each for each in instances if each not in refused]
 
     async def _copy_settings(self, namespace: str, service: Service, before: Service | None) -> None:
         item, ledger = Item("services", namespace, service.key), self._ledger

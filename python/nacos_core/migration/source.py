@@ -69,7 +69,7 @@ class Source(Protocol):
         """Return the quotas that differ from the default."""
 
     def services(self, namespace: str) -> AsyncIterator[list[tuple[Service, list[Instance]]]]:
-        """Yield the services with their persistent instances in parts."""
+        """Yield the services with their instances of both kinds in parts."""
 
     async def resources(self, namespace: str) -> Found:
         """Return the resources of the AI registry, and remarks about those that cannot be read."""
@@ -122,7 +122,7 @@ class RunningServer:
         return await configs.load_quotas(self.server, namespaces)
 
     async def services(self, namespace: str) -> AsyncIterator[list[tuple[Service, list[Instance]]]]:
-        """Yield the services with their persistent instances in parts."""
+        """Yield the services with their instances of both kinds in parts."""
 
         async def load(key: Key) -> tuple[Service, list[Instance]] | None:
             service = await services.get_service(self.server, namespace, key)
@@ -130,10 +130,10 @@ class RunningServer:
                 return None
             has_instances = service.clusters or self.server.is_rnacos
             instances = await services.list_instances(self.server, namespace, key) if has_instances else []
-            persistent = [each for each in instances if not each.ephemeral and not services.is_copy(each)]
-            if persistent:  # version 1 does not tell the kind of a service
+            own = [each for each in instances if not services.is_copy(each)]
+            if not all(each.ephemeral for each in own):  # version 1 does not tell the kind of a service
                 service = msgspec.structs.replace(service, ephemeral=False)
-            return service, persistent
+            return service, own
 
         async for keys in services.list_services(self.server, namespace):
             yield [each for each in await run_all(load, keys) if each is not None]

@@ -35,6 +35,9 @@ FIRST_EXPLICIT_VERSION: Final = 3
 ORDERED_ERAS_VERSION: Final = 5
 """A stale member of an earlier version may promote its site without a person's order."""
 
+WIDE_INPUT_VERSION: Final = 6
+"""Members of earlier versions refuse Chinese names, and more than 1,024 characters of metadata."""
+
 SNAPSHOT_VERSION: Final = 2
 """The format of the state that 0.1.0 reads. A state that needs a later version has that version plus one."""
 

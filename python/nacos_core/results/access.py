@@ -54,6 +54,10 @@ class AccessReport(msgspec.Struct, rename="camel"):
     """Addresses of the members with ``--auth off`` or ``--auth console``."""
     omitted_count: int
     """Entries that do not fit into one report."""
+    dns_clients: list[RefusedClient] = []
+    """``--auth on`` serves them, but an enforced namespace does not."""
+    role_addresses: list[str] = []
+    """Where programs have logged in with the role that the request names, since the start of the members."""
 
     complete_from = OptionalTime("complete_since")
 

@@ -7,11 +7,12 @@ where the name of the resource is read, so that the checked name is the one that
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
-from nacos_core.common.names import READER_ROLE, Key, namespace_of
+from nacos_core.common.names import ADMINISTRATOR_ROLE, READER_ROLE, Key, namespace_of
 from nacos_core.common.names import REFUSED as REFUSED
 from nacos_core.errors import Denied
 from nacos_core.server import responses
-from nacos_core.server.applications import needs_no_login, note_need
+from nacos_core.server.access_notes import note_missing_role, note_need
+from nacos_core.server.applications import needs_no_login
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest
@@ -84,6 +85,7 @@ def check_whole(context: "Context", request: "Request", action: Action, namespac
 def check_administrator(context: "Context", request: "Request", name: str) -> None:
     """Raise ``Denied`` unless an administrator calls. ``name``: of the endpoint, for the message."""
     if not needs_no_login(context, request) and not is_administrator(context, request):
+        note_missing_role(context, request, ADMINISTRATOR_ROLE)
         raise Denied(f"{REFUSED} {name} is for the administrator.")
 
 
@@ -92,6 +94,7 @@ def check_reader(context: "Context", request: "Request", name: str) -> None:
     if needs_no_login(context, request) or is_administrator(context, request):
         return
     if not _roles(context).may_read_all(request.user or ""):
+        note_missing_role(context, request, READER_ROLE)
         raise Denied(f"{REFUSED} {name} is for the administrator, or needs the role {READER_ROLE}.")
 
 

@@ -12,6 +12,7 @@ from nacos_core.common.names import ERROR_HEADER
 from nacos_core.common.partial_writes import PartlyWritten
 from nacos_core.errors import Denied, NacosCoreError
 from nacos_core.results.receipts import Receipt
+from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.background import BUSY
 from nacos_core.server.receipts import Draft
 from nacos_core.server.response_styles import EXPECTED_ERRORS, RequestError, ResponseStyle
@@ -83,6 +84,7 @@ class Call(msgspec.Struct, eq=False):
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
+        note_invalid(self.context, self.request, error)
         if isinstance(error, Denied):
             self.context.note_refusal(self.request, str(error))
         if isinstance(error, Submitted) and self.draft is not None:

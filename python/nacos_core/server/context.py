@@ -66,10 +66,6 @@ class Guard(Protocol):
     def admit_open(self, request: Request, parameters: Mapping[str, str]) -> None:
         """Hand a request on an open route back to the core, with its user if its credentials are valid."""
 
-    @property
-    def first_uses(self) -> Mapping[tuple[str, str, str], int]:
-        """When each application, at each address, first sent a valid login of each user to this node."""
-
 
 class Auditor(Protocol):
     """Records what authenticated users do."""

@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import Denied
-from nacos_core.server.applications import has_open_routes, note_missing_login
+from nacos_core.server.access_notes import note_login
+from nacos_core.server.applications import has_open_routes
 from nacos_core.server.authorization import check_administrator, explain_no_login
 from nacos_core.server.call import INTERNAL_ERROR
 from nacos_core.server.context import Context
@@ -68,7 +69,7 @@ def _route(context: Context, routes: Routes, request: "GrpcRequest") -> None:
         if endpoint.access == "administrator":
             check_administrator(context, request, request.type)
         elif endpoint.access == "identity":
-            note_missing_login(context, request)
+            note_login(context, request)
         endpoint.handle(context, request)
     elif request.type in _BETWEEN_NODES:
         fail(context, request, ERROR_RESPONSE, BAD_PAYLOAD, f"{request.type} is for nodes, not for clients")
@@ -88,7 +89,7 @@ def _admit(context: Context, routes: Routes, request: "GrpcRequest") -> None:
     response_type = _find_response_type(context, routes, request)
 
     def refuse(reason: str) -> None:
-        note_missing_login(context, request)
+        note_login(context, request)
         fail(context, request, response_type, NO_RIGHT, reason)
 
     busy = partial(_refuse_busy, context, request, response_type)

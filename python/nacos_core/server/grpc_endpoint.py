@@ -28,6 +28,7 @@ from nacos_core.errors import (
     ParameterRefused,
 )
 from nacos_core.results.receipts import Receipt
+from nacos_core.server.access_notes import note_invalid
 from nacos_core.server.endpoint import Access
 from nacos_core.server.grpc_responses import (
     CONFIG_EXISTS,
@@ -91,6 +92,7 @@ class GrpcCall(msgspec.Struct, eq=False):
 
     def fail(self, error: Exception) -> None:
         """Send the response for an error."""
+        note_invalid(self.context, self.request, error)
         code, text = self._code(error), str(error)
         if isinstance(error, ParameterRefused | InvalidFlag):
             text = f"Param check invalid:{error}"

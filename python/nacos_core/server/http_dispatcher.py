@@ -13,12 +13,13 @@ from urllib.parse import unquote
 
 from nacos_core.errors import Denied
 from nacos_core.server import responses
-from nacos_core.server.applications import has_open_routes, is_for_applications, note_missing_login
+from nacos_core.server.access_notes import note_login, note_route_for_people
+from nacos_core.server.applications import has_open_routes, is_open, is_used_by_applications
 from nacos_core.server.authorization import check_administrator, check_reader, refuse_busy
 from nacos_core.server.call import INTERNAL_ERROR
 from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.context import Context
-from nacos_core.server.endpoint import Operation, PathOperations
+from nacos_core.server.endpoint import Operation, PathOperations, Route
 from nacos_core.server.responses import Reply
 from nacos_core.server.routes import Routes
 
@@ -68,7 +69,7 @@ class HttpDispatcher:
         elif refusal := context.standing.refusal(request.method, path):
             self._refuse(request, 503, refusal)
         elif not request.authorized or (operation is not None and self._is_for_people(request, operation)):
-            self._admit(request, is_of_application=operation is not None and is_for_applications(operation.route))
+            self._admit(request, None if operation is None else operation.route)
         elif request.denied is not None:
             raise Denied(request.denied)
         elif operation is not None and operations is not None and operation.endpoint.handler is not None:
@@ -83,35 +84,36 @@ class HttpDispatcher:
 
     def _is_for_people(self, request: "HttpRequest", operation: Operation) -> bool:
         """Return whether a request selects an operation for people under an open path of applications."""
-        return (
-            has_open_routes(self._context.settings)
-            and request.asker.is_open
-            and not is_for_applications(operation.route)
-        )
+        settings = self._context.settings
+        return has_open_routes(settings) and request.asker.is_open and not is_open(settings, operation.route)
 
-    def _admit(self, request: "HttpRequest", *, is_of_application: bool) -> None:
+    def _admit(self, request: "HttpRequest", route: Route | None) -> None:
         context = self._context
         assert context.authenticator is not None, "without authentication the core authorizes everything"
 
         def refuse(reason: str) -> None:
-            if is_of_application:
-                note_missing_login(context, request)
+            if route is not None and is_used_by_applications(route):
+                note_login(context, request)
+            elif route is not None:
+                note_route_for_people(context, request, route.path)
             context.note_refusal(request, reason)
             self._refuse(request, 403, reason)
 
-        if is_of_application and has_open_routes(context.settings):
+        if route is not None and is_open(context.settings, route):
             context.authenticator.admit_open(request, request.parameters)
         else:
             busy = partial(refuse_busy, context, request)
             context.authenticator.admit(request, parameters=request.parameters, refuse=refuse, busy=busy)
 
     def _run(self, request: "HttpRequest", operations: PathOperations, operation: Operation) -> None:
+        if request.user is not None and not request.asker.is_open:
+            note_route_for_people(self._context, request, operation.route.path)
         if operation.endpoint.access == "administrator":
             check_administrator(self._context, request, f"{request.method} {request.path}")
         elif operation.endpoint.access == "reader":
             check_reader(self._context, request, f"{request.method} {request.path}")
         elif operation.endpoint.access == "identity":
-            note_missing_login(self._context, request)
+            note_login(self._context, request)
         if request.is_foreign and operation.route.has_effect:
             self._refuse(request, 403, "Pages of other sites must not send this request.")
         elif (name := _find_cut_off(request, operations)) is not None:

@@ -56,6 +56,13 @@ class Networks(msgspec.Struct, frozen=True):
         """Return the first and the last address of each network, for the core."""
         return [(each[0], each[-1]) for each in self.allowed]
 
+    def has(self, ip: str) -> bool:
+        """Return whether a text is an address in these networks."""
+        try:
+            return any(_contains(each, _unmap_ipv4(_parse(ip))) for each in self.allowed)
+        except ValueError:
+            return False
+
     def find(self, ip: str) -> Address | NotAllowed:
         """Parse an IP address and check that connections to it are allowed."""
         try:

@@ -24,6 +24,8 @@ HANGING_CHECKS_COUNT: Final = 6
 _logger = logging.getLogger(__name__)
 
 NO_LEADER: Final = "no leader was known"
+PAUSED: Final = "the process was paused or busy"
+PASSWORD_CHECKS: Final = "passwords waited for their check"
 _SLOW_SYNC: Final = "a sync of the log was slow"
 
 
@@ -75,7 +77,7 @@ class Stalls:
     def record_wakeup(self, due: float, now: float) -> None:
         """Record that the timer task has woken up, which was due at ``due``."""
         late = now - due
-        self.record_delay("the process was paused or busy", due, now, is_specific=False)
+        self.record_delay(PAUSED, due, now, is_specific=False)
         if late >= STALL_SECONDS and self._warns:
             # Some of this CPU time may have been used before ``due``, so the reported pause is a lower bound.
             self.count += 1
@@ -141,12 +143,16 @@ class Stalls:
         if cause in self._lasting:
             self.record_delay(cause, self._lasting.pop(cause), now)
 
-    def find_cause(self, started: float, ended: float) -> str | None:
-        """Return the most probable cause why something took long, or None if no delay is known."""
+    def find_cause(self, started: float, ended: float, among: tuple[str, ...] = ()) -> str | None:
+        """Return the most probable cause why something took long, or None if no delay is known.
+
+        Args:
+            among: the only possible causes. Empty: all.
+        """
         lasting = (_Delay(cause, since, ended, is_specific=True) for cause, since in self._lasting.items())
         rated: list[tuple[bool, float, str]] = []
         for delay in (*self._delays, *lasting):
             overlap = min(ended, delay.ended) - max(started, delay.started)
-            if overlap > 0:
+            if overlap > 0 and (not among or delay.cause in among):
                 rated.append((delay.is_specific and overlap >= (ended - started) / 2, overlap, delay.cause))
         return max(rated)[2] if rated else None

@@ -121,6 +121,10 @@ KINDS: Final = {
             "Send `audit.jsonl` to a log collector, or lower `--config-history-days` "
             "([details](history.md#the-audit-log)).",
         ),
+        "application_refused": Kind(
+            "An application is refused again and again: for a name or a content, or for its login or permissions.",
+            "`nacos-core access report` names the application ([details](access.md#refused-input)).",
+        ),
         "enforcement_ignored": Kind(
             "A member runs without authentication, so enforced namespaces are open there.",
             "Start it with `--auth observe` or `--auth on` ([details](access.md#enforced-namespaces)).",

@@ -128,8 +128,12 @@ pub const CLUSTERS_CHARACTERS_MAX: usize = 1024;
 pub const IP_CHARACTERS_MAX: usize = 128;
 /// Longest instance id that a client provides.
 pub const INSTANCE_ID_CHARACTERS_MAX: usize = 1024;
-/// Maximum total length of all keys and values in the metadata of one instance.
-pub const METADATA_CHARACTERS_MAX: usize = 1024;
+/// Maximum total length of all keys and values in the metadata of one instance. A setting lowers it.
+pub const METADATA_CHARACTERS_MAX: usize = 160 * 1024;
+/// The same for members before 0.6.0, and for a change of many instances at once.
+pub const NARROW_METADATA_CHARACTERS_MAX: usize = 1024;
+/// In the budget for instances, longer metadata counts as one instance for each part of this size.
+pub const METADATA_BYTES_PER_INSTANCE: usize = 512;
 /// Maximum number of instances in one batch registration.
 pub const BATCH_INSTANCES_COUNT_MAX: usize = 10_000;
 /// Maximum number of metadata overrides per service, including those of instances that are not registered.
@@ -167,7 +171,13 @@ pub const CLIENT_SCAN_COUNT: usize = 1024;
 pub const TOKENS_COUNT_MAX: usize = 100_000;
 /// Memory for the clients that were refused, or would have been.
 pub const REFUSALS_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// One name among them. The rest is cut off.
+/// The same for the clients whose input was refused.
+pub const INVALID_BYTES_MAX: usize = 1024 * 1024;
+/// First uses of logins that a node remembers. Clients without a name get half of them.
+pub const FIRST_USES_COUNT_MAX: usize = 10_000;
+/// Pushes that wait until their receivers get a permission.
+pub const WITHHELD_COUNT_MAX: usize = 50_000;
+/// One name in a note about a refusal. The rest is cut off.
 pub const REFUSAL_TEXT_BYTES_MAX: usize = 768;
 /// Changes of one object by one writer. Its earlier ones are the first to give way when room is short.
 pub const CHATTER_AFTER_COUNT: usize = 100;

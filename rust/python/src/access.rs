@@ -1,6 +1,6 @@
 //! Users, roles and permissions for Python.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::net::IpAddr;
 
 use nacos_core::serve::{self, Action, Grant, Kind, Networks, Occasion, Resource};
@@ -10,7 +10,8 @@ use pyo3::prelude::*;
 use crate::hub::Access;
 
 type Key = (String, String, String);
-type RefusalRow = ([String; 8], u64, bool);
+type Subject = [String; 8];
+type RefusalRow = (Subject, u64, u32);
 
 /// The sender of a request with its source.
 #[pyclass(frozen, eq, hash, module = "nacos_core._core")]
@@ -56,6 +57,10 @@ fn resource_of<'a>(kind: &str, (namespace, group, name): &'a Key) -> PyResult<Re
     Ok(Resource { kind: kind_of(kind)?, key: (namespace, group, name) })
 }
 
+fn copy_row((subject, time_ms, refused_count): ([&str; 8], u64, u32)) -> RefusalRow {
+    (subject.map(str::to_owned), time_ms, refused_count)
+}
+
 fn networks_of(ranges: Vec<(IpAddr, IpAddr)>) -> Networks {
     Networks(ranges.into_iter().map(|(first, last)| first..=last).collect())
 }
@@ -71,11 +76,11 @@ impl Access {
     }
 
     fn set_enforced(&self, namespaces: Vec<String>) {
-        self.lock().access_mut().enforced = namespaces.into_iter().collect();
+        self.lock().access_mut().set_enforced(namespaces);
     }
 
     fn is_enforced(&self, namespace: &str) -> bool {
-        self.lock().access().enforced.contains(namespace)
+        self.lock().access().is_enforced(namespace)
     }
 
     #[pyo3(signature = (user, roles))]
@@ -118,6 +123,10 @@ impl Access {
         self.lock().end_tokens(user);
     }
 
+    fn end_logins(&self, kept: HashSet<String>) {
+        self.lock().access_mut().end_logins(|user| kept.contains(user));
+    }
+
     fn allow_token(&self, token: &str, user: &str, until_ms: u64) {
         self.lock().allow_token(token, user, until_ms);
     }
@@ -149,25 +158,51 @@ impl Access {
         Ok(self.lock().reaches(resource_of(kind, &key)?, namespace))
     }
 
-    #[pyo3(signature = (asker, namespace, need, now_ms, *, is_refused))]
-    fn note_need(&self, asker: &Asker, namespace: &str, need: &str, now_ms: u64, is_refused: bool) {
+    #[pyo3(signature = (subject, now_ms, *, is_refused))]
+    fn note_need(&self, subject: Subject, now_ms: u64, is_refused: bool) {
         let occasion = if is_refused { Occasion::Refused } else { Occasion::Observed };
-        self.lock().note_need(&asker.0, (namespace, need), occasion, now_ms);
+        self.lock().refusals().note(subject.each_ref().map(String::as_str), occasion, now_ms);
     }
 
-    fn note_standing(&self, namespace: &str, place: u64, count: usize, now_ms: u64) -> Option<u64> {
+    fn note_invalid(&self, subject: Subject, now_ms: u64) {
+        self.lock().access().invalid.lock().note(subject.each_ref().map(String::as_str), Occasion::Refused, now_ms);
+    }
+
+    fn note_first_use(&self, subject: Subject, now_ms: u64) {
+        self.lock().access().first_uses.note(subject.each_ref().map(String::as_str), now_ms);
+    }
+
+    fn note_standing(&self, namespace: &str, place: u64, count: usize, now_ms: u64) -> (Option<u64>, Vec<Subject>) {
         self.lock().note_standing(namespace, place, count, now_ms)
     }
 
     fn refusals(&self) -> (Vec<RefusalRow>, u64) {
         let hub = self.lock();
         let table = hub.refusals();
-        let rows = table.iter().map(|(subject, time_ms, is_refused)| (subject.map(str::to_owned), time_ms, is_refused));
-        (rows.collect(), table.lost_ms)
+        (table.iter().map(copy_row).collect(), table.lost_ms)
     }
 
-    fn take_refused(&self) -> Vec<[String; 8]> {
-        self.lock().refusals().take_news()
+    fn list_invalid(&self, since_ms: u64) -> Vec<RefusalRow> {
+        let hub = self.lock();
+        hub.access().invalid.lock().iter().filter(|(_, time_ms, _)| *time_ms >= since_ms).map(copy_row).collect()
+    }
+
+    fn first_uses(&self) -> Vec<(Subject, u64)> {
+        self.lock().access().first_uses.list()
+    }
+
+    fn take_refused(&self) -> Vec<Subject> {
+        let hub = self.lock();
+        [hub.refusals().take_news(), hub.access().invalid.lock().take_news()].concat()
+    }
+
+    fn take_allowed_pushes(&self) -> Vec<(&'static str, Key)> {
+        let own = |(namespace, group, name): (&str, &str, &str)| (namespace.into(), group.into(), name.into());
+        self.lock().take_allowed_pushes().iter().map(|(kind, key)| (*kind, own(key.parts()))).collect()
+    }
+
+    fn take_overflowed(&self) -> Vec<u64> {
+        self.lock().take_overflowed()
     }
 
     fn denial_reason(

@@ -18,6 +18,7 @@ mod hub;
 mod log;
 mod metrics;
 mod naming;
+mod passwords;
 mod publications;
 mod pushes;
 mod quotas;
@@ -71,6 +72,8 @@ mod _core {
     use super::access::{Asker, check_grant};
     #[pymodule_export]
     use super::metrics::duration_bounds;
+    #[pymodule_export]
+    use super::passwords::argon2id;
     #[pymodule_export]
     use super::publications::{Publications, find_named_attributes};
     #[pymodule_export]

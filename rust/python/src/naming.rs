@@ -171,6 +171,25 @@ impl Naming {
         self.lock().change_metadata(&name, change, (index, now_ms)).map_err(|error| errors::apply(&error))
     }
 
+    fn set_wide_overlays(&self, is_wide: bool) {
+        use nacos_core::limits::{METADATA_CHARACTERS_MAX as WIDE, NARROW_METADATA_CHARACTERS_MAX as NARROW};
+        self.lock().registry_mut().overlay_characters_max = if is_wide { WIDE } else { NARROW };
+    }
+
+    fn set_admission(&self, metadata_characters_max: usize, takes_wide: bool) {
+        self.lock().set_admission(serve::Admission { metadata_characters_max, takes_wide });
+    }
+
+    fn check_instance(&self, namespace: &str, group: &str, service: &str, instance: &[u8]) -> PyResult<()> {
+        let name = self::service((namespace, group, service))?;
+        self.lock().check_instance(&name, instance).map_err(|error| errors::apply(&error))
+    }
+
+    #[staticmethod]
+    fn is_wide(namespace: &str, group: &str, service: &str, json: &[u8]) -> bool {
+        serve::Hub::is_wide((namespace, group, service), json)
+    }
+
     fn expired_metadata(&self, now_ms: u64, after_ms: u64, sees_all: bool) -> Vec<ExpiredMetadata> {
         let found = self.lock().registry_mut().expired_metadata(now_ms, after_ms, sees_all);
         let owned = |(key, expiry): (nacos_core::registry::ResourceKey, nacos_core::registry::Expiry)| {

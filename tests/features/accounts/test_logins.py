@@ -1,4 +1,4 @@
-"""Many logins at once use at most half of the processors and a short queue."""
+"""Many logins at once use all processors and a short queue."""
 
 from __future__ import annotations
 
@@ -13,8 +13,10 @@ import trio
 import trio.testing
 
 from nacos_core import _core, limits
+from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts import attempts
 from nacos_core.features.accounts.identity import Password
+from nacos_core.features.accounts.passwords import Heritage, add_heritage, fingerprint
 from nacos_core.features.accounts.state import Accounts, Administrator
 from nacos_core.features.accounts.tasks import logins
 from nacos_core.features.accounts.tasks.authentication import Authenticator
@@ -61,7 +63,7 @@ def hashing(monkeypatch: pytest.MonkeyPatch) -> Iterator[Hashing]:
     made.release.release(1000)
 
 
-async def test_logins_use_half_of_the_processors_and_a_short_queue(hashing: Hashing) -> None:
+async def test_logins_use_all_processors_and_a_short_queue(hashing: Hashing) -> None:
     accounts = Accounts(_core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True))
     accounts.set_administrator(Administrator("nacos", "hash", b"key"))
     answers: list[bool] = []
@@ -74,13 +76,13 @@ async def test_logins_use_half_of_the_processors_and_a_short_queue(hashing: Hash
         accepted = [is_accepted(number) for number in range(2 * limits.LOGINS_WAITING_MAX)]
         assert accepted == [True] * limits.LOGINS_WAITING_MAX + [False] * limits.LOGINS_WAITING_MAX
         with trio.fail_after(PATIENCE_S):
-            while hashing.running < PROCESSORS // 2:  # noqa: ASYNC110 - other threads change it
+            while hashing.running < PROCESSORS:  # noqa: ASYNC110 - other threads change it
                 await trio.sleep(0.001)
             for done in range(1, limits.LOGINS_WAITING_MAX + 1):
                 hashing.release.release()
                 while len(answers) < done:  # noqa: ASYNC110
                     await trio.sleep(0.001)
-    assert hashing.most == PROCESSORS // 2
+    assert hashing.most == PROCESSORS
     assert answers == [True] * limits.LOGINS_WAITING_MAX
 
 
@@ -148,3 +150,14 @@ def test_login_beyond_the_queue_gets_429(hashing: Hashing, tmp_path: Path, monke
             hashing.release.release(3)
         assert (refused.status, refused.headers["retry-after"]) == (429, "1")
         assert [answer.result().status for answer in answers] == [200, 200]
+
+
+def test_renewed_hash_loses_against_a_new_password() -> None:
+    accounts = Accounts(_core.Hub(digest_key=bytes(16), abilities={}, require_tokens=True))
+    renewed = add_heritage("$argon2id$new", Heritage(fingerprint("old"), "seal"))
+    accounts.create_user("ann", "old")
+    accounts.renew_hash("ann", renewed)
+    accounts.set_password("ann", "next", "old")
+    with pytest.raises(CommandRefused, match="changed by another request"):
+        accounts.renew_hash("ann", renewed)
+    assert accounts.password_hash("ann") == "next"

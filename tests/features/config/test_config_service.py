@@ -134,10 +134,9 @@ def test_removal_validates_names() -> None:
         SERVICE.build_remove("", "G", "")
 
 
-@given(st.text(max_size=300))
+@given(st.text(st.characters(categories=("L", "Nd", "P", "Z", "Cc", "Sm", "Sc", "Sk")), max_size=300))
 def test_only_names_of_allowed_characters_are_accepted(name: str) -> None:
-    plain = set("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_:.")
-    may = 0 < len(name) <= 256 and set(name) <= plain
+    may = 0 < len(name) <= 256 and all((each.isalnum() and ord(each) < 2**16) or each in "-_:." for each in name)
     try:
         SERVICE.build_remove("", "G", name)
     except (ParameterRefused, ConfigRefused):

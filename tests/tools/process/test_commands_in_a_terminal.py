@@ -79,7 +79,7 @@ def test_corrections_and_mistakes_are_explained(start_thread, tmp_path: Path) ->
     assert tool.json("config", "get", "app.yml")["type"] == "yaml"
     refused = tool.run("config", "set", "a b", "1")
     assert refused.returncode == 1
-    assert "'a b' contains ' '; allowed are letters A-Z and a-z, digits and - _ . :" in refused.stderr
+    assert "'a b' contains ' '; allowed are letters, digits and - _ . :" in refused.stderr
     tool.run_ok("config", "export", "all.zip")
     imported = tool.run("config", "import", "all.zip", "--namespace", "dev")
     assert (imported.returncode, imported.stdout) == (0, "1 published\n")

@@ -54,12 +54,14 @@ export default function ReportView() {
   );
 }
 
-function Coverage({ report: { completeSince, enforced, missingMembers, omittedCount, uncheckedMembers } }: { report: Report }) {
+function Coverage({ report: { completeSince, dnsClients = [], enforced, missingMembers, omittedCount, uncheckedMembers } }: { report: Report }) {
+  const overDns = [...new Set(dnsClients.flatMap((each) => each.addresses ?? []))];
   return (
     <>
       {missingMembers.length > 0 && <p class="notice">{t("missing", { members: missingMembers.join(", ") })}</p>}
       {uncheckedMembers.length > 0 && <p class="notice">{t("unchecked", { members: uncheckedMembers.join(", ") })}</p>}
       {omittedCount > 0 && <p class="notice">{t("omitted", { number: omittedCount })}</p>}
+      {overDns.length > 0 && <p class="notice">{t("dns", { addresses: overDns.slice(0, 5).join(", ") + (overDns.length > 5 ? ", …" : "") })}</p>}
       <p class="muted">
         {completeSince && t("completeSince", { time: fullTime(completeSince) })} {enforced.length > 0 && t("enforced", { names: enforced.join(", ") })}
       </p>

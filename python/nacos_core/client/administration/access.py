@@ -17,10 +17,10 @@ class Access:
     def __init__(self, remote: Remote) -> None:
         self._remote = remote.lacking("this server does not report on access: it is Nacos, or an older version")
 
-    async def report(self, namespace: str = "", *, since: datetime | None = None) -> AccessReport:
+    async def report(self, namespace: str = "", *, since: datetime | None = None, role: str = "") -> AccessReport:
         """Return who is refused or would be. With a namespace, only those that enforcing it would cut off."""
         return await self._remote.get(
-            f"{_PATH}/report", AccessReport, namespaceId=namespace, since=since and to_ms(since)
+            f"{_PATH}/report", AccessReport, namespaceId=namespace, since=since and to_ms(since), role=role or None
         )
 
     async def enforce(self, namespace: str) -> None:

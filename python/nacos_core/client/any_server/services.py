@@ -63,7 +63,7 @@ async def get_service(server: Server, namespace: str, key: Key) -> Service | Non
     selector = found.get("selector") or {}
     return Service(
         *key,
-        threshold=float(found.get("protectThreshold") or 0),
+        threshold=min(max(float(found.get("protectThreshold") or 0), 0.0), 1.0),  # Nacos stores any number
         metadata=_texts(found.get("metadata")),
         selector=(str(selector.get("type") or "none"), str(selector.get("expression") or "")),
         ephemeral=found.get("ephemeral") is not False,

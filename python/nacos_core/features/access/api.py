@@ -1,5 +1,6 @@
 """Endpoints of the report of refusals, of enforced namespaces, and of hardening. Nacos has none."""
 
+from collections.abc import Iterable
 from typing import Final
 
 import msgspec
@@ -10,7 +11,7 @@ from nacos_core.errors import InvalidParameter
 from nacos_core.features.access import hardening
 from nacos_core.features.access.commands import EnforceNamespace, ReleaseNamespace
 from nacos_core.features.access.proposals import propose_roles
-from nacos_core.features.access.sightings import MemberPart, Merge
+from nacos_core.features.access.sightings import MemberPart, Merge, Sighting
 from nacos_core.features.access.state import Enforcement
 from nacos_core.features.access.tasks import checks_applications
 from nacos_core.features.accounts.state import Accounts
@@ -36,6 +37,7 @@ class _Options(msgspec.Struct):
 class ReportScope(Parameters):
     namespace: str = text("namespaceId", "Only the clients that enforcing this namespace would cut off.", strip=True)
     since_ms: int = integer("since", "Only those seen since then, in milliseconds since 1970.", default=0)
+    role: str = text("role", "Also list the addresses at which programs use this role.")
 
 
 @endpoint(GET(f"{_PATH}/report"), access="reader", response=AccessReport)
@@ -45,7 +47,13 @@ async def report_refusals(call: Call, asked: ReportScope) -> AccessReport:
     since_ms = min(asked.since_ms, context.wall_clock())  # standing subscriptions always count
     parts, missing = await ask_parts(context, REPORT_TOPIC, (asked.namespace, since_ms), MemberPart)
     merge, roles = Merge(context.hub.access, parts.values()), list[ProposedRole]()
-    await context.background.for_each((each for part in parts.values() for each in part.sightings), merge.add)
+    over_dns = Merge(context.hub.access, ())
+
+    def add(seen: Sighting) -> None:
+        is_cut_off = asked.namespace or seen.key[0] in context.state[Enforcement].namespaces
+        (over_dns if seen.kind == "dns" and not is_cut_off else merge).add(seen)
+
+    await context.background.for_each((each for part in parts.values() for each in part.sightings), add)
     await context.background.for_each(propose_roles(merge.grantable, context.state[Accounts]), roles.append)
     unchecked = sorted(address for address, part in parts.items() if part.complete_since_ms is None)
     omitted_count = sum(part.omitted_count for part in parts.values())
@@ -60,7 +68,23 @@ async def report_refusals(call: Call, asked: ReportScope) -> AccessReport:
         missing,
         unchecked,
         omitted_count,
+        over_dns.list_rows(),
+        await _find_addresses(context, asked.role, parts.values()) if asked.role else [],
     )
+
+
+async def _find_addresses(context: Context, role: str, parts: Iterable[MemberPart]) -> list[str]:
+    addresses: set[str] = set()
+
+    def add(client: tuple[str, str, str]) -> None:
+        _, address, user = client
+        if context.state[Accounts].has_any_role(user, (role,)):
+            addresses.add(address)
+
+    for part in parts:
+        await context.background.for_each((client for client, _ in part.first_uses), add)
+        await context.background.for_each((each.client for each in part.met_needs), add)
+    return sorted(addresses)
 
 
 class EnforcedNamespace(Parameters):

@@ -5,6 +5,7 @@ from typing import Final
 
 from nacos_core.features.access import api, commands, tasks
 from nacos_core.features.access.state import Enforcement
+from nacos_core.features.accounts.state import Accounts
 from nacos_core.server.feature import Feature, Host
 from nacos_core.system.troubles import Trouble
 
@@ -18,16 +19,15 @@ def _open(host: Host) -> None:
     context = host.context
     context.cluster_query.answer(api.REPORT_TOPIC, partial(tasks.answer_member, context, host.wall_clock()))
     context.cluster_query.answer(api.OPTIONS_TOPIC, partial(api.describe_options, context))
+    context.standing.sources.append(host.keep(tasks.RefusalWatch(context)).list_troubles)
     if not host.settings.auth:
         context.standing.sources.append(lambda: [_IGNORED] if context.state[Enforcement].namespaces else [])
 
 
 async def _start(host: Host) -> None:
-    if host.settings.auth:
-        host.state[Enforcement].on_release = partial(
-            host.tasks("access").start_soon, partial(tasks.push_withheld, host.context)
-        )
-        host.keep_running("access", partial(tasks.log_refusals, host.context))
+    watch = host.context.own(tasks.RefusalWatch)
+    host.state[Enforcement].on_release = host.state[Accounts].on_new_rights = watch.wake
+    host.keep_running("access", watch.run)
 
 
 FEATURE: Final = Feature(

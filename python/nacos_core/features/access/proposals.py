@@ -1,8 +1,8 @@
 """Proposes the narrowest roles that meet the needs of a report."""
 
 import re
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Sequence
 from itertools import count, takewhile
 from typing import TypeAlias
 
@@ -15,22 +15,36 @@ from nacos_core.results.accounts import Right
 
 Need: TypeAlias = tuple[str, str, Key]
 """Action, kind and key."""
+Stage: TypeAlias = tuple[str, ...]
+"""The namespaces of an application at one address. Each stage gets a user, so no laptop can write in production."""
 
 
-def propose_roles(sightings: Iterable[Sighting], accounts: Accounts) -> Iterator[ProposedRole]:
+def propose_roles(sightings: Sequence[Sighting], accounts: Accounts) -> Iterator[ProposedRole]:
     """Yield a role for each stored user, and for each application without one. No name exists yet."""
-    needs: defaultdict[tuple[str, str], set[Need]] = defaultdict(set)
+    needs: defaultdict[tuple[str, str, Stage], set[Need]] = defaultdict(set)
+    stages = _find_stages(sightings)
     for each in sightings:
         owner = "" if each.user else each.application or f"app-{each.address}"
-        needs[each.user, owner].add((each.action, each.kind, each.key))
+        needs[each.user, owner, stages.get(each.client, ())].add((each.action, each.kind, each.key))
+    stages_count = Counter(owner for _, owner, _ in needs)
     users, networks = set(accounts.users()), _find_networks(accounts)
     roles: set[str] = set()
-    for (user, owner), own in sorted(needs.items()):
+    for (user, owner, stage), own in sorted(needs.items()):
         is_grantable = not user or (accounts.password_hash(user) is not None and user not in accounts.disabled)
         if is_grantable and (rights := list_rights(own)):
-            users.add(name := user or _choose_name(owner, users.__contains__))
+            wanted = "-".join((owner, *stage)) if stages_count[owner] > 1 else owner
+            users.add(name := user or _choose_name(wanted, users.__contains__))
             roles.add(role := _choose_name(f"{name}-role", lambda it: it in roles or accounts.has_role(it)))
             yield ProposedRole(role, name, not user, rights, sorted(networks[user]))
+
+
+def _find_stages(sightings: Sequence[Sighting]) -> dict[tuple[str, str, str], Stage]:
+    """Return the stage of each client without a user."""
+    found: defaultdict[tuple[str, str, str], set[str]] = defaultdict(set)
+    for each in sightings:
+        if not each.user:
+            found[each.client].add(each.key[0])
+    return {client: tuple(sorted(namespaces)) for client, namespaces in found.items()}
 
 
 def list_rights(needs: set[Need]) -> list[Right]:

@@ -2,20 +2,30 @@
 
 from collections import defaultdict
 from collections.abc import Iterable
-from itertools import islice
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.common.names import Key
+from nacos_core.common.names import READER_ROLE, Key
 from nacos_core.results.access import RefusedClient
 
 if TYPE_CHECKING:
     from nacos_core._core import Access
+    from nacos_core.features.accounts.state import Accounts
 
 SENT_COUNT_MAX: Final = 2000
 """Sightings of one member in one report, whose merge must not hold up a node."""
 SENT_OF_CLIENT_COUNT_MAX: Final = 500
+
+_NEEDS: Final = {
+    "idle": "a login on an idle connection, whose reads at a start may be unknown: restart it with one",
+    "stale": "a new login, because its token has ended: restart it",
+    "dns": "another way than DNS, if {namespace} is enforced",
+    "role": "the role {group} for {name}",
+    "input": "valid input for {name!r}: {group}",
+}
+"""The texts of needs that are no permissions, by kind. Those without a kind bring their own."""
 
 
 class Sighting(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -31,6 +41,11 @@ class Sighting(msgspec.Struct, frozen=True, array_like=True, gc=False):
     was_refused: bool
 
     @property
+    def client(self) -> tuple[str, str, str]:
+        """Application, address and user."""
+        return self.application, self.address, self.user
+
+    @property
     def resource(self) -> str:
         """The resource as permissions name it."""
         return name_resource(self.kind, self.key) if self.action else self.key[2]
@@ -43,14 +58,26 @@ class MemberPart(msgspec.Struct):
     """None: it does not check applications."""
     sightings: list[Sighting]
     first_uses: list[tuple[tuple[str, str, str], int]]
-    """See ``Guard.first_uses``."""
+    """When each application, at each address, first sent a valid login of each user."""
     omitted_count: int = 0
+    met_needs: list[Sighting] = []
+    """The same for clients without a name, for each of their needs."""
+
+    def add_first_use(self, entry: tuple[list[str], int]) -> None:
+        """Take in an entry of the core."""
+        seen = read_sighting(*entry)
+        if seen.application:
+            self.first_uses.append((seen.client, seen.time_ms))
+        else:
+            self.met_needs.append(seen)
 
 
-def read_sighting(subject: list[str], time_ms: int = 0, was_refused: bool = True) -> Sighting:
+def read_sighting(subject: list[str], time_ms: int = 0, refused_count: int = 1) -> Sighting:
     """Convert an entry of the core."""
     application, address, user, action, kind, namespace, group, name = subject
-    return Sighting(application, address, user, action, kind, (namespace, group, name), time_ms, was_refused)
+    if kind in _NEEDS:
+        name = _NEEDS[kind].format(namespace=namespace, group=group, name=name)
+    return Sighting(application, address, user, action, kind, (namespace, group, name), time_ms, refused_count > 0)
 
 
 def name_resource(kind: str, key: Key) -> str:
@@ -61,20 +88,22 @@ def name_resource(kind: str, key: Key) -> str:
 class Selection:
     """The sightings that a member sends: those of the latest clients, without the permissions granted since."""
 
-    def __init__(self, access: "Access") -> None:
-        self._access = access
+    def __init__(self, access: "Access", accounts: "Accounts") -> None:
+        self._access, self._accounts = access, accounts
         self._by_client: defaultdict[tuple[str, str, str], list[Sighting]] = defaultdict(list)
         self._last_ms: defaultdict[tuple[str, str, str], int] = defaultdict(int)
 
     def add(self, seen: Sighting) -> None:
         """Take in one sighting."""
-        if not (
-            seen.user
-            and seen.action
-            and self._access.may_from(seen.user, seen.address, seen.action, seen.kind, seen.key)
-        ):
-            self._by_client[client := (seen.application, seen.address, seen.user)].append(seen)
-            self._last_ms[client] = max(self._last_ms[client], seen.time_ms)
+        if not (seen.user and self._is_granted(seen)):
+            self._by_client[seen.client].append(seen)
+            self._last_ms[seen.client] = max(self._last_ms[seen.client], seen.time_ms)
+
+    def _is_granted(self, seen: Sighting) -> bool:
+        if seen.kind == "role":
+            has_role = self._accounts.may_read_all if seen.key[1] == READER_ROLE else self._accounts.is_administrator
+            return has_role(seen.user)
+        return bool(seen.action) and self._access.may_from(seen.user, seen.address, seen.action, seen.kind, seen.key)
 
     def cut(self) -> tuple[list[Sighting], int]:
         """Return the sightings, and the number of those that do not fit."""
@@ -87,6 +116,11 @@ class Selection:
         return kept, sum(map(len, self._by_client.values())) - len(kept)
 
 
+def _identify(seen: Sighting) -> tuple[object, ...]:
+    """Return what tells a program from the others at its address: its name, or else its request."""
+    return (seen.application, seen.address) if seen.application else (seen.address, seen.action, seen.kind, seen.key)
+
+
 class Merge:
     """The rows of a report, without the applications that have got a login since."""
 
@@ -95,10 +129,13 @@ class Merge:
         self._rows: dict[tuple[str, str, str, str, bool], RefusedClient] = {}
         self.grantable: list[Sighting] = []
         """The needs that a further role would meet."""
-        self._first_uses: defaultdict[tuple[str, str], dict[str, int]] = defaultdict(dict)
-        for (application, address, user), time_ms in (each for part in parts for each in part.first_uses):
-            known = self._first_uses[application, address]
-            known[user] = min(time_ms, known.get(user, time_ms))
+        self._first_uses: defaultdict[tuple[object, ...], dict[str, int]] = defaultdict(dict)
+        for part in parts:
+            named = ((client[:2], client[2], time_ms) for client, time_ms in part.first_uses)
+            unnamed = ((_identify(each), each.user, each.time_ms) for each in part.met_needs)
+            for identity, user, time_ms in chain(named, unnamed):
+                known = self._first_uses[identity]
+                known[user] = min(time_ms, known.get(user, time_ms))
 
     def add(self, seen: Sighting) -> None:
         """Take in one sighting."""
@@ -123,7 +160,9 @@ class Merge:
 
     def _is_mended(self, seen: Sighting) -> bool:
         """Return whether the application has come back with a user that has the permission."""
-        uses = self._first_uses.get((seen.application, seen.address), {})
+        uses = self._first_uses.get(_identify(seen), {})
+        if seen.kind in _NEEDS:
+            return seen.kind == "idle" and bool(uses)  # Java opens connections that it never uses
         return any(
             time_ms > seen.time_ms and (not seen.action or self._may(user, seen)) for user, time_ms in uses.items()
         )

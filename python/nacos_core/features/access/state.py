@@ -23,14 +23,14 @@ class Enforcement:
     def __init__(self, hub: "Hub") -> None:
         self._hub = hub
         self.namespaces: frozenset[str] = frozenset()
-        self.on_release: Callable[[str], None] = lambda namespace: None
+        self.on_release: Callable[[], None] = lambda: None
 
     def replace(self, namespaces: Iterable[str]) -> None:
         """Enforce exactly these namespaces."""
         before, self.namespaces = self.namespaces, frozenset(namespaces)
         self._hub.access.set_enforced(list(self.namespaces))
-        for each in sorted(before - self.namespaces):
-            self.on_release(each)
+        if before - self.namespaces:
+            self.on_release()
 
     def save(self) -> SavedEnforcement:
         """See ``snapshot.Stored``."""

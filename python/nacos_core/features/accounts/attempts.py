@@ -127,7 +127,7 @@ class LoginBacklog:
 class CheckedPasswords:
     """Remembers which logins were correct or wrong. It stores keyed digests, never passwords.
 
-    The digest covers the password hash that the login was compared with. A new password of the user therefore
+    The digest covers the fingerprint of the stored password. A new password of the user therefore
     invalidates all entries. Wrong logins have a table of their own, so that guessing does not evict correct ones.
     """
 
@@ -137,16 +137,16 @@ class CheckedPasswords:
         self._wrong: dict[bytes, None] = {}
         """Both in the order of their last use."""
 
-    def remember(self, login: Password, password_hash: str, *, is_right: bool) -> None:
+    def remember(self, login: Password, fingerprint: str, *, is_right: bool) -> None:
         """Store the result of a check. A full table evicts the login that was not used for the longest time."""
         known = self._right if is_right else self._wrong
         if len(known) >= limits.PASSWORD_CACHE_COUNT_MAX:
             del known[next(iter(known))]
-        known[self.digest(login, password_hash)] = None
+        known[self.digest(login, fingerprint)] = None
 
-    def recall(self, login: Password, password_hash: str) -> bool | None:
+    def recall(self, login: Password, fingerprint: str) -> bool | None:
         """Return whether the password is correct, or None if it was not checked yet."""
-        digest = self.digest(login, password_hash)
+        digest = self.digest(login, fingerprint)
         for known, is_right in ((self._right, True), (self._wrong, False)):
             if digest in known:
                 del known[digest]
@@ -154,7 +154,7 @@ class CheckedPasswords:
                 return is_right
         return None
 
-    def digest(self, login: Password, password_hash: str) -> bytes:
+    def digest(self, login: Password, fingerprint: str) -> bytes:
         """Return the keyed digest of a login."""
-        text = f"{password_hash}:{len(login.user)}:{login.user}{login.password}".encode("utf-8", "surrogatepass")
+        text = f"{fingerprint}:{len(login.user)}:{login.user}{login.password}".encode("utf-8", "surrogatepass")
         return hmac.digest(self._key, text, hashlib.sha256)

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.features.accounts.access_tokens import AccessToken
+from nacos_core.features.accounts.passwords import ARGON2_VERSION, is_argon2
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts, Administrator, Permission
@@ -22,12 +23,22 @@ class _OfUser(Command, frozen=True):
     def parts(self, state: "StateMachine") -> Parts:
         return (ResourceKey("user", name=self.user),)
 
-    def describe(self) -> tuple[str, str]:
+    def describe(self) -> tuple[str, str] | None:
         return f"user {self.user}", ""
 
     def digest(self, state: "StateMachine", now_ms: int) -> str | None:
         # The hash has a secret salt, so its digest does not help to guess the password.
-        return digest_of(state[Accounts].password_hash(self.user))
+        accounts = state[Accounts]
+        return accounts.fingerprint(self.user) if accounts.password_hash(self.user) else None
+
+
+class _OfPassword(_OfUser, frozen=True):
+    """A change that stores a hash of ``passwords.py``."""
+
+    password_hash: str
+
+    def needed_version(self) -> int:
+        return ARGON2_VERSION if is_argon2(self.password_hash) else self.min_version
 
 
 class _OfBinding(Command, frozen=True):
@@ -65,15 +76,14 @@ class _OfPermission(Command, frozen=True):
         return _digest_of_role(state[Accounts], self.role)
 
 
-class SetAdministrator(_OfUser, frozen=True, tag="administrator.set"):
-    """Set the only administrator. ``password_hash`` is created by ``passwords.py``.
+class SetAdministrator(_OfPassword, frozen=True, tag="administrator.set"):
+    """Set the only administrator.
 
     ``token_key`` signs tokens. All nodes of the cluster share it, and a new password invalidates all tokens.
     """
 
     need = "nothing"
 
-    password_hash: str
     token_key: bytes
     only_if_none: bool = False
     """Refuse the command if there is an administrator."""
@@ -84,19 +94,17 @@ class SetAdministrator(_OfUser, frozen=True, tag="administrator.set"):
         return None
 
 
-class CreateUser(_OfUser, frozen=True, tag="user.create"):
+class CreateUser(_OfPassword, frozen=True, tag="user.create"):
     """Create a user without permissions. Refused if the name exists."""
 
     need = "reserve"
-
-    password_hash: str
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].create_user(self.user, self.password_hash)
         return None
 
 
-class SetPassword(_OfUser, frozen=True, tag="user.password"):
+class SetPassword(_OfPassword, frozen=True, tag="user.password"):
     """Change the password of a user and invalidate tokens issued for the old one.
 
     Refused if the user does not exist.
@@ -104,12 +112,25 @@ class SetPassword(_OfUser, frozen=True, tag="user.password"):
 
     need = "nothing"
 
-    password_hash: str
     old_password_hash: str = ""
     """Refuse the command if the user has another password by now; empty: do not check."""
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         state[Accounts].set_password(self.user, self.password_hash, self.old_password_hash)
+        return None
+
+
+class RenewHash(_OfPassword, frozen=True, tag="user.rehash"):
+    """Store a hash of the same password in the present scheme. Tokens stay valid."""
+
+    need = "nothing"
+    min_version = ARGON2_VERSION
+
+    def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
+        state[Accounts].renew_hash(self.user, self.password_hash)
+        return None
+
+    def describe(self) -> None:
         return None
 
 
@@ -299,6 +320,7 @@ COMMANDS: Final = (
     SetAdministrator,
     CreateUser,
     SetPassword,
+    RenewHash,
     RemoveUser,
     DisableUser,
     EnableUser,

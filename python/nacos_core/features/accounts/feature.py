@@ -12,6 +12,7 @@ from nacos_core.features.accounts.sessions import EndedSessions
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.accounts.tasks.administrator import AdministratorPassword
 from nacos_core.features.accounts.tasks.authentication import make_authenticator
+from nacos_core.features.accounts.tasks.hash_renewal import choose_hash
 from nacos_core.features.accounts.tasks.last_use import keep_last_uses
 from nacos_core.server.context import Context, Guard
 from nacos_core.server.feature import Basis, Feature, Host
@@ -29,9 +30,8 @@ def _make_authenticator(basis: Basis) -> Guard | None:
 def _open(host: Host) -> None:
     accounts = host.context.state[Accounts]
     host.context.standing.sources.append(lambda: accounts.tokens.find_troubles(host.wall_clock()))
-    host.keep(
-        AccountService(accounts, host.random_bytes, SerialRunner(host.run_in_thread), host.settings.password_min_length)
-    )
+    runner, choose = SerialRunner(host.run_in_thread), partial(choose_hash, host)
+    host.keep(AccountService(accounts, host.random_bytes, runner, host.settings.password_min_length, choose))
     host.context.cluster_query.answer(details.TOPIC, partial(details.list_own_uses, host.context))
     host.keep(
         AdministratorPassword(
@@ -39,6 +39,7 @@ def _open(host: Host) -> None:
             accounts=accounts,
             proposer=host.proposer,
             raft=host.raft,
+            choose_hash=choose,
             random_bytes=host.random_bytes,
             run_in_thread=host.run_in_thread,
         )

@@ -1,27 +1,63 @@
-"""Slow salted password hashes: scrypt (RFC 7914). The hash text includes its costs, so that they can be raised."""
+"""Slow salted password hashes. A hash names its scheme and its costs, so that both can change."""
 
 import base64
 import hashlib
 import hmac
-from typing import Final
+import re
+from collections.abc import Callable
+from typing import Final, NamedTuple, TypeAlias
 
+from nacos_core._core import argon2id
 from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt, verify_bcrypt
+from nacos_core.replication.commands import encode, md5
 
-# Recommended by OWASP's Password Storage Cheat Sheet: N = 2^14, r = 8, p = 5. Hashing needs 16 MiB of memory.
+Hash: TypeAlias = Callable[[str, bytes], str]
+"""Hashes a password with a new random salt."""
+
+ARGON2_VERSION: Final = 6
+"""Members of earlier versions verify only scrypt and bcrypt."""
+SALT_BYTES: Final = 16
+
+# The costs of both schemes are among those that OWASP's Password Storage Cheat Sheet recommends.
+MEMORY_KIB: Final = 12 * 1024
+PASSES: Final = 3
 LOG2_N: Final = 14
 BLOCK_SIZE: Final = 8
 PARALLEL: Final = 5
-SALT_BYTES: Final = 16
+
 _HASH_BYTES: Final = 32
-_MEMORY_BYTES_MAX: Final = 64 * 1024 * 1024
-_SCHEME: Final = "scrypt"
+_SCRYPT_BYTES_MAX: Final = 64 * 1024 * 1024
+_read_argon2 = re.compile(r"\$argon2id\$v=19\$m=(\d+),t=(\d+),p=1\$([^$]+)\$(\S+)").match
+
+
+class Heritage(NamedTuple):
+    """The part of a former hash that follows the renewed one, after spaces. Neither field helps to guess a password."""
+
+    fingerprint: str
+    seal: str
+    """That of the user's tokens. Running applications would be refused for hours if a renewal ended those."""
 
 
 def hash_password(password: str, salt: bytes) -> str:
-    """Hash a password; this takes some hundred milliseconds of one core. Each password needs a new random ``salt``."""
-    digest = _digest(password, salt, LOG2_N, BLOCK_SIZE, PARALLEL)
+    """Hash with Argon2id (RFC 9106), in the usual text form. This takes some ten milliseconds of one processor."""
+    return _write_argon2(salt, argon2id(_to_bytes(password), salt, MEMORY_KIB, PASSES))
+
+
+def hash_for_older_members(password: str, salt: bytes) -> str:
+    """Hash with scrypt (RFC 7914). This takes about ten times as long."""
+    digest = _scrypt(password, salt, LOG2_N, BLOCK_SIZE, PARALLEL)
     costs = f"{LOG2_N}${BLOCK_SIZE}${PARALLEL}"
-    return f"{_SCHEME}${costs}${base64.b64encode(salt).decode()}${base64.b64encode(digest).decode()}"
+    return f"scrypt${costs}${base64.b64encode(salt).decode()}${base64.b64encode(digest).decode()}"
+
+
+def make_decoy() -> str:
+    """Return a hash of no password, whose check takes as long as that of a new one."""
+    return _write_argon2(bytes(SALT_BYTES), bytes(_HASH_BYTES))
+
+
+def is_argon2(stored: str) -> bool:
+    """Return whether a hash has the present scheme."""
+    return stored.startswith("$argon2id$")
 
 
 def verify_password(password: str, stored: str) -> bool:
@@ -32,20 +68,46 @@ def verify_password(password: str, stored: str) -> bool:
     """
     if is_bcrypt(stored):
         return verify_bcrypt(password, stored)
-    scheme, log2_n, block_size, parallel, salt, digest = stored.split("$")
-    if scheme != _SCHEME:
-        raise ValueError(f"unknown type of password hash {scheme!r}, expected {_SCHEME!r}")
-    made = _digest(password, base64.b64decode(salt), int(log2_n), int(block_size), int(parallel))
-    return hmac.compare_digest(made, base64.b64decode(digest))
+    if found := _read_argon2(stored):
+        memory_kib, passes, salt, digest = found.groups()
+        made = argon2id(_to_bytes(password), _decode(salt), int(memory_kib), int(passes))
+    else:
+        scheme, log2_n, block_size, parallel, salt, digest = stored.split("$")
+        if scheme != "scrypt":
+            raise ValueError(f"unknown type of password hash {scheme!r}")
+        made = _scrypt(password, _decode(salt), int(log2_n), int(block_size), int(parallel))
+    return hmac.compare_digest(made, _decode(digest))
 
 
-def _digest(password: str, salt: bytes, log2_n: int, block_size: int, parallel: int) -> bytes:
-    return hashlib.scrypt(
-        password.encode("utf-8", "surrogatepass"),
-        salt=salt,
-        n=1 << log2_n,
-        r=block_size,
-        p=parallel,
-        maxmem=_MEMORY_BYTES_MAX,
-        dklen=_HASH_BYTES,
-    )
+def add_heritage(renewed: str, heritage: Heritage) -> str:
+    """Return the stored form of a renewed hash."""
+    return " ".join((renewed, *heritage))
+
+
+def read_heritage(stored: str) -> Heritage | None:
+    """Return None unless the hash was renewed."""
+    return Heritage(*stored.split(" ")[1:]) if is_argon2(stored) and " " in stored else None
+
+
+def fingerprint(stored: str | None) -> str:
+    """Return a text that changes with each new password, but not when its hash is renewed."""
+    heritage = read_heritage(stored or "")
+    return md5(encode(stored)) if heritage is None else heritage.fingerprint
+
+
+def _write_argon2(salt: bytes, digest: bytes) -> str:
+    values = (base64.b64encode(each).decode().rstrip("=") for each in (salt, digest))
+    return "$".join((f"$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p=1", *values))
+
+
+def _decode(text: str) -> bytes:
+    return base64.b64decode(text + "=" * (-len(text) % 4))
+
+
+def _to_bytes(password: str) -> bytes:
+    return password.encode("utf-8", "surrogatepass")
+
+
+def _scrypt(password: str, salt: bytes, log2_n: int, block_size: int, parallel: int) -> bytes:
+    costs = {"n": 1 << log2_n, "r": block_size, "p": parallel}
+    return hashlib.scrypt(_to_bytes(password), salt=salt, maxmem=_SCRYPT_BYTES_MAX, dklen=_HASH_BYTES, **costs)

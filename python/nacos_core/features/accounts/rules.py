@@ -4,6 +4,7 @@ import re
 from typing import Final
 
 from nacos_core import limits
+from nacos_core.common.names import ADMINISTRATOR_ROLE as ADMINISTRATOR_ROLE
 from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.accounts.identity import ADMINISTRATOR
@@ -15,8 +16,6 @@ PERMISSION_CHARACTERS_MAX: Final = 1024
 """Maximum length of the resource of a permission: namespace, group and name with their separators."""
 
 
-ADMINISTRATOR_ROLE: Final = "ROLE_ADMIN"
-"""Role of administrators. The first one, ``nacos``, always has it."""
 BUILT_IN_PERMISSIONS: Final = {READER_ROLE: ("r", "*:*")}
 """Action and resource by role. They cannot be changed."""
 

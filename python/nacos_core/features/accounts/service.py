@@ -23,7 +23,7 @@ from nacos_core.features.accounts.commands import (
     UnbindRole,
 )
 from nacos_core.features.accounts.identity import ADMINISTRATOR
-from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password
+from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, hash_password
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts
 
@@ -39,7 +39,7 @@ class AccountService:
     Every method that builds a command raises ``AccountRefused`` if the request is invalid.
 
     Args:
-        run_in_thread: runs password hashing, one call at a time. Each takes some hundred milliseconds and 16 MiB.
+        run_in_thread: runs password hashing, one call at a time. Each takes up to 16 MiB.
     """
 
     def __init__(
@@ -48,7 +48,9 @@ class AccountService:
         random_bytes: Callable[[int], bytes],
         run_in_thread: "ThreadRunner",
         password_characters_min: int = 1,
+        choose_hash: Callable[[], Hash] = lambda: hash_password,
     ) -> None:
+        self._choose_hash = choose_hash
         self._password_characters_min = password_characters_min
         self.known = accounts
         """Current accounts."""
@@ -156,4 +158,4 @@ class AccountService:
         return SetAdministrator(ADMINISTRATOR, await self._hash(password), token_key, only_if_none)
 
     async def _hash(self, password: str) -> str:
-        return await self._run_in_thread(hash_password, password, self._random_bytes(SALT_BYTES))
+        return await self._run_in_thread(self._choose_hash(), password, self._random_bytes(SALT_BYTES))

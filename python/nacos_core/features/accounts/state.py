@@ -1,6 +1,6 @@
 """Users, roles and permissions, as the commands of the log define them."""
 
-from collections.abc import Iterable, Set
+from collections.abc import Callable, Iterable, Set
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -9,6 +9,7 @@ from nacos_core.common.names import READER_ROLE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.access_tokens import AccessToken, AccessTokens
 from nacos_core.features.accounts.external import ExternalUsers
+from nacos_core.features.accounts.passwords import fingerprint
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE, BUILT_IN_PERMISSIONS
 from nacos_core.system.networks import parse_networks
 
@@ -113,6 +114,8 @@ class Accounts:
         """Access tokens. ``add_token`` and ``remove_token`` change them together with their roles."""
         self.external: Final = ExternalUsers(hub)
         """Users that are not stored. Only this node knows them."""
+        self.on_new_rights: Callable[[], None] = lambda: None
+        """Called after each change of roles, permissions or networks."""
         for role, permission in BUILT_IN_PERMISSIONS.items():
             hub.access.set_role(role, [permission])
 
@@ -152,6 +155,10 @@ class Accounts:
         found = self._users.get(user)
         return None if found is None else found.password_hash
 
+    def fingerprint(self, user: str) -> str:
+        """Return a text that changes with the password of a user, and when the user is created or removed."""
+        return fingerprint(self.password_hash(user))
+
     def is_first_administrator(self, user: str) -> bool:
         """Return whether this is the administrator that always exists, and whose password comes with a new key."""
         return self.administrator is not None and user == self.administrator.user
@@ -185,8 +192,10 @@ class Accounts:
         if only_if_none and before is not None:
             raise CommandRefused(ADMINISTRATOR_EXISTS)
         self.administrator = administrator
-        if before is not None and before.password_hash != administrator.password_hash:
+        if before is not None and fingerprint(before.password_hash) != fingerprint(administrator.password_hash):
             self._hub.access.end_tokens(before.user)
+        if before is not None and before.token_key != administrator.token_key:
+            self._hub.access.end_logins(kept={each.user for each in self.tokens})
         self._hub.access.end_tokens(None)
         self._sync_user(administrator.user)
 
@@ -210,10 +219,19 @@ class Accounts:
         """
         if user not in self._users:
             raise CommandRefused(f"user {user} not exist!")
-        if old_password_hash and old_password_hash != self._users[user].password_hash:
+        if old_password_hash and fingerprint(old_password_hash) != self.fingerprint(user):
             raise CommandRefused(f"the password of '{user}' was changed by another request: log in again")
         self._users[user].password_hash = password_hash
         self._hub.access.end_tokens(user)
+
+    def renew_hash(self, user: str, password_hash: str) -> None:
+        """Store another hash of the same password. Raise ``CommandRefused`` if the user no longer has that password."""
+        if fingerprint(password_hash) != self.fingerprint(user):
+            raise CommandRefused(f"the password of '{user}' was changed by another request")
+        if self.administrator is not None and user == self.administrator.user:
+            self.administrator = msgspec.structs.replace(self.administrator, password_hash=password_hash)
+        else:
+            self._users[user].password_hash = password_hash
 
     def set_disabled(self, user: str, is_disabled: bool) -> None:
         """Refuse the logins and tokens of a user and close its connections, or accept them again.
@@ -358,7 +376,7 @@ class Accounts:
             password_hash = saved.accounts.password_hashes.get(name)
             if password_hash is None:
                 self._hub.access.remove_user(name)
-            elif password_hash != before.password_hash:
+            elif fingerprint(password_hash) != fingerprint(before.password_hash):
                 self._hub.access.end_tokens(name)
         if saved.administrator is None and self.administrator is not None:
             self._hub.access.remove_user(self.administrator.user)
@@ -409,6 +427,7 @@ class Accounts:
     def _sync_user(self, user: str) -> None:
         roles = None if self.is_administrator(user) else list(self._roles_of(user))
         self._hub.access.set_user(user, [] if user in self.disabled else roles)
+        self.on_new_rights()
 
     def _sync_role(self, role: str) -> None:
         self._set_permissions(role, self._roles[role].permissions, self._roles[role].networks)
@@ -417,6 +436,7 @@ class Accounts:
         own = [(each.action, each.resource) for each in permissions]
         ranges = parse_networks(networks).list_ranges() if networks else None
         self._hub.access.set_role(_ORDINARY_READER_ROLE if role == READER_ROLE else role, own, ranges)
+        self.on_new_rights()
 
     def _roles_of(self, user: str) -> Set[str]:
         found = self._users.get(user)

@@ -12,6 +12,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, TOKEN_TTL_SECONDS
+from nacos_core.features.accounts.passwords import read_heritage
 from nacos_core.limits import KEY_BYTES_MIN
 
 _HEADER: Final = base64.urlsafe_b64encode(b'{"alg":"HS256"}').rstrip(b"=").decode()
@@ -67,8 +68,8 @@ class Tokens:
     def issue(
         self, user: str, now_ms: int, password_hash: str = "", *, seconds: int = TOKEN_TTL_SECONDS, id: str = ""
     ) -> str:
-        """Return a token for ``user``. It expires after ``seconds``, or when the password hash changes."""
-        return self._issue(Claims(user, now_ms // 1000 + seconds, self._seal(password_hash), jti=id))
+        """Return a token for ``user``. It expires after ``seconds``, or when the password changes."""
+        return self._issue(Claims(user, now_ms // 1000 + seconds, self.seal(password_hash), jti=id))
 
     def issue_external(
         self, user: str, now_ms: int, roles: list[str], *, seconds: int = EXTERNAL_TOKEN_TTL_SECONDS, id: str = ""
@@ -114,11 +115,14 @@ class Tokens:
 
     def is_of(self, claims: Claims, password_hash: str) -> bool:
         """Return whether the token was issued for the password with this hash."""
-        return hmac.compare_digest(claims.seal.encode(), self._seal(password_hash).encode())
+        return hmac.compare_digest(claims.seal.encode(), self.seal(password_hash).encode())
 
-    def _seal(self, password_hash: str) -> str:
+    def seal(self, password_hash: str) -> str:
+        """Return the seal of the tokens for the password with this hash."""
         if not password_hash:
             return ""
+        if (heritage := read_heritage(password_hash)) is not None:
+            return heritage.seal
         return _encode(hmac.digest(self._key, password_hash.encode(), hashlib.sha256)[:SEAL_BYTES])
 
     def _sign(self, signed: str) -> str:

@@ -146,7 +146,7 @@ def list_grants(state: "StateMachine") -> Iterator[Grant]:
     accounts = state[Accounts]
     for user in accounts.users():
         yield Grant("user.remove", f"user {user}")
-        yield Grant("user.password", f"user {user}", digest=md5(encode(accounts.password_hash(user))))
+        yield Grant("user.password", f"user {user}", digest=accounts.fingerprint(user))
     for token in accounts.tokens:
         yield Grant("token.remove", f"token {token.name}", digest=md5(token.digest))
     for role, user in accounts.bindings():

@@ -32,6 +32,7 @@ from nacos_core.replication.commands import (
     refuse_invalid,
     walk,
 )
+from nacos_core.replication.versions import WIDE_INPUT_VERSION
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs, ConfigView
@@ -72,6 +73,9 @@ class _OfConfig(Command, frozen=True):
     def key(self) -> Key:
         """Namespace, group and data id."""
         return self.namespace, self.group, self.data_id
+
+    def needed_version(self) -> int:
+        return max(self.min_version, 0 if (self.group + self.data_id).isascii() else WIDE_INPUT_VERSION)
 
     def describe(self) -> tuple[str, str]:
         return f"{self.namespace}:{self.group}:config/{self.data_id}", ""
@@ -135,7 +139,7 @@ class ConfigEdit(_OfConfig, frozen=True):
 
     def needed_version(self) -> int:
         is_env = getattr(self, "type", "") == ENV_TYPE
-        return max(self.min_version, _MESSAGES_VERSION if self._message else 0, ENV_VERSION if is_env else 0)
+        return max(super().needed_version(), _MESSAGES_VERSION if self._message else 0, ENV_VERSION if is_env else 0)
 
     def for_older_members(self) -> Command | None:
         return msgspec.structs.replace(self, message="") if self._message else None

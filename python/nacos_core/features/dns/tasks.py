@@ -5,7 +5,6 @@ import logging
 import socket
 from collections.abc import Callable
 from contextlib import ExitStack
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import trio
@@ -41,12 +40,19 @@ def open_dns_port(
     rng: Callable[[], float],
     supervisor: "Supervisor",
     resources: "ExitStack",
+    on_query: Callable[[str, str], None],
 ) -> "DnsPort":
     """Open the port of the settings on the first address for clients."""
     assert settings.dns_port is not None, "DNS is on"
     address = resolve(settings.host)[0][1]
     port = DnsPort(
-        address=address, port=settings.dns_port, hub=hub, is_serving=is_serving, rng=rng, supervisor=supervisor
+        address=address,
+        port=settings.dns_port,
+        hub=hub,
+        is_serving=is_serving,
+        rng=rng,
+        supervisor=supervisor,
+        on_query=on_query,
     )
     resources.callback(port.close)
     return port
@@ -57,6 +63,7 @@ class DnsPort:
 
     Args:
         now: a monotonic clock. It limits how long datagrams are processed before other tasks run.
+        on_query: takes the address of each client that names a service, and the namespace.
 
     Raises:
         StartError: the port is in use, or dnspython is not installed.
@@ -72,15 +79,18 @@ class DnsPort:
         rng: Callable[[], float],
         supervisor: "Supervisor",
         now: Callable[[], float] = trio.current_time,
+        on_query: Callable[[str, str], None] = lambda address, namespace: None,
     ) -> None:
         try:
             from nacos_core.features.dns.answers import DnsAnswers
         except ImportError:
             raise StartError("--dns-port needs nacos-core[dns]") from None
-        self._supervisor = supervisor
+        self._hub, self._supervisor, self._on_query = hub, supervisor, on_query
+        self._client = ""
+        """The address of the query that is being answered."""
         own_address = ipaddress.ip_address(address)
         self._answers = DnsAnswers(
-            lookup=partial(_find_open, hub),
+            lookup=self._find_open,
             draw=hub.naming.sample_instances,
             has_address=hub.naming.has_address,
             own_address=None if own_address.is_unspecified else own_address,
@@ -115,7 +125,7 @@ class DnsPort:
             while not is_over:
                 try:
                     count, client = self._datagrams.recvfrom_into(buffer)
-                    if (answer := self._answer(bytes(buffer[:count]), over_udp=True)) is not None:
+                    if (answer := self._answer(bytes(buffer[:count]), client[0], over_udp=True)) is not None:
                         self._datagrams.sendto(answer, client)
                 except OSError:
                     break  # no more datagrams, or an ICMP error about an earlier one
@@ -126,17 +136,19 @@ class DnsPort:
             return await stream.aclose()
         try:
             async with self._connections, stream:
+                client = stream.socket.getpeername()[0]
                 while True:
                     with trio.fail_after(DNS_CONNECTION_SECONDS):
                         length = int.from_bytes(await _receive(stream, _LENGTH_BYTES))
-                        answer = self._answer(await _receive(stream, length), over_udp=False)
+                        answer = self._answer(await _receive(stream, length), client, over_udp=False)
                         if answer is None:
                             return None
                         await stream.send_all(len(answer).to_bytes(_LENGTH_BYTES) + answer)
-        except (trio.BrokenResourceError, trio.TooSlowError):
+        except (trio.BrokenResourceError, trio.TooSlowError, OSError):
             return None
 
-    def _answer(self, query: bytes, *, over_udp: bool) -> bytes | None:
+    def _answer(self, query: bytes, client: str, *, over_udp: bool) -> bytes | None:
+        self._client = client
         try:
             return self._answers.answer(query, over_udp=over_udp)
         except Exception:
@@ -144,13 +156,13 @@ class DnsPort:
             _logger.exception("cannot answer a DNS query")
             return None
 
-
-def _find_open(hub: "Hub", namespace: str, name: str) -> tuple[list[Key], bool]:
-    """Find services outside the enforced namespaces. A query has no login."""
-    keys, is_parent = hub.naming.find_dotted(namespace, name)
-    return [key for key in keys if not hub.access.is_enforced(key[0])], is_parent and not hub.access.is_enforced(
-        namespace
-    )
+    def _find_open(self, namespace: str, name: str) -> tuple[list[Key], bool]:
+        """Find services outside the enforced namespaces. A query has no login."""
+        keys, is_parent = self._hub.naming.find_dotted(namespace, name)
+        for key in keys:
+            self._on_query(self._client, key[0])
+        is_enforced = self._hub.access.is_enforced
+        return [key for key in keys if not is_enforced(key[0])], is_parent and not is_enforced(namespace)
 
 
 async def _receive(stream: trio.SocketStream, count: int) -> bytes:

@@ -4,6 +4,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
+from nacos_core.features.naming import wide_input
 from nacos_core.features.naming.changes import may_add_data
 from nacos_core.features.naming.descriptions import describe_change, describe_instance
 from nacos_core.features.naming.switches import ClusterSwitches
@@ -50,6 +51,9 @@ class _OfInstance(_OfService, frozen=True):
 
     instance: bytes
 
+    def needed_version(self) -> int:
+        return wide_input.find_version(self._key, self.instance)
+
     def describe(self) -> tuple[str, str]:
         return self._resource, describe_instance(self.instance)
 
@@ -83,12 +87,15 @@ class ChangeMetadata(_OfService, frozen=True, tag="metadata.change"):
 
     change: bytes
 
+    def needed_version(self) -> int:
+        return wide_input.find_version(self._key, self.change)
+
     def growth(self, state: "StateMachine") -> Growth:
         return super().growth(state) if may_add_data(self.change) else Growth()
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         with refuse_invalid():
-            state.hub.naming.change_metadata(*self._key, self.change, now_ms, index=index)
+            wide_input.change_metadata(state, self._key, self.change, index, now_ms)
         return None
 
     def describe(self) -> tuple[str, str]:

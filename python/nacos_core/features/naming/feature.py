@@ -7,9 +7,10 @@ from functools import partial
 from typing import Final
 
 from nacos_core import _core
-from nacos_core.features.naming import commands, conditions, instance_log
+from nacos_core.features.naming import commands, conditions, instance_log, wide_input
 from nacos_core.features.naming import nearest as nearest_rules
 from nacos_core.features.naming.api import (
+    admission,
     attention,
     batches,
     callers,
@@ -37,6 +38,7 @@ from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.history import HistoryKeeper
 from nacos_core.features.naming.tasks.metadata import run_metadata_expiry
 from nacos_core.replication.state_machine import StateMachine
+from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
@@ -48,12 +50,19 @@ def _allows_pushes(state: StateMachine) -> Callable[[], bool]:
     return lambda: switches.current.push_enabled
 
 
+def _set_admission(context: Context) -> None:
+    takes_wide = wide_input.takes_wide(context.state[VersionState], context.cluster.founding_version)
+    context.hub.naming.set_admission(context.settings.metadata_max_length, takes_wide)
+
+
 def _open(host: Host) -> None:
     context, switches = host.context, host.context.state[ClusterSwitches]
     host.resources.callback(host.keep(HistoryKeeper(host)).close)
     host.handle(_core.PersistentInstance, partial(persistent.handle, context))
     host.handle(_core.InstanceChanged, lambda event: registration.note_instance(context, event.request))
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
+    context.state[VersionState].when_changed(partial(_set_admission, context))
+    _set_admission(context)
     context.cluster_query.answer("drain", partial(drain.answer_member, context))
     if host.settings.health_check_networks:
         checks = HealthChecks(
@@ -72,6 +81,7 @@ def _open(host: Host) -> None:
 
 async def _start(host: Host) -> None:
     context = host.context
+    _set_admission(context)  # a new member knows its cluster only now
     beats = partial(
         run_heartbeats,
         hub=host.hub,
@@ -140,6 +150,7 @@ FEATURE: Final = Feature(
         attention,
         callers,
         nearest,
+        admission,
     ],
     open=_open,
     start=_start,

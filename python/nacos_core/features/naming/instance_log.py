@@ -11,6 +11,7 @@ from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.records import RECORDS_VERSION, InstanceItems
 from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.naming import wide_input
 from nacos_core.features.naming.changes import (
     InstanceName,
     MergeMetadata,
@@ -183,20 +184,20 @@ class RestoreInstances(_ByOperator, frozen=True, tag="instances.undo"):
             raise CommandRefused(f"the instance {address} has changed since")
         with self._acting(state):
             for each in self.edits:
-                self._restore(naming, each, index, now_ms)
+                self._restore(state, each, index, now_ms)
         edits = [replace(each, before=each.after, after=each.before) for each in self.edits]
         state[ChangeLog].note(undoes=f"instance-{self.undoes}")
         return self._record(state, self.service, edits)
 
-    def _restore(self, naming: "Naming", edit: InstanceEdit, index: int, now_ms: int) -> None:
+    def _restore(self, state: "StateMachine", edit: InstanceEdit, index: int, now_ms: int) -> None:
         if (old := edit.before) is not None:  # first, so that no client gets an instance that was disabled
             fields: tuple[Literal["enabled", "weight"], ...] = ("enabled", "weight")
             unset = [name for name in fields if getattr(old, name) is None]
             change = UpdateInstance(edit.name, old.enabled, old.weight, old.metadata, unset)
-            naming.change_metadata(*self.service, write_change(change), now_ms, index=index)
+            wide_input.change_metadata(state, self.service, write_change(change), index, now_ms)
         if edit.registration is not None:
             instance = write_instances(edit.registration)
-            naming.apply_persistent(old is not None, *self.service, instance, now_ms, index=index)
+            state.hub.naming.apply_persistent(old is not None, *self.service, instance, now_ms, index=index)
 
     def describe(self) -> tuple[str, str]:
         return "{}:{}:naming/{}".format(*self.service), f"takes back instance-{self.undoes}: {self.message}"

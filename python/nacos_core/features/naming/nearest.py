@@ -11,6 +11,7 @@ from nacos_core.common.names import Key
 from nacos_core.consensus.sites.placement import SITES_VERSION
 from nacos_core.features.change_log.records import InstanceItems
 from nacos_core.features.change_log.state import ChangeLog
+from nacos_core.features.naming import wide_input
 from nacos_core.replication.commands import Command, Growth, Parts, RawOutcome, ResourceKey, encode
 from nacos_core.replication.versions import VersionState
 
@@ -64,6 +65,9 @@ class SetNearest(Command, frozen=True, tag="nearest.set"):
 
     def parts(self, state: "StateMachine") -> Parts:
         return (ResourceKey("service", *self.key),)
+
+    def needed_version(self) -> int:
+        return max(self.min_version, wide_input.find_version(self.key))
 
     def growth(self, state: "StateMachine") -> Growth:
         return Growth() if self.key in state[Minimums].current else super().growth(state)

@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING, Final
 
 from nacos_core import _core
-from nacos_core.server.applications import application_routes, has_open_routes
+from nacos_core.server.applications import has_open_routes, is_for_applications, is_open, name_routes
 from nacos_core.server.connections.budgets import set_budgets
 from nacos_core.system.networks import parse_networks
 from nacos_core.system.resources import client_connections_max, memory_bytes_max, unfinished_requests_bytes_max
@@ -21,11 +21,12 @@ def make_hub(
     settings: "Settings", routes: "Routes", compatibility: "Compatibility", digest_key: bytes, *, shows_traffic: bool
 ) -> _core.Hub:
     """Return the hub for these settings, with limits that follow those of the process."""
+    open_routes = name_routes(each for each in routes if is_open(settings, each))
     hub = _core.Hub(
         digest_key=digest_key,
         abilities=ABILITIES | routes.abilities,
         require_tokens=bool(settings.auth),
-        application_routes=application_routes(routes) if has_open_routes(settings) else None,
+        application_routes=open_routes if has_open_routes(settings) else None,
         retired=sorted(compatibility.retired),
         allowed_origins=settings.allowed_origins.split(",") if settings.allowed_origins else (),
         context_path=settings.context_path,
@@ -35,7 +36,7 @@ def make_hub(
     hub.access.configure(
         observes=settings.auth == "observe",
         proxies=parse_networks(settings.trusted_proxies).list_ranges(),
-        hidden_from_console=application_routes(routes) if settings.console_port else (),
+        hidden_from_console=name_routes(filter(is_for_applications, routes)) if settings.console_port else (),
     )
     hub.connections.set_limits(connections_count=client_connections_max(), input_bytes=unfinished_requests_bytes_max())
     set_budgets(hub, memory_bytes_max())

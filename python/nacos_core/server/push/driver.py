@@ -33,6 +33,8 @@ _RETRY_SCAN_SECONDS: Final = 0.25
 """Shortest time between two scans for missing acknowledgements."""
 _LOOKS_PER_PATIENCE_COUNT: Final = 4
 """How often to look for first pushes that have waited long enough."""
+_DENIED_COUNT_MAX: Final = 1000
+"""Remembered notifications that 1.x clients lacked a permission for. These clients also ask again within 30 s."""
 
 
 def _tracker(rule: retries.Retries) -> PushTracker[AnyKey]:
@@ -92,6 +94,7 @@ class Pushes:
         self._service_watches = FuzzyPushes(hub, fuzzy.SERVICES, _tracker(retries.SERVICES), _tracker(retries.SERVICES))
         self._config_watches = FuzzyPushes(hub, fuzzy.CONFIGS, _tracker(retries.CONFIGS), _tracker(retries.CONFIGS))
         self._long_polls = LongPolls(on_broken_poll)
+        self._denied: deque[tuple[Asker, str, Key]] = deque(maxlen=_DENIED_COUNT_MAX)
         self._udp = UdpSubscribers()
         self._udp_pacing = UdpPacing()
         self._udp_port = udp_port
@@ -403,7 +406,26 @@ class Pushes:
 
     def _may_read(self, asker: "Asker | None", kind: str, key: Key) -> bool:
         """Return whether a user may still read a key. The core checks this itself for gRPC connections."""
-        return asker is None or self._hub.access.decide(asker, "r", kind, key) is None
+        if asker is None or self._hub.access.decide(asker, "r", kind, key) is None:
+            return True
+        self._denied.append((asker, kind, key))
+        return False
+
+    def take_allowed(self) -> list[tuple[str, Key]]:
+        """Return kind and key of the notifications that lacked a permission, and have it now."""
+        denied = dict.fromkeys(self._denied)
+        self._denied.clear()
+        allowed = [(kind, key) for asker, kind, key in denied if self._may_read(asker, kind, key)]
+        return sorted({*allowed, *self._hub.access.take_allowed_pushes()}, reverse=True)  # services first: calls fail
+
+    def repeat(self, kind: str, key: Key) -> None:
+        """Notify all clients about a key again, also those that watch a pattern."""
+        if kind == "naming":
+            self.push_again(key)
+        else:
+            self.remind_listeners(key)
+        (self._service_watches if kind == "naming" else self._config_watches).notify_watchers(key, trio.current_time())
+        self._has_new_deadlines = True
 
     def _notify_watchers(self, kind: str, key: Key) -> None:
         if self._watchers:

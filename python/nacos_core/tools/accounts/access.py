@@ -87,6 +87,8 @@ def _describe(found: AccessReport) -> Iterator[str]:
             need = f"{each.action} on {each.resource}" if each.action else each.resource
             why = ", outside the networks of its role" if each.is_outside_networks else ""
             yield f"  {need}{why}  ({'refused, ' if each.was_refused else ''}last seen {format_time(each.last_seen)})"
+    for each in found.dns_clients:
+        yield f"Clients at {_name_place(each)} need {each.resource}. --auth on serves them."
     if found.missing_members:
         yield f"The report is incomplete: no answer from {', '.join(found.missing_members)}."
     if found.unchecked_members:
@@ -96,11 +98,16 @@ def _describe(found: AccessReport) -> Iterator[str]:
     if found.complete_since is not None:
         verdict = "" if found.refused else "No client would be refused. "
         yield f"{verdict}The report is complete since {format_time(found.complete_since)}."
+        yield "It cannot know programs that have not run since then, nor the reads at the start of older ones."
+
+
+def _name_place(row: RefusedClient) -> str:
+    shown, rest = row.addresses[:_ADDRESSES_COUNT], row.addresses[_ADDRESSES_COUNT:]
+    return ", ".join(shown) + (f" and {len(rest)} more" if rest else "")
 
 
 def _name_client(row: RefusedClient) -> str:
-    shown, rest = row.addresses[:_ADDRESSES_COUNT], row.addresses[_ADDRESSES_COUNT:]
-    place = ", ".join(shown) + (f" and {len(rest)} more" if rest else "")
+    place = _name_place(row)
     return f"{row.application or 'A client'} at {place} ({f'user {row.user}' if row.user else 'no valid login'})"
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.tools.accounts.details import details_flag, load_details, show_list
 from nacos_core.tools.accounts.user import USERS
 from nacos_core.tools.shared.commands import Group, argument, check_choice, flag
+from nacos_core.tools.shared.questions import require_consent, should_ask, yes_option
 from nacos_core.tools.shared.remote import HASHING_SECONDS, connected, live_names
 
 if TYPE_CHECKING:
@@ -14,6 +15,7 @@ if TYPE_CHECKING:
     from nacos_core.results.accounts import Role
     from nacos_core.tools.shared.printer import Printer
 
+_SHOWN_COUNT: Final = 20
 ROLES: Final = live_names(lambda client, _: (each.role for each in client.roles.list()))
 
 main: Final = Group("role", "Show and change the roles of users of a running server (nacos-core, or Nacos 3 or newer).")
@@ -60,8 +62,25 @@ def remove(out: Printer, client: BlockingClient, role: str, user: str, all_users
 @main.command("limit")
 @argument("role", shell_complete=ROLES)
 @argument("networks", help="such as 10.0.0.0/8, separated by commas; any ends the limit")
+@yes_option
 @connected(HASHING_SECONDS)
-def limit(out: Printer, client: BlockingClient, role: str, networks: str) -> None:
+def limit(out: Printer, client: BlockingClient, role: str, networks: str, yes: bool) -> None:
     """Let the permissions of a role hold only in some networks."""
+    if outside := _find_outside(client, role, networks):
+        out.note(f"programs at {len(outside)} of its addresses lose the role {role}:", *outside[:_SHOWN_COUNT])
+        if should_ask(out, yes):
+            require_consent(out, f"Limit {role}, and cut them off?")
     client.roles.limit(role, networks)
     out.result({"limited": role}, f"the networks of {role} are now: {networks}")
+
+
+def _find_outside(client: BlockingClient, role: str, networks: str) -> list[str]:
+    """Return the addresses outside some networks at which programs have used a role."""
+    from nacos_core.system.networks import parse_networks
+
+    addresses = client.access.report(role=role).role_addresses
+    try:
+        allowed = parse_networks(networks)
+    except ValueError:
+        return []  # the server explains it
+    return [each for each in addresses if allowed and not allowed.has(each)]

@@ -11,7 +11,7 @@ use super::model::{ClusterName, PublisherRef};
 use super::overlay::{Overlay, OverlayField, Pairs, Presence, id_of, write_id};
 use super::service_metadata::{ClusterRecord, Selector, ServiceMetadata, ServiceRecord};
 use super::services::Service;
-use crate::limits::{METADATA_CHARACTERS_MAX, OVERLAYS_COUNT_MAX};
+use crate::limits::OVERLAYS_COUNT_MAX;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashSet};
 
@@ -124,8 +124,8 @@ pub enum MetadataChangeError {
     #[error("at most {OVERLAYS_COUNT_MAX} instances of one service can have a metadata overlay")]
     TooMany,
     /// The metadata of one overlay is too long.
-    #[error("Param 'metadata' is illegal, the param length should not exceed {METADATA_CHARACTERS_MAX}.")]
-    TooLong,
+    #[error("Param 'metadata' is illegal, the param length should not exceed {0}.")]
+    TooLong(usize),
 }
 
 impl Registry {
@@ -252,8 +252,8 @@ impl Registry {
             overlay.revision = self.metadata_revision;
             // If the instance is gone, the change is meant for its next registration.
             overlay.presence = Presence::Unseen;
-            if overlay.metadata_characters() > METADATA_CHARACTERS_MAX {
-                return Err(MetadataChangeError::TooLong);
+            if overlay.metadata_characters() > self.overlay_characters_max {
+                return Err(MetadataChangeError::TooLong(self.overlay_characters_max));
             }
             updated_overlays.insert(id, overlay);
         }

@@ -21,17 +21,18 @@ impl Registry {
         self.publishers.find(publisher.borrowed()).is_some()
     }
 
-    pub fn instance_count(&self) -> usize {
-        self.instance_count
+    /// Return the sum of `Instance::load`.
+    pub fn load(&self) -> usize {
+        self.load
     }
 
-    /// Return the number of instances of a publisher: in all services, and in one.
-    pub fn instance_counts_of(&self, publisher: &Publisher, key: KeyParts<'_>) -> (usize, usize) {
+    /// Return the same for a publisher: in all services, and in one.
+    pub fn loads_of(&self, publisher: &Publisher, key: KeyParts<'_>) -> (usize, usize) {
         let owner = self.publishers.find(publisher.borrowed());
         let link = self.find_publication(publisher.borrowed(), key);
         (
-            owner.map_or(0, |owner| self.publishers.get(owner).instance_count as usize),
-            link.map_or(0, |link| self.publications.get(link).value.entries.as_slice().len()),
+            owner.map_or(0, |owner| self.publishers.get(owner).load as usize),
+            link.map_or(0, |link| self.publications.get(link).value.entries.load()),
         )
     }
 

@@ -61,6 +61,10 @@ impl Metadata {
         })
     }
 
+    pub fn stored_bytes(&self) -> usize {
+        self.0.len()
+    }
+
     /// Return the pairs in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         self.iter_bytes().map(|(key, value)| (as_text(key), as_text(value)))

@@ -119,6 +119,10 @@ pub struct Registry {
     /// Number of metadata changes in the log.
     metadata_revision: u64,
     instance_count: usize,
+    /// The sum of `Instance::load`.
+    load: usize,
+    /// The limit of the metadata that overrides that of an instance. It follows the version that the log has reached.
+    pub overlay_characters_max: usize,
     client_timing: ClientTiming,
     history: History,
     recording: Recording,
@@ -162,6 +166,8 @@ impl Registry {
             drained: BTreeSet::new(),
             metadata_revision: 0,
             instance_count: 0,
+            load: 0,
+            overlay_characters_max: crate::limits::NARROW_METADATA_CHARACTERS_MAX,
             client_timing: ClientTiming::default(),
             history: History::default(),
             recording: Recording::default(),

@@ -59,6 +59,12 @@ pub struct Instance {
 }
 
 impl Instance {
+    /// Return as how many usual instances it counts in the budget of memory.
+    pub fn load(&self) -> usize {
+        let further_bytes = self.metadata.stored_bytes().saturating_sub(crate::limits::NARROW_METADATA_CHARACTERS_MAX);
+        1 + further_bytes / crate::limits::METADATA_BYTES_PER_INSTANCE
+    }
+
     /// Create a healthy, enabled instance with weight 1 in the default cluster, without metadata or id.
     pub fn new(ip: &str, port: u16) -> Self {
         Self {

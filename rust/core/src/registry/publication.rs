@@ -45,6 +45,11 @@ impl Entries {
         }
     }
 
+    /// See `Instance::load`.
+    pub(super) fn load(&self) -> usize {
+        self.as_slice().iter().map(|entry| entry.instance.load()).sum()
+    }
+
     /// Return the sum of all digests.
     pub(super) fn sum(&self) -> Digest {
         self.as_slice().iter().map(|entry| entry.digest).sum()

@@ -17,8 +17,8 @@ pub(super) struct Record {
     pub(super) revision: u64,
     /// The slot of its deadline while it publishes nothing, otherwise `NO_SLOT`.
     pub(super) idle: u32,
-    /// Number of instances in all its publications.
-    pub(super) instance_count: u32,
+    /// The sum of `Instance::load` in all its publications.
+    pub(super) load: u32,
 }
 
 #[derive(Debug)]
@@ -52,13 +52,8 @@ impl Publishers {
         if let Some(found) = self.find(publisher.borrowed()) {
             return found;
         }
-        let record = Record {
-            publisher: publisher.clone(),
-            digest: Digest::default(),
-            revision: 0,
-            idle: NO_SLOT,
-            instance_count: 0,
-        };
+        let record =
+            Record { publisher: publisher.clone(), digest: Digest::default(), revision: 0, idle: NO_SLOT, load: 0 };
         let inserted = id(self.records.insert(record));
         self.counts[kind(publisher)] += 1;
         let (records, hash) = (&self.records, self.hash);

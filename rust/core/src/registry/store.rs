@@ -61,8 +61,10 @@ impl Registry {
         let publication = self.publications.value_mut(link);
         let (added_count, removed_count) = (entries.as_slice().len(), publication.entries.as_slice().len());
         self.instance_count = self.instance_count + added_count - removed_count;
-        let held_count = &mut self.publishers.get_mut(owner).instance_count;
-        *held_count = *held_count + added_count as u32 - removed_count as u32;
+        let (added_load, removed_load) = (entries.load(), publication.entries.load());
+        self.load = self.load + added_load - removed_load;
+        let held_load = &mut self.publishers.get_mut(owner).load;
+        *held_load = *held_load + added_load as u32 - removed_load as u32;
         publication.entries = entries;
         self.index_drained(service, link);
         self.finish_change(link, before, cause, now_ms);
@@ -246,7 +248,8 @@ impl Registry {
         self.drained.remove(&(removed.subject, link));
         let removed_count = removed.value.entries.as_slice().len();
         self.instance_count -= removed_count;
-        self.publishers.get_mut(removed.owner).instance_count -= removed_count as u32;
+        self.load -= removed.value.entries.load();
+        self.publishers.get_mut(removed.owner).load -= removed.value.entries.load() as u32;
         let others = if self.distro.is_some() { self.forget_record(link) } else { DigestChange::default() };
         self.services.replace_digest(removed.subject, before.shown_digest + others.removed, others.added, now_ms);
         let is_persistent = !self.publishers.get(removed.owner).publisher.is_ephemeral();

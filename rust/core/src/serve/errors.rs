@@ -18,6 +18,20 @@ pub enum Refusal {
     OverBudget(#[from] OverBudget),
 }
 
+impl Refusal {
+    /// Return the fault of the request in words that quote nothing of it. `None`: permissions and budgets have reports
+    /// of their own.
+    pub(super) fn name_fault(&self) -> Option<String> {
+        Some(match self {
+            Self::Denied(_) | Self::OverBudget(_) => return None,
+            Self::Input(InputError::Metadata(_)) => "metadata format incorrect".into(),
+            Self::Input(InputError::RequestType(_)) => "unsupported request type".into(),
+            Self::Input(error) => error.to_string(),
+            Self::Registry(_) => "a service cannot have both ephemeral and persistent instances".into(),
+        })
+    }
+}
+
 /// Reason for rejecting an in-process registration or a command of the log.
 #[derive(Debug, thiserror::Error)]
 pub enum ApplyError {

@@ -67,6 +67,8 @@ pub struct HttpRequest {
     pub remote_ip: String,
     /// Authentication is off, or the sender is authenticated.
     pub authorized: bool,
+    /// It claims to come from the web console or a command.
+    pub is_from_tool: bool,
     /// The authenticated user. `None` if authentication is off or the sender is unknown.
     pub user: Option<String>,
     /// The missing permission, if the core has denied the request.
@@ -89,6 +91,8 @@ pub struct GrpcRequest {
     pub remote_ip: String,
     /// This and the next two fields are as in `HttpRequest`.
     pub authorized: bool,
+    /// It claims to come from the web console or a command.
+    pub is_from_tool: bool,
     pub user: Option<String>,
     pub denied: Option<String>,
     pub asker: Asker,

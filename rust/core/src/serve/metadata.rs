@@ -1,7 +1,9 @@
 //! Metadata changes as commands of the log. The same rules check them before they are proposed and when they are
 //! applied.
 
-use super::routing::input::{InputError, ServiceName, check_cluster, check_ip, check_length, check_metadata};
+use super::routing::input::{
+    InputError, ServiceName, check_cluster, check_ip, check_length, check_metadata, check_metadata_length,
+};
 use super::{ApplyError, Hub};
 use crate::limits;
 use crate::registry::history::Actor;
@@ -31,6 +33,7 @@ fn check(change: &MetadataChange) -> Result<(), InputError> {
         }
         MetadataChange::MergeMetadata { instances, metadata } => {
             instances.iter().try_for_each(check_name)?;
+            check_metadata_length(&metadata.iter().collect(), limits::NARROW_METADATA_CHARACTERS_MAX)?;
             check_overlay(metadata)
         }
         MetadataChange::StripMetadata { instances, .. } => instances.iter().try_for_each(check_name),
@@ -120,7 +123,7 @@ mod tests {
         assert!(refusal(&update("").replace("10.0.0.1", "a b")).contains("'ip'"));
         assert!(refusal(&update("").replace("\"c\"", "\"a,b\"")).contains("'cluster'"));
         let long = "v".repeat(limits::METADATA_CHARACTERS_MAX);
-        assert!(refusal(&update(&format!(r#","metadata":{{"k":"{long}"}}"#))).contains("should not exceed 1024"));
+        assert!(refusal(&update(&format!(r#","metadata":{{"k":"{long}"}}"#))).contains("should not exceed 163840"));
         let create = |threshold: &str| {
             format!(
                 r#"{{"change":"service.create","ephemeral":false,"protectThreshold":{threshold},"metadata":{{}},

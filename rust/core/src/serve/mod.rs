@@ -1,6 +1,7 @@
 //! The hub: client connections, the request router and the stores. Sans-IO: the caller passes received bytes in and
 //! takes output bytes and events out. The reactor, or one task per stream, does the I/O.
 
+mod admission;
 mod callers;
 mod clients;
 mod config_list;
@@ -18,6 +19,7 @@ mod stores;
 #[cfg(test)]
 mod tests;
 
+pub use admission::Admission;
 pub use clients::{Client, ClientRow, ClientSummary, PublishedRow, PublisherRow, SubscribedRow, Subscriber};
 pub use config_list::{ListFormat, to_json_list};
 pub use connections::budgets::{Budget, Budgets, Excess, OverBudget};
@@ -422,7 +424,7 @@ impl Hub {
         let inputs: Vec<InstanceInput<'_>> = serde_json::from_slice(instances)?;
         let instances = inputs
             .into_iter()
-            .map(|input| input.into_instance(service, true, IdStyle::AsSent))
+            .map(|input| self.state.stores.admission.read(input, service, true, IdStyle::AsSent))
             .collect::<Result<Vec<_>, _>>()?;
         let publisher = Publisher::Connection(publisher);
         self.state.now_ms = now_ms;

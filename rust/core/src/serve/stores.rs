@@ -7,13 +7,13 @@ use std::sync::{Arc, OnceLock};
 
 use parking_lot::{ArcRwLockReadGuard, ArcRwLockWriteGuard, RawRwLock, RwLock};
 
-use super::HubSettings;
 use super::clients::Clients;
 use super::connections::encryption::ServerTls;
 use super::rights::access::Access;
 use super::routing::publications::PublicationRules;
 use super::routing::route_set::RouteSet;
 use super::routing::snowflake::Snowflakes;
+use super::{Admission, HubSettings};
 use crate::configs::Configs;
 use crate::reactor::LockWaits;
 use crate::registry::Registry;
@@ -24,6 +24,7 @@ pub struct Stores {
     pub registry: Registry,
     pub configs: Configs,
     pub(super) access: Access,
+    pub(super) admission: Admission,
     pub(super) clients: Clients,
     pub(super) tls: ServerTls,
     pub(super) snowflakes: Snowflakes,
@@ -49,6 +50,7 @@ impl Stores {
             registry: Registry::new(settings.digest_key),
             configs: Configs::new(settings.digest_key),
             access: Access::new(settings.require_tokens, settings.application_routes.clone().map(RouteSet::new)),
+            admission: Admission::default(),
             clients: Clients::default(),
             tls: ServerTls::default(),
             snowflakes: Snowflakes::default(),

@@ -21,7 +21,9 @@ ENVIRONMENT = {"NACOS_CORE_ADMIN_PASSWORD": ADMINISTRATOR_PASSWORD}
 
 @pytest.fixture
 def node(tmp_path):
-    with NodeThread(tmp_path, "--auth", "observe", "--dns-port", "0", environment=ENVIRONMENT) as running:
+    with NodeThread(
+        tmp_path, "--auth", "observe", "--dns-port", "0", "--trusted-proxies", "127.0.0.1", environment=ENVIRONMENT
+    ) as running:
         yield running
     assert "Traceback" not in running.errors
 
@@ -82,7 +84,7 @@ def test_wrong_credentials_are_served_and_reported(node, accounts, commands):
         assert read(node, show="all", **credentials).status == 403
     assert read(node, app="d", username="nacos", password=ADMINISTRATOR_PASSWORD).text == "of shop"
     assert read(node, show="all", accessToken=accounts.add("nobody")).status == 403
-    assert [row[:2] for row in list_refused(accounts)] == [("a", ""), ("b", ""), ("c", "")]
+    assert [row[:2] for row in list_refused(accounts)] == [("", ""), ("", "nobody"), ("a", ""), ("b", ""), ("c", "")]
 
 
 def test_standing_subscription_is_named_cut_off_and_served_again(node, accounts, commands):
@@ -179,7 +181,7 @@ def test_lock_without_a_login_is_reported(node, accounts):
         client.set_up()
         asked = {"lockInstance": {"key": "k", "lockType": "NACOS_LOCK"}, "lockOperationEnum": "ACQUIRE"}
         assert client.call("LockOperationRequest", asked, {"app": "job"}).body["result"] is True
-    assert list_refused(accounts) == [("job", "", "", "a valid login")]
+    wait_until(lambda: list_refused(accounts) == [("job", "", "", "a valid login")])
 
 
 def test_real_refusals_are_listed_and_logged_at_a_limited_rate(node, accounts):
@@ -213,7 +215,8 @@ def test_dns_hides_the_services_of_an_enforced_namespace(node, commands):
             {"namespaceId": namespace, "serviceName": "pay", "ip": "10.0.0.1", "port": 1},
         )
     assert is_found("shop")
-    commands.ok("access", "enforce", "shop", "--yes")
+    assert "Clients at 127.0.0.1 need another way than DNS, if shop is enforced" in commands.run("access", "report").out
+    assert "  another way than DNS" in commands.ok("access", "enforce", "shop", "--yes")
     assert [is_found(each) for each in ("shop", "SHOP", "dev")] == [False, False, True]
 
 

@@ -13,6 +13,7 @@ import re
 import statistics
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
@@ -27,6 +28,7 @@ from nacos_core.features.accounts.attempts import (
 from nacos_core.features.accounts.commands import SetAdministrator
 from nacos_core.node.features import decode_command
 from support.accounts import SCRYPT_WITHIN_S, Accounts
+from support.cluster_process import wait_for_log
 from support.fork_server import FULL_COST
 from support.node_process import NodeProcess
 from support.node_thread import NodeThread
@@ -579,3 +581,14 @@ def registration_times(node: NodeProcess, token: str) -> list[float]:
         took_s.append(time.monotonic() - began)
     connection.close()
     return took_s
+
+
+@pytest.mark.thorough
+def test_slow_logins_are_logged_with_their_cause(start_node: StartNode) -> None:
+    environment = {"NACOS_CORE_ADMIN_PASSWORD": PASSWORD} | FULL_COST
+    node = start_node("--auth", "on", "--slow-request-ms", "1", environment=environment)
+    forms = [{"username": f"user{number}", "password": "wrong"} for number in range(32)]
+    with ThreadPoolExecutor(len(forms)) as pool:
+        assert {*pool.map(lambda form: call_http(node.port, "POST", LOGINS[0], form=form).status, forms)} == {403}
+    wait_for_log(node, "cause: passwords waited for their check")
+    assert "majority" not in node.errors

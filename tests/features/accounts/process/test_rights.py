@@ -327,6 +327,8 @@ def test_revoked_permission_ends_access_of_tokens_and_pushes(new_node: NodeThrea
         node.deliver_pushes(connection)
         assert connection.pushes == []
         accounts.permit("rex", "dev:*:*", "r")
+        assert len(connection.wait_push("NotifySubscriberRequest").body["serviceInfo"]["hosts"]) == 2
+        node.deliver_pushes(connection)
         change(3)
         pushed = connection.wait_push("NotifySubscriberRequest").body["serviceInfo"]["hosts"]
         assert len(pushed) == 3
@@ -413,7 +415,7 @@ def test_unknown_user_and_wrong_password_look_the_same(start_node: StartNode) ->
     answers, worked_s = {}, {}
     for user in ("ann", "nobody"):
         before_s = node.cpu_seconds()
-        for number in range(2):  # a repeated password would be refused without a hash
+        for number in range(8):  # a repeated password would be refused without a hash
             form = {"username": user, "password": f"wrong-{number}"}
             answers[user] = call_http(node.port, "POST", f"{AUTH}/user/login", form=form, within_s=SCRYPT_WITHIN_S)
         worked_s[user] = node.cpu_seconds() - before_s

@@ -259,7 +259,7 @@ def test_import_query_overrides_form_fields(node: NodeThread, path: str) -> None
 @pytest.mark.parametrize("path", PATHS)
 def test_import_reports_files_that_cannot_be_published(node: NodeThread, path: str) -> None:
     target = ConfigNamespace(node)
-    files = {"G/a": b"1", "G/\u6570\u636e": b"1", "G/blank": b" ", "G/image": b"\xff\xd8", "../b": b"1"}
+    files = {"G/a": b"1", "G/\u6570\u3002": b"1", "G/blank": b" ", "G/image": b"\xff\xd8", "../b": b"1"}
     packed = zip_of(files)
     refused = target.upload(path, packed)
     assert refused.json["code"] == 100004
@@ -268,7 +268,7 @@ def test_import_reports_files_that_cannot_be_published(node: NodeThread, path: s
     for policy in ("SKIP", "OVERWRITE"):
         copied = copy_result(path, target.upload(path, packed, policy=policy))
         assert copied["succCount"] + copied["skipCount"] == 1
-        assert {each["dataId"] for each in copied["failData"]} == {"\u6570\u636e", "blank", "image", "../b"}
+        assert {each["dataId"] for each in copied["failData"]} == {"\u6570\u3002", "blank", "image", "../b"}
         assert all(each["message"] for each in copied["failData"])
         assert target.contents() == {"a": "1"}
 

@@ -142,7 +142,7 @@ def test_names_accept_allowed_punctuation(node: NodeThread, character: str) -> N
     assert call_http(node.port, "DELETE", phrases.V1_CONFIG, form).text == "true"
 
 
-@pytest.mark.parametrize("character", list(" /\\+*@#%,;\u00e4"))
+@pytest.mark.parametrize("character", list(" /\\+*@#%,;\u3002"))
 @pytest.mark.parametrize("name", ["dataId", "group"])
 def test_names_refuse_other_characters(node: NodeThread, name: str, character: str) -> None:
     key = {"dataId": "a", "group": "g"} | {name: f"a{character}b"}

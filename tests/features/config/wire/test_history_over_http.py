@@ -279,7 +279,7 @@ def test_invalid_names_are_refused(node: NodeThread, path: str) -> None:
         if is_asked:
             text = f"Param '{name}' is illegal, illegal characters should not appear in the param.\r\n"
             if "/v3/" in path:  # v3 clients do not compare the text, so it can have details
-                detail = " 'a b?' contains ' '; allowed are letters A-Z and a-z, digits and - _ . :"
+                detail = " 'a b?' contains ' '; allowed are letters, digits and - _ . :"
                 assert (answer.status, answer.json["code"], answer.json["data"]) == (400, 20002, text.rstrip() + detail)
             else:
                 assert (answer.status, answer.text) == (400, text)

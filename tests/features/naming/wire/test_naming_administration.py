@@ -115,7 +115,7 @@ def test_v1_service_errors_have_texts(operator: Operator) -> None:
     other = Operator(operator.port, phrases.unique("bad"))
     for bad in (
         {"protectThreshold": "x"},
-        {"protectThreshold": "1.5"},
+        {"protectThreshold": "-0.5"},
         {"protectThreshold": "nan"},
         {"metadata": "{x"},
     ):
@@ -357,7 +357,7 @@ def test_invalid_instance_parameters_are_named(operator: Operator) -> None:
     assert (broken.status, broken.json["error"]) == (400, "Bad Request")
     assert operator.instance("PUT", f"{V1}/instance", weight="nan").status == 400
     assert operator.instance("PUT", f"{V1}/instance", clusterName="a,b").status == 400
-    assert operator.instance("PUT", f"{V1}/instance", metadata=f"k={'v' * 1024}").status == 400
+    assert operator.call("PUT", f"{V1}/instance/metadata/batch", metadata=f"k={'v' * 1024}").status == 400
     assert operator.call("PUT", f"{V1}/instance", port=80).text == "Param 'ip' is required."
     unknown = Operator(operator.port, phrases.unique("unknown"))
     answer = unknown.instance("PUT", f"{V1}/instance")

@@ -282,6 +282,7 @@ def test_agent_repeats_its_card_and_registers_endpoints_without_a_review(team: T
         assert "'resultCode': 200" in release("2.0.0")
 
 
+@pytest.mark.usefixtures("old_hashes")
 def test_first_protection_of_a_new_cluster_turns_on_the_check_in_the_log() -> None:
     with stopped.server(auth=True, password=ADMINISTRATOR_PASSWORD) as server:
         Team(server.port)

@@ -12,7 +12,7 @@ from nacos_core import limits
 from nacos_core.errors import NotReady, OutcomeUnknown
 from nacos_core.features.accounts.commands import EnableUser, SetAdministrator
 from nacos_core.features.accounts.identity import ADMINISTRATOR
-from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password, verify_password
+from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, verify_password
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.driver import RaftDriver
@@ -44,6 +44,7 @@ class AdministratorPassword:
         accounts: "Accounts",
         proposer: "Proposer",
         raft: "RaftDriver",
+        choose_hash: Callable[[], Hash],
         random_bytes: Callable[[int], bytes],
         run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
     ) -> None:
@@ -53,6 +54,7 @@ class AdministratorPassword:
         self._accounts = accounts
         self._proposer = proposer
         self._raft, self._replica = raft, raft.replica
+        self._choose_hash = choose_hash
         self._random_bytes = random_bytes
         self._run_in_thread = run_in_thread
 
@@ -84,7 +86,7 @@ class AdministratorPassword:
         ):
             return None
         password = base64.urlsafe_b64encode(self._random_bytes(18)).decode() if given is None else given
-        password_hash = await self._run_in_thread(hash_password, password, self._random_bytes(SALT_BYTES))
+        password_hash = await self._run_in_thread(self._choose_hash(), password, self._random_bytes(SALT_BYTES))
         token_key = self._random_bytes(limits.KEY_BYTES_MIN)
         if ADMINISTRATOR in self._accounts.disabled:  # the way back in, if the other administrators are lost
             await self._proposer.apply(EnableUser(ADMINISTRATOR))

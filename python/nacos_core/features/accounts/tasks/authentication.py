@@ -19,11 +19,13 @@ from nacos_core.features.accounts.identity import Identity, Password, Token, rea
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.sessions import EndedSessions
-from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal
+from nacos_core.features.accounts.tasks.hash_renewal import HashRenewal, uses_argon2
 from nacos_core.features.accounts.tasks.logins import Logins
 from nacos_core.features.accounts.tasks.token_expiry import run_token_expiry
 from nacos_core.features.accounts.tokens import TOKEN_EXPIRED, TokenRefused, Tokens
 from nacos_core.limits import KEY_BYTES_MIN
+from nacos_core.server.access_notes import LOGIN, name_subject
+from nacos_core.system.stalls import PASSWORD_CHECKS
 
 if TYPE_CHECKING:
     from nacos_core._core import GrpcRequest, HttpRequest, Hub
@@ -43,7 +45,6 @@ if TYPE_CHECKING:
 
 
 LOGIN_RETRY_SECONDS: Final = 1
-FIRST_USES_COUNT_MAX: Final = 10_000
 _SESSION_ID_CHARACTERS: Final = 12
 
 
@@ -69,6 +70,7 @@ class Authenticator:
         random_bytes: returns the given number of random bytes.
         provider: OpenID Connect provider of browsers.
         directory: checks passwords of users that the cluster does not store.
+        renew_hash: takes each correct password of a stored user.
     """
 
     def __init__(
@@ -86,13 +88,13 @@ class Authenticator:
         directory: "Directory | None" = None,
         ended: EndedSessions | None = None,
         session_seconds: int = limits.SESSION_SECONDS,
+        renew_hash: Callable[[Password], None] = lambda login: None,
     ) -> None:
+        self._renew_hash = renew_hash
         self._ended = ended or EndedSessions(hub)
         self._session_seconds = session_seconds
         self.external_seconds = min(session_seconds, EXTERNAL_TOKEN_TTL_SECONDS)
         """The life of a session of an external user."""
-        self.first_uses: dict[tuple[str, str, str], int] = {}
-        """See ``Guard``."""
         self._hub = hub
         self._tokens = tokens
         self._checked_passwords = checked_passwords
@@ -252,17 +254,16 @@ class Authenticator:
     ) -> None:
         """Check a password. One that was checked before costs no hash and is not limited."""
         waiter = _Waiter(right, wrong, busy)
-        password_hash = self.accounts.password_hash(login.user) or ""
-        directory = None if password_hash else self._directory
+        directory = None if self.accounts.password_hash(login.user) else self._directory
         if directory is not None:
             remembered = directory.recall(login)
             if remembered is not None:
                 self._answer_external([waiter], remembered[0])
                 return
         else:
-            is_right = self._checked_passwords.recall(login, password_hash)
+            is_right = self._checked_passwords.recall(login, self.accounts.fingerprint(login.user))
             if is_right is not None:
-                self._answer([waiter], login.user if is_right else None)
+                self._answer_stored([waiter], login, is_right)
                 return
         if login in self._being_checked:
             self._being_checked[login].append(waiter)
@@ -298,8 +299,8 @@ class Authenticator:
         now = self._now()
         if self._failed.wait_seconds(address, login.user, now) == 0:
             return 0.0
-        password_hash = self.accounts.password_hash(login.user) or ""
-        return self._slow_lane.wait_seconds(address, self._checked_passwords.digest(login, password_hash), now)
+        digest = self._checked_passwords.digest(login, self.accounts.fingerprint(login.user))
+        return self._slow_lane.wait_seconds(address, digest, now)
 
     def _count(self, login: Password, address: str, is_right: bool) -> None:
         if is_right:
@@ -310,9 +311,13 @@ class Authenticator:
     def _checked(self, login: Password, address: str, is_right: bool) -> None:
         self._count(login, address, is_right)
         self._start_next(None)
-        password_hash = self.accounts.password_hash(login.user) or ""
-        self._checked_passwords.remember(login, password_hash, is_right=is_right)
-        self._answer(self._being_checked.pop(login), login.user if is_right else None)
+        self._checked_passwords.remember(login, self.accounts.fingerprint(login.user), is_right=is_right)
+        self._answer_stored(self._being_checked.pop(login), login, is_right)
+
+    def _answer_stored(self, waiters: list[_Waiter], login: Password, is_right: bool) -> None:
+        if is_right:
+            self._renew_hash(login)
+        self._answer(waiters, login.user if is_right else None)
 
     def _checked_external(self, login: Password, address: str, result: "ExternalIdentity | Unavailable | None") -> None:
         if isinstance(result, Exception):
@@ -355,10 +360,9 @@ class Authenticator:
         return "" if self.accounts.is_first_administrator(user) else self.accounts.password_hash(user)
 
     def _proceed(self, request: "HttpRequest | GrpcRequest", user: str, *, is_open: bool = False) -> None:
-        asker, now_ms = request.asker, self._wall_clock()
-        if user and asker.application and len(self.first_uses) < FIRST_USES_COUNT_MAX:
-            self.first_uses.setdefault((asker.application, asker.address, user), now_ms)
-        self._hub.connections.proceed(request.connection, request.call, user, now_ms, is_open=is_open)
+        if user and not is_open and not request.is_from_tool:
+            self._hub.access.note_first_use(name_subject(request, LOGIN, user=user), self._wall_clock())
+        self._hub.connections.proceed(request.connection, request.call, user, self._wall_clock(), is_open=is_open)
 
 
 def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str]) -> Identity:
@@ -369,12 +373,12 @@ def _identity(request: "HttpRequest | GrpcRequest", parameters: Mapping[str, str
 def make_authenticator(basis: "Basis", accounts: "Accounts") -> Authenticator:
     """Return the authenticator of a node."""
     settings, nursery, wall_clock = basis.settings, basis.tasks("logins"), basis.wall_clock
-    renew = HashRenewal(basis.proposer, basis.random_bytes).renew
     logins = Logins(
         nursery=nursery,
         accounts=accounts,
         process_events=basis.process_events,
-        renew=renew,
+        uses_argon2=partial(uses_argon2, basis),
+        record_wait=partial(basis.stalls.record_delay, PASSWORD_CHECKS, is_specific=False),
         run_in_thread=basis.run_in_thread,
     )
     nursery.start_soon(partial(run_token_expiry, accounts=accounts, wall_clock=wall_clock))
@@ -402,4 +406,5 @@ def make_authenticator(basis: "Basis", accounts: "Accounts") -> Authenticator:
         directory=directory,
         ended=basis.state[EndedSessions],
         session_seconds=settings.session_seconds,
+        renew_hash=HashRenewal(basis, logins).offer,
     )

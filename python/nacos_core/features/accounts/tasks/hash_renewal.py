@@ -1,39 +1,71 @@
-"""Replaces password hashes of Nacos by our own when their users log in for the first time."""
+"""Chooses the scheme of new password hashes, and replaces older hashes after their users have logged in."""
 
 import logging
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.accounts.commands import SetPassword
-from nacos_core.features.accounts.passwords import SALT_BYTES, hash_password
+from nacos_core.features.accounts import passwords
+from nacos_core.features.accounts.commands import RenewHash
+from nacos_core.features.accounts.passwords import ARGON2_VERSION
+from nacos_core.features.accounts.state import Accounts
+from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.identity import Password
-    from nacos_core.replication.proposals import Proposer
-    from nacos_core.system.services import RandomBytes
+    from nacos_core.features.accounts.tasks.logins import Logins
+    from nacos_core.server.feature import Basis
 
 _logger = logging.getLogger("nacos_core")
-_WAIT_SECONDS: Final = limits.CLIENT_REQUEST_SECONDS
+
+
+def uses_argon2(basis: "Basis") -> bool:
+    """Return whether the log takes such a hash now. A new cluster must first have seen all its members."""
+    versions, machine = basis.state[VersionState], basis.raft.replica.machine
+    if versions.used >= ARGON2_VERSION:
+        return True
+    configuration = machine.state.configuration
+    if configuration is None or configuration.founding_version < ARGON2_VERSION:
+        return False
+    seen = (versions.recorded.get(each.node_id, 0) for each in configuration.members)
+    return len(configuration.members) == 1 or min(seen) >= ARGON2_VERSION
+
+
+def choose_hash(basis: "Basis") -> passwords.Hash:
+    """Return the best scheme that all members can verify."""
+    return passwords.hash_password if uses_argon2(basis) else passwords.hash_for_older_members
 
 
 class HashRenewal:
-    """Writes new hashes to the log."""
+    """Writes new hashes to the log, one at a time and while no login waits."""
 
-    def __init__(self, proposer: "Proposer", random_bytes: "RandomBytes") -> None:
-        self._proposer = proposer
-        self._random_bytes = random_bytes
-        self._limiter = trio.CapacityLimiter(1)
-        """After a migration all users may log in at once, and each hash takes 16 MiB."""
+    def __init__(self, basis: "Basis", logins: "Logins") -> None:
+        self._basis, self._logins = basis, logins
+        self._turn = trio.Lock()
+        self._users: set[str] = set()
+        """Those whose renewal has begun."""
 
-    async def renew(self, login: "Password", stored: str) -> None:
-        """Replace the stored hash of a correct password. If this fails, the old one stays until the next login."""
-        salt = self._random_bytes(SALT_BYTES)
-        password_hash = await trio.to_thread.run_sync(hash_password, login.password, salt, limiter=self._limiter)
-        with trio.move_on_after(_WAIT_SECONDS):
-            try:
-                await self._proposer.apply(SetPassword(login.user, password_hash, stored))
-            except NacosCoreError as error:
-                _logger.info("the password hash of %s stays that of Nacos until the next login: %s", login.user, error)
+    def offer(self, login: "Password") -> None:
+        """Renew the hash of a correct password, if it is old. After a failure it stays until the next login."""
+        stored = self._basis.state[Accounts].password_hash(login.user)
+        if stored and not passwords.is_argon2(stored) and login.user not in self._users and uses_argon2(self._basis):
+            self._users.add(login.user)
+            self._basis.tasks("logins").start_soon(self._renew, login, stored)
+
+    async def _renew(self, login: "Password", stored: str) -> None:
+        try:
+            async with self._turn:
+                await self._logins.wait_idle()
+                await self._basis.proposer.apply(RenewHash(login.user, await self._rehash(login.password, stored)))
+        except NacosCoreError as error:
+            _logger.info("the old password hash of %s stays until the next login: %s", login.user, error)
+        finally:
+            self._users.remove(login.user)
+
+    async def _rehash(self, password: str, stored: str) -> str:
+        salt = self._basis.random_bytes(passwords.SALT_BYTES)
+        renewed = await self._basis.run_in_thread(passwords.hash_password, password, salt)
+        tokens = self._logins.tokens()
+        assert tokens is not None, "passwords are only checked once the administrator is known"
+        return passwords.add_heritage(renewed, passwords.Heritage(passwords.fingerprint(stored), tokens.seal(stored)))

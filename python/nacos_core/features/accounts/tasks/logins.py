@@ -1,13 +1,12 @@
 """Verifies passwords in worker threads, with a limited number of threads and a short queue."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 import trio
 
 from nacos_core import limits
-from nacos_core.features.accounts.bcrypt_hashes import is_bcrypt
-from nacos_core.features.accounts.passwords import verify_password
+from nacos_core.features.accounts.passwords import fingerprint, make_decoy, verify_password
 from nacos_core.features.accounts.tokens import Tokens
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.resources import memory_bytes_max
@@ -19,11 +18,15 @@ if TYPE_CHECKING:
     from nacos_core.system.supervision import Starter
 
 _MEMORY_BYTES_PER_HASH: Final = 256 * 1024 * 1024
-"""A hash takes 16 MiB, so all of them take at most a sixteenth of the memory."""
+"""A hash takes up to 16 MiB, so all of them take at most a sixteenth of the memory."""
 
 
 class Logins:
-    """Password checks of a node. They use at most half of its processors, to leave the others for other work."""
+    """Password checks of a node, on all its processors. A hash does not hold the interpreter lock.
+
+    Args:
+        record_wait: takes start and end of a time in which logins have waited.
+    """
 
     def __init__(
         self,
@@ -31,27 +34,37 @@ class Logins:
         nursery: "Starter",
         accounts: "Accounts",
         process_events: Callable[[], None],
-        renew: "Callable[[Password, str], Awaitable[None]] | None" = None,
+        uses_argon2: Callable[[], bool] = lambda: True,
+        record_wait: Callable[[float, float], None] = lambda started, ended: None,
         run_in_thread: "ThreadRunner" = trio.to_thread.run_sync,
     ) -> None:
         self._nursery = nursery
         self._accounts = accounts
         self._process_events = process_events
         self._run_in_thread = run_in_thread
-        self._renew = renew
-        """Replaces the hash of a correct password that came from Nacos."""
-        threads_count = min(PLATFORM.processors_count() // 2, memory_bytes_max() // _MEMORY_BYTES_PER_HASH)
+        self._uses_argon2 = uses_argon2
+        self._record_wait = record_wait
+        threads_count = min(PLATFORM.processors_count(), memory_bytes_max() // _MEMORY_BYTES_PER_HASH)
         self._limiter = trio.CapacityLimiter(max(1, threads_count))
         self._waiting = 0
+        self._busy_since = 0.0
+        self._idle = trio.Event()
         self._tokens: tuple[bytes, Tokens] | None = None
 
     def check(self, login: "Password", complete: Callable[[bool], None]) -> bool:
         """Check a login in the background, then call ``complete``. Return False if too many logins are waiting."""
         if self._accounts.administrator is None or self._waiting >= limits.LOGINS_WAITING_MAX:
             return False
+        if not self._waiting:
+            self._busy_since, self._idle = trio.current_time(), trio.Event()
         self._waiting += 1
         self._nursery.start_soon(self._check, login, complete)
         return True
+
+    async def wait_idle(self) -> None:
+        """Wait until no password is checked."""
+        while self._waiting:
+            await self._idle.wait()
 
     def tokens(self) -> Tokens | None:
         """Return the tokens for the current key, or None if there is no administrator yet."""
@@ -66,14 +79,15 @@ class Logins:
             assert administrator is not None, "checked before the task was started"
             password_hash = self._accounts.password_hash(login.user)
             # Hash for unknown users as well, so that the response time does not reveal which users exist.
-            stored = password_hash or administrator.password_hash
+            stored = password_hash or (make_decoy() if self._uses_argon2() else administrator.password_hash)
             async with self._limiter:
                 is_password = await self._run_in_thread(verify_password, login.password, stored, abandon_on_cancel=True)
             # The user may have been removed or changed in the meantime.
-            is_user = password_hash is not None and password_hash == self._accounts.password_hash(login.user)
-            if is_password and is_user and password_hash and is_bcrypt(password_hash) and self._renew is not None:
-                await self._renew(login, password_hash)  # first, because a new hash ends the tokens of the user
+            is_user = password_hash is not None and fingerprint(password_hash) == self._accounts.fingerprint(login.user)
         finally:
             self._waiting -= 1
+            if not self._waiting:
+                self._idle.set()
+        self._record_wait(self._busy_since, trio.current_time())
         complete(is_password and is_user)
         self._process_events()

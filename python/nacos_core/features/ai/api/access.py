@@ -15,7 +15,7 @@ from nacos_core.features.ai.rules import Reason, Refused, Unreadable
 from nacos_core.features.ai.state import Files, Resource, Version
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.rules import check_key
-from nacos_core.server.applications import note_need
+from nacos_core.server.access_notes import note_need
 from nacos_core.server.authorization import ANY, Action, check, config_reader, is_administrator, may
 from nacos_core.server.authorization import Kind as PermissionKind
 from nacos_core.server.call import DEFERRED, Call, Deferred

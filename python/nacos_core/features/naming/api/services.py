@@ -134,7 +134,7 @@ def create_service(call: Call, asked: NewService) -> Deferred:
     if find_service(call, asked.service) is not None:
         raise RequestError(400, SERVICE_EXISTS, f"specified service {grouped(asked.service)} already exists!")
     change = CreateService(
-        asked.ephemeral, asked.protect_threshold or 0.0, asked.metadata or {}, asked.selector or _NO_SELECTOR
+        asked.ephemeral, _cap(asked.protect_threshold or 0.0), asked.metadata or {}, asked.selector or _NO_SELECTOR
     )
     return change_service(call, asked.service, change, code=SERVICE_EXISTS)
 
@@ -157,7 +157,7 @@ def update_service(call: Call, asked: ChangedService) -> Deferred:
     service = require_service(call, asked.service)
     change = UpdateService(
         service.ephemeral,
-        service.protect_threshold if asked.protect_threshold is None else asked.protect_threshold,
+        service.protect_threshold if asked.protect_threshold is None else _cap(asked.protect_threshold),
         service.metadata if asked.metadata is None else asked.metadata,
         asked.selector or service.selector,
     )
@@ -283,3 +283,8 @@ def shown_selector(service: StoredService) -> dict[str, str]:
 
 def _absent(key: Key) -> str:
     return f"service not found, namespace: {key[0]}, serviceName: {grouped(key)}"
+
+
+def _cap(threshold: float) -> float:
+    """Return 1 for a higher threshold, which has the same effect in Nacos. The tests of its C++ client send 2."""
+    return min(threshold, 1.0)

@@ -130,5 +130,6 @@ def _target(key: Key, instance: _Instance) -> Target:
 
 def _label(name: str) -> str:
     """Return a valid label, because Prometheus refuses the whole response for one that is not."""
-    label = _find_foreign.sub("_", name)
+    # Other letters become their codes: as underscores, all Chinese names of one length would be equal.
+    label = _find_foreign.sub(lambda found: "_" if found[0].isascii() else f"u{ord(found[0]):04x}", name)
     return f"_{label}" if not label or label[0].isdigit() else label

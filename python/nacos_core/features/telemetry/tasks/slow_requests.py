@@ -5,6 +5,8 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
+from nacos_core.system.stalls import PASSWORD_CHECKS, PAUSED
+
 if TYPE_CHECKING:
     from nacos_core._core import Hub
     from nacos_core.system.stalls import Stalls
@@ -24,7 +26,8 @@ async def run_slow_requests(*, hub: "Hub", stalls: "Stalls", slow_ms: int) -> No
         now = trio.current_time()
         for method, route, status, seconds, age_seconds in hub.connections.take_slow_requests():
             ended = now - age_seconds
-            cause = stalls.find_cause(ended - seconds, ended) or "its own work"
+            among = (PASSWORD_CHECKS, PAUSED) if route.endswith("/login") else ()  # a login waits for no write
+            cause = stalls.find_cause(ended - seconds, ended, among) or "its own work"
             name = f"{method} {route}".strip() or "unknown request"
             duration_ms = round(seconds * 1000)
             _logger.warning(

@@ -107,8 +107,8 @@ impl State {
         Err(refusal)
     }
 
-    /// Check that a publisher may replace its instances in a service by `count` instances. The stores stay locked for
-    /// that change.
+    /// Check that a publisher may replace its instances in a service by others with the load `count`. The stores stay
+    /// locked for that change.
     pub(crate) fn admit_instances(
         &mut self,
         (publisher, key): (&Publisher, KeyParts<'_>),
@@ -116,11 +116,11 @@ impl State {
         remote_ip: &str,
     ) -> Result<(), OverBudget> {
         let registry = &self.stores.write().registry;
-        if !self.budgets.is_within_reach(Budget::Instances, registry.instance_count() + count) {
+        if !self.budgets.is_within_reach(Budget::Instances, registry.load() + count) {
             return Ok(());
         }
-        let (held_count, replaced_count) = registry.instance_counts_of(publisher, key);
-        let counts = (held_count, registry.instance_count());
+        let (held_count, replaced_count) = registry.loads_of(publisher, key);
+        let counts = (held_count, registry.load());
         self.admit(Budget::Instances, counts, count.saturating_sub(replaced_count), remote_ip)
     }
 

@@ -8,9 +8,12 @@ use foldhash::fast::RandomState;
 use hashbrown::{HashMap, HashSet};
 use parking_lot::Mutex;
 
+use super::first_uses::FirstUses;
 use super::networks::Networks;
 use super::refusals::Refusals;
+use super::withheld::Withheld;
 use super::{Grant, Role, Sender, User};
+use crate::limits::INVALID_BYTES_MAX;
 use crate::serve::routing::route_set::RouteSet;
 use crate::serve::{CallId, ConnectionId, Hub};
 
@@ -39,18 +42,24 @@ pub struct Access {
     /// Whether the requests of applications are checked, although they need no token.
     pub observes: bool,
     /// The namespaces in which they need one all the same.
-    pub enforced: HashSet<String, RandomState>,
+    pub(super) enforced: HashSet<String, RandomState>,
     /// The proxies that are trusted to report the address of a client.
     pub proxies: Networks,
     /// The routes that the port of the console does not serve.
     pub(crate) hidden_from_console: RouteSet,
     pub(super) refusals: Mutex<Refusals>,
+    /// The applications whose input was refused, in any mode.
+    pub invalid: Mutex<Refusals<INVALID_BYTES_MAX>>,
+    pub first_uses: FirstUses,
+    pub(super) withheld: Mutex<Withheld>,
     users: HashMap<Box<str>, Arc<User>, RandomState>,
     /// Roles with at least one permission.
     roles: HashMap<Box<str>, Arc<Role>, RandomState>,
     tokens: HashMap<Box<str>, Token, RandomState>,
     /// User of the latest request on each gRPC connection. Pushes are checked against the permissions of this user.
     connection_users: HashMap<ConnectionId, Box<str>, RandomState>,
+    /// The connections whose last token has a former key. They still get pushes, but could not subscribe again.
+    stale: HashSet<ConnectionId, RandomState>,
 }
 
 impl Access {
@@ -68,16 +77,31 @@ impl Access {
         self.hidden_from_console = RouteSet::new(routes);
     }
 
+    pub fn set_enforced(&mut self, namespaces: Vec<String>) {
+        self.enforced = namespaces.into_iter().collect();
+        self.review_withheld();
+    }
+
+    pub fn is_enforced(&self, namespace: &str) -> bool {
+        self.enforced.contains(namespace)
+    }
+
+    fn review_withheld(&mut self) {
+        self.withheld.get_mut().is_outdated = true;
+    }
+
     /// Set the roles of a user. `None` means full access. The change applies to the next request.
     pub fn set_user(&mut self, name: &str, roles: Option<&[String]>) {
         let role = |name: &String| self.roles.get(&**name).cloned().unwrap_or_else(|| role(name, Vec::new(), None));
         let roles = roles.map(|names| names.iter().map(role).collect());
         let last_use_ms = self.users.get(name).map(|user| Arc::clone(&user.last_use_ms)).unwrap_or_default();
         self.users.insert(name.into(), Arc::new(User { name: name.into(), roles, last_use_ms }));
+        self.review_withheld();
     }
 
     /// Set the permissions of a role. They apply at once to all users with this role.
     pub fn set_role(&mut self, name: &str, grants: Vec<Grant>, networks: Option<Networks>) {
+        self.review_withheld();
         let role = role(name, grants, networks);
         for user in self.users.values_mut() {
             let mut roles = user.roles.iter().flatten();
@@ -103,6 +127,17 @@ impl Access {
     pub fn end_tokens(&mut self, user: Option<&str>) {
         self.tokens.retain(|_, token| user.is_some_and(|user| *token.user != *user));
         self.connection_users.retain(|_, speaker| user.is_none_or(|user| **speaker != *user));
+        self.first_uses.forget(|each| Some(each) == user);
+    }
+
+    /// Note that a new key has ended the logins of all users, except those that are `kept`.
+    pub fn end_logins(&mut self, kept: impl Fn(&str) -> bool) {
+        self.stale = self.connection_users.iter().filter(|(_, user)| !kept(user)).map(|(id, _)| *id).collect();
+        self.first_uses.forget(|user| !kept(user));
+    }
+
+    pub(super) fn is_stale(&self, connection: ConnectionId) -> bool {
+        self.stale.contains(&connection)
     }
 
     /// Let Python check the tokens of a user again. Pushes continue.
@@ -122,13 +157,10 @@ impl Access {
         self.tokens.insert(token.into(), Token { user: user.into(), until_ms });
     }
 
-    /// Return the sender of an HTTP request.
-    pub fn http_sender(&self, (method, path): (&str, &str), credentials: &impl Credentials, now_ms: u64) -> Sender {
-        self.identify(
-            self.application_routes.as_ref().is_some_and(|routes| routes.has(method, path)),
-            credentials,
-            now_ms,
-        )
+    /// Return the sender of an HTTP request. Without method and path, it needs a login on any route.
+    pub fn http_sender(&self, route: Option<(&str, &str)>, credentials: &impl Credentials, now_ms: u64) -> Sender {
+        let open = self.application_routes.as_ref().zip(route);
+        self.identify(open.is_some_and(|(routes, (method, path))| routes.has(method, path)), credentials, now_ms)
     }
 
     /// Return the sender of a gRPC request.
@@ -187,21 +219,26 @@ impl Access {
         self.users.get(name).map_or(Sender::Unknown, |user| Sender::User(Arc::clone(user)))
     }
 
-    /// Return whether another user has sent the previous request on a connection.
+    /// Return whether the previous request on a connection had another user, or a token of a former key.
     pub fn is_new_connection_user(&self, connection: ConnectionId, sender: &Sender) -> bool {
-        sender.name().is_some_and(|name| self.connection_users.get(&connection).is_none_or(|known| **known != *name))
+        let is_other = |name: &str| self.connection_users.get(&connection).is_none_or(|known| **known != *name);
+        sender.name().is_some_and(|name| is_other(name) || self.is_stale(connection))
     }
 
     /// Remember the user of the latest request on a connection.
     pub fn set_connection_user(&mut self, connection: ConnectionId, sender: &Sender) {
         if let Some(name) = sender.name() {
             self.connection_users.insert(connection, name.into());
+            self.stale.remove(&connection);
+            self.review_withheld();
         }
     }
 
     /// Forget the user of a closed connection.
     pub fn forget_connection_user(&mut self, connection: ConnectionId) {
         self.connection_users.remove(&connection);
+        self.stale.remove(&connection);
+        self.review_withheld();
     }
 
     /// Return the connections of a user in ascending order.
@@ -325,7 +362,7 @@ mod tests {
     fn application_routes_and_grpc_need_no_token_if_given() {
         let routes = RouteSet::new(vec![("GET".to_owned(), "/client".to_owned())]);
         let access = Access::new(true, Some(routes));
-        let sender = |method, path| access.http_sender((method, path), &None, 0);
+        let sender = |method, path| access.http_sender(Some((method, path)), &None, 0);
         assert!(matches!(sender("GET", "/client"), Sender::Application(None)));
         assert!(matches!(sender("POST", "/client"), Sender::Unknown));
         assert!(matches!(sender("GET", "/admin"), Sender::Unknown));

@@ -5,11 +5,10 @@ use std::hash::{Hash, Hasher};
 use parking_lot::MutexGuard;
 
 use super::networks::Networks;
-use super::refusals::{Occasion, Refusals, shorten};
+use super::refusals::{Occasion, Refusals, Subject, shorten};
 use super::{ANY, Action, Denied, Kind, Resource, Sender};
-use crate::registry::Publisher;
 use crate::serve::stores::Stores;
-use crate::serve::{Client, ConnectionId, Hub};
+use crate::serve::{Client, Hub};
 
 /// Where a request comes from. Only a role with networks, or a missing permission, needs to know.
 pub(crate) trait Source {
@@ -78,11 +77,17 @@ impl Stores {
     ) -> Result<(), Denied> {
         let address = || source.address(&self.access.proxies);
         if sender.may(action, resource, |networks| networks.has(address())) {
+            if let Some(now_ms) = now_ms
+                && sender.name().is_some()
+                && (self.access.observes || !source.application().is_empty())
+            {
+                self.access.first_uses.note(name_subject(self, (sender, source), describe(action, resource)), now_ms);
+            }
             return Ok(());
         }
         let is_open = matches!(sender, Sender::Application(_));
         let is_served = is_open && action != Action::Override && !self.is_enforced(resource);
-        let is_reported = if is_served { self.access.observes } else { is_open || !self.access.has_open_routes() };
+        let is_reported = self.access.observes || (!is_served && (is_open || !self.access.has_open_routes()));
         if let Some(now_ms) = now_ms.filter(|_| is_reported) {
             let occasion = if is_served { Occasion::Observed } else { Occasion::Refused };
             self.note((sender, source), describe(action, resource), occasion, now_ms);
@@ -90,23 +95,13 @@ impl Stores {
         if is_served { Ok(()) } else { Err(sender.deny(action, resource, address())) }
     }
 
-    /// Return whether a connection may be notified about a resource. Permissions may have changed since it subscribed.
-    pub(crate) fn may_notify(&self, connection: ConnectionId, resource: Resource<'_>) -> bool {
-        let is_within =
-            |networks: &Networks| self.clients.get(connection).is_some_and(|it| networks.has(&it.remote_ip));
-        (self.access.has_open_routes() && !self.is_enforced(resource))
-            || self.access.connection_sender(connection).may(Action::Read, resource, is_within)
-    }
-
     pub(crate) fn asker(&self, sender: &Sender, source: &impl Source) -> Asker {
-        let (address, application) = match sender {
-            Sender::Trusted => ("", ""),
-            _ => (source.address(&self.access.proxies), source.application()),
-        };
+        let address = if matches!(sender, Sender::Trusted) { "" } else { source.address(&self.access.proxies) };
+        let application = source.application();
         Asker { sender: sender.clone(), address: shorten(address).into(), application: shorten(application).into() }
     }
 
-    fn is_enforced(&self, resource: Resource<'_>) -> bool {
+    pub(super) fn is_enforced(&self, resource: Resource<'_>) -> bool {
         !self.access.enforced.is_empty() && self.reaches(resource, |namespace| self.access.enforced.contains(namespace))
     }
 
@@ -118,28 +113,27 @@ impl Stores {
             || (resource.kind == Kind::Config && self.configs.value_namespaces(resource.key).any(is_wanted))
     }
 
-    fn note(&self, (sender, source): (&Sender, &impl Source), need: [&str; 5], occasion: Occasion, now_ms: u64) {
-        let (address, user) = (source.address(&self.access.proxies), sender.name().unwrap_or_default());
-        let [action, kind, namespace, group, name] = need;
-        let subject = [source.application(), address, user, action, kind, namespace, group, name];
-        self.access.refusals.lock().note(subject, occasion, now_ms);
+    pub(super) fn note(&self, asker: (&Sender, &impl Source), need: [&str; 5], occasion: Occasion, now_ms: u64) {
+        self.access.refusals.lock().note(name_subject(self, asker, need), occasion, now_ms);
     }
 
-    /// Return the permissions that a client needs to keep its subscriptions, watches and instances.
-    fn list_standing(&self, connection: ConnectionId) -> Vec<(Action, Resource<'_>)> {
-        let publisher = Publisher::Connection(connection);
-        let configs =
-            self.configs.listened_keys(connection).map(|(key, _)| key).chain(self.configs.watched(connection));
-        let subscribed = self.registry.subscribed(connection).map(|(key, _)| key.parts());
-        let services = subscribed.chain(self.registry.watched(connection));
-        let registered = self.registry.published(&publisher).map(|(key, _)| key.parts());
-        let need = |action, kind| move |key| (action, Resource { kind, key });
-        let reads = configs.map(need(Action::Read, Kind::Config)).chain(services.map(need(Action::Read, Kind::Naming)));
-        reads.chain(registered.map(need(Action::Write, Kind::Naming))).collect()
+    /// Note that a request of an application is refused for its content. The reason must not quote the request.
+    pub(crate) fn note_invalid(&self, asker: (&Sender, &impl Source), reason: &str, name: &str, now_ms: u64) {
+        let subject = name_subject(self, asker, ["", "input", "", reason, name]);
+        self.access.invalid.lock().note(subject, Occasion::Refused, now_ms);
     }
 }
 
-fn describe(action: Action, Resource { kind, key: (namespace, group, name) }: Resource<'_>) -> [&str; 5] {
+pub(super) fn name_subject<'a>(
+    stores: &Stores,
+    (sender, source): (&'a Sender, &'a impl Source),
+    [action, kind, namespace, group, name]: [&'a str; 5],
+) -> Subject<&'a str> {
+    let (address, user) = (source.address(&stores.access.proxies), sender.name().unwrap_or_default());
+    [source.application(), address, user, action, kind, namespace, group, name]
+}
+
+pub(super) fn describe(action: Action, Resource { kind, key: (namespace, group, name) }: Resource<'_>) -> [&str; 5] {
     [action.letter(), kind.name(), namespace, group, name]
 }
 
@@ -180,35 +174,6 @@ impl Hub {
         let sender = self.state.stores.access.user(user);
         let may = sender.may(action, resource, |networks| address.is_none_or(|address| networks.has(address)));
         if may { Ok(()) } else { Err(sender.deny(action, resource, address.unwrap_or_default())) }
-    }
-
-    /// Note for the report that a request lacks something other than a permission, such as a login.
-    pub fn note_need(&self, asker: &Asker, (namespace, need): (&str, &str), occasion: Occasion, now_ms: u64) {
-        self.state.stores.note((&asker.sender, asker), ["", "", namespace, "", need], occasion, now_ms);
-    }
-
-    /// Note the permissions that up to `count` clients lack for their standing subscriptions and instances, from the
-    /// connection `place` on. An empty namespace means all. Return the next place if there are more.
-    pub fn note_standing(
-        &self,
-        namespace: &str,
-        place: ConnectionId,
-        count: usize,
-        now_ms: u64,
-    ) -> Option<ConnectionId> {
-        let stores = &self.state.stores;
-        let (clients, next) = stores.clients.shared_page(place, count);
-        for client in clients {
-            let sender = stores.access.connection_sender(client.connection);
-            for (action, resource) in stores.list_standing(client.connection) {
-                if !sender.may(action, resource, |networks| networks.has(&client.remote_ip))
-                    && (namespace.is_empty() || self.reaches(resource, namespace))
-                {
-                    stores.note((&sender, &*client), describe(action, resource), Occasion::Observed, now_ms);
-                }
-            }
-        }
-        next
     }
 
     /// Return whether enforcing a namespace closes a resource.

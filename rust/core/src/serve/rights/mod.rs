@@ -3,9 +3,12 @@
 
 pub(super) mod access;
 pub(super) mod decisions;
+mod first_uses;
 pub(super) mod networks;
 pub(super) mod origins;
 pub(super) mod refusals;
+mod standing;
+mod withheld;
 
 use std::fmt;
 use std::sync::Arc;

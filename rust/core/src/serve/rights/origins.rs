@@ -9,7 +9,7 @@ use crate::http1::Request;
 const PRIVATE_SUFFIXES: [&str; 7] = [".localhost", ".local", ".internal", ".lan", ".home.arpa", ".test", ".svc"];
 
 /// The web console sends this header with each request.
-const CONSOLE_HEADER: &str = "x-nacos-console";
+pub const CONSOLE_HEADER: &str = "x-nacos-console";
 
 /// Origins of web pages that may send changes, in addition to the pages that this node serves.
 #[derive(Debug)]

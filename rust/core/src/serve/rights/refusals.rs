@@ -9,7 +9,7 @@ use hashbrown::{HashMap, HashTable};
 use crate::limits::{REFUSAL_TEXT_BYTES_MAX, REFUSALS_BYTES_MAX};
 
 /// Application, address and user; then action, kind, namespace, group and name of the missing permission. A need that
-/// is no permission has only a name.
+/// is no permission has no action, and its name describes it.
 pub type Subject<T> = [T; 8];
 
 /// How a missing permission was found.
@@ -24,7 +24,7 @@ pub enum Occasion {
 struct Entry {
     subject: Subject<Box<str>>,
     last_ms: u64,
-    is_refused: bool,
+    refused_count: u32,
     is_news: bool,
 }
 
@@ -40,7 +40,7 @@ impl Entry {
 }
 
 #[derive(Debug, Default)]
-pub struct Refusals {
+pub struct Refusals<const BYTES_MAX: usize = REFUSALS_BYTES_MAX> {
     entries: HashTable<Entry>,
     hasher: RandomState,
     bytes_count: usize,
@@ -49,26 +49,27 @@ pub struct Refusals {
     pub lost_ms: u64,
 }
 
-impl Refusals {
+impl<const BYTES_MAX: usize> Refusals<BYTES_MAX> {
     pub fn note(&mut self, subject: Subject<&str>, occasion: Occasion, now_ms: u64) {
         let (subject, is_refused) = (subject.map(shorten), occasion == Occasion::Refused);
         let hash = self.hasher.hash_one(subject);
         self.has_news |= is_refused;
         if let Some(entry) = self.entries.find_mut(hash, |entry| entry.subject() == subject) {
             entry.last_ms = now_ms;
-            entry.is_refused |= is_refused;
+            entry.refused_count = entry.refused_count.saturating_add(is_refused.into());
             entry.is_news |= is_refused;
             return;
         }
-        self.insert(Entry { subject: subject.map(Box::from), last_ms: now_ms, is_refused, is_news: is_refused });
-        if self.bytes_count > REFUSALS_BYTES_MAX {
+        let refused_count = is_refused.into();
+        self.insert(Entry { subject: subject.map(Box::from), last_ms: now_ms, refused_count, is_news: is_refused });
+        if self.bytes_count > BYTES_MAX {
             self.evict();
         }
     }
 
-    /// Return each subject with its last time, and whether a request was really refused.
-    pub fn iter(&self) -> impl Iterator<Item = (Subject<&str>, u64, bool)> {
-        self.entries.iter().map(|entry| (entry.subject(), entry.last_ms, entry.is_refused))
+    /// Return each subject with its last time, and the number of requests that were really refused.
+    pub fn iter(&self) -> impl Iterator<Item = (Subject<&str>, u64, u32)> {
+        self.entries.iter().map(|entry| (entry.subject(), entry.last_ms, entry.refused_count))
     }
 
     /// Return one subject for each client that was refused since the last call.
@@ -102,7 +103,7 @@ impl Refusals {
         ranked.sort_by_key(|(rank, _)| *rank);
         self.bytes_count = 0;
         for (_, entry) in ranked {
-            if self.bytes_count < REFUSALS_BYTES_MAX / 2 {
+            if self.bytes_count < BYTES_MAX / 2 {
                 self.insert(entry);
             } else {
                 self.lost_ms = self.lost_ms.max(entry.last_ms);
@@ -128,7 +129,7 @@ mod tests {
 
     #[test]
     fn flood_keeps_the_budget_and_the_other_addresses() {
-        let mut table = Refusals::default();
+        let mut table: Refusals = Refusals::default();
         table.note(read("10.0.0.1", "rare"), Occasion::Observed, 1);
         for number in 2..20_000 {
             table.note(read("10.0.0.2", &format!("{number}{}", "é".repeat(400))), Occasion::Observed, number);
@@ -143,7 +144,7 @@ mod tests {
 
     #[test]
     fn only_real_refusals_are_news_and_only_once() {
-        let mut table = Refusals::default();
+        let mut table: Refusals = Refusals::default();
         table.note(read("10.0.0.1", "a"), Occasion::Observed, 1);
         table.note(read("10.0.0.2", "a"), Occasion::Refused, 1);
         assert_eq!(table.take_news(), [read("10.0.0.2", "a")]);

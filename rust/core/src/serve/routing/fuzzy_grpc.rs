@@ -77,7 +77,7 @@ impl Hub {
             Watchable::Configs => self.state.stores.configs.is_watching(id, text),
         };
         let pattern = FuzzyPattern::read(text, DEFAULT_NAMESPACE).filter(|_| is_watching);
-        pattern.is_some_and(|pattern| self.state.stores.may_notify(id, of.resource(pattern.as_parts())))
+        pattern.is_some_and(|pattern| self.state.stores.may_read(id, of.resource(pattern.as_parts())))
     }
 }
 

@@ -266,6 +266,7 @@ fn describe(state: &State, call: &Call<'_>, message: &Bytes, denied: Option<Deni
         kind: payload.kind.to_owned(),
         headers: Pairs::copy(payload.headers.iter().copied()),
         body: message.slice_ref(payload.body),
+        is_from_tool: client.is_command(),
         client_ip: call.client_ip().to_owned(),
         remote_ip: client.remote_ip.to_string(),
         authorized: !matches!(call.sender, Sender::Unknown),

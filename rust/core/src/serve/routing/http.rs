@@ -16,6 +16,7 @@ use crate::serve::event::{Event, HttpRequest};
 use crate::serve::rights::access::{Credentials, bearer};
 use crate::serve::rights::decisions::Source;
 use crate::serve::rights::networks::Networks;
+use crate::serve::rights::origins::CONSOLE_HEADER;
 use crate::serve::rights::{Action, Denied, Resource, Sender};
 use crate::serve::{CallId, ConnectionId, Pairs, Port, State};
 
@@ -73,7 +74,7 @@ impl<'a> Call<'a> {
     }
 
     /// Return whether applications do not use the route.
-    fn is_for_people(&self) -> bool {
+    pub fn is_for_people(&self) -> bool {
         self.request.path.starts_with("/nacos/v3/admin/") || self.request.path.starts_with("/nacos/v3/console/")
     }
 
@@ -154,7 +155,10 @@ pub(crate) fn route(
     }
     let request = &request;
     state.metrics.begin(request.method, request.path);
-    if port == Port::Console && state.stores.access.hidden_from_console.has(request.method, request.path) {
+    if port == Port::Console
+        && !is_from_tool(request)
+        && state.stores.access.hidden_from_console.has(request.method, request.path)
+    {
         let message = "This is the port of the console. Applications use the main port.";
         responses::error_page(&mut state.body, 404, "Not Found", message, request.path, state.now_ms);
         return Outcome::Response(responses::NOT_FOUND_JSON);
@@ -168,11 +172,16 @@ pub(crate) fn route(
     let is_new = matches!(context, RoutingContext::New);
     let (sender, is_local) = match context {
         RoutingContext::Unseen | RoutingContext::New => {
-            let route = (request.method, request.path);
+            let route = (port != Port::Console).then_some((request.method, request.path));
             (state.stores.access.http_sender(route, &(request, &parameters), state.now_ms), false)
         }
         RoutingContext::Authenticated(sender) => (sender, false),
         RoutingContext::Local => (Sender::Trusted, true),
+    };
+    let sender = match (sender, port) {
+        (Sender::Application(Some(user)), Port::Console) => Sender::User(user),
+        (Sender::Application(None), Port::Console) => return refuse_without_login(state, request),
+        (sender, _) => sender,
     };
     let call = Call { connection, call, remote_ip, request, parameters: &parameters, sender, is_local };
     if is_unseen {
@@ -218,6 +227,13 @@ pub(crate) fn route(
     let event = if is_served { publications::delegate_http(state, &call, delegated) } else { Event::Http(delegated) };
     state.events.push(event);
     Outcome::Delegated
+}
+
+/// Return whether a request comes from the web console or a command. Their users see a refusal. Any client can claim
+/// this, so it must give no permission.
+pub(super) fn is_from_tool(request: &Request<'_>) -> bool {
+    request.header(CONSOLE_HEADER).is_some()
+        || request.header("user-agent").is_some_and(|agent| agent.starts_with("nacos-core/"))
 }
 
 /// Return whether a request is a probe or a heartbeat. Refusing those would remove healthy nodes and instances.
@@ -266,6 +282,11 @@ fn is_change_by_a_person(call: &Call<'_>, outcome: &Outcome) -> bool {
 fn refuse_parameters(state: &mut State, why: &str) -> Outcome {
     state.body.extend_from_slice(why.as_bytes());
     Outcome::Response(responses::BAD_REQUEST_TEXT)
+}
+
+fn refuse_without_login(state: &mut State, request: &Request<'_>) -> Outcome {
+    responses::error_page(&mut state.body, 403, "Forbidden", "user not found!", request.path, state.now_ms);
+    Outcome::Response(responses::FORBIDDEN_JSON)
 }
 
 fn refuse_page(state: &mut State, request: &Request<'_>) -> Outcome {
@@ -353,6 +374,7 @@ fn describe(state: &State, call: &Call<'_>, denied: Option<Denied>) -> HttpReque
         headers,
         body: Bytes::copy_from_slice(call.parameters.other_body().unwrap_or_default()),
         is_foreign: is_foreign(state, call),
+        is_from_tool: is_from_tool(request),
         client_ip: call.client_ip().to_owned(),
         remote_ip: call.remote_ip.to_owned(),
         authorized: !matches!(call.sender, Sender::Unknown),

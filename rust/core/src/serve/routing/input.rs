@@ -37,6 +37,10 @@ pub enum InputError {
     Metadata(String),
     #[error("Param '{name}' is illegal, it should be {wanted}.")]
     Value { name: &'static str, wanted: &'static str },
+    #[error(
+        "Param '{0}' is illegal for members before 0.6.0: upgrade all, and run `nacos-core cluster finish-upgrade`."
+    )]
+    NeedsUpgrade(&'static str),
     #[error("The instance is still registered: {0}.")]
     NotRemovable(&'static str),
     #[error("Unsupported request type {0}")]
@@ -108,9 +112,7 @@ impl InstanceInput<'_> {
         let cluster =
             self.cluster_name.as_deref().map(str::trim).filter(|name| !name.is_empty()).unwrap_or(DEFAULT_CLUSTER);
         check_cluster(cluster)?;
-        let pairs = self.metadata.iter().flatten();
-        let metadata: Metadata =
-            pairs.filter_map(|(name, value)| value.as_deref().map(|value| (&**name, value))).collect();
+        let metadata = self.collect_metadata();
         check_metadata(&metadata)?;
         let instance_id = match (self.instance_id.as_deref().filter(|id| !id.is_empty()), style) {
             (Some(id), IdStyle::AsSent | IdStyle::Grouped) => {
@@ -143,6 +145,11 @@ impl InstanceInput<'_> {
 }
 
 impl InstanceInput<'_> {
+    pub(crate) fn collect_metadata(&self) -> Metadata {
+        let pairs = self.metadata.iter().flatten();
+        pairs.filter_map(|(name, value)| value.as_deref().map(|value| (&**name, value))).collect()
+    }
+
     /// Return the style of ids over gRPC: as in Nacos, only an instance without a service name gets the grouped one.
     pub fn grpc_id_style(&self) -> IdStyle {
         if self.service_name.as_deref().is_none_or(str::is_empty) { IdStyle::Grouped } else { IdStyle::AsSent }
@@ -245,7 +252,7 @@ pub fn check_config_key((namespace, group, data_id): (&str, &str, &str)) -> Resu
     {
         if !name.is_empty() {
             check_name_characters(parameter, name, max, is_key_character)
-                .map_err(|error| explain(error, name, is_key_character, "letters A-Z and a-z, digits and - _ . :"))?;
+                .map_err(|error| explain(error, name, is_key_character, "letters, digits and - _ . :"))?;
         }
     }
     Ok(())
@@ -276,12 +283,16 @@ pub(crate) fn check_ip(ip: &str) -> Result<(), InputError> {
     })
 }
 
-pub(crate) fn check_metadata(metadata: &Metadata) -> Result<(), InputError> {
-    let bytes: usize = metadata.iter_bytes().map(|(name, value)| name.len() + value.len()).sum();
+pub(crate) fn check_metadata_length(metadata: &Metadata, max: usize) -> Result<(), InputError> {
     let characters = metadata.iter().map(|(name, value)| name.chars().count() + value.chars().count());
-    if bytes > limits::METADATA_CHARACTERS_MAX && characters.sum::<usize>() > limits::METADATA_CHARACTERS_MAX {
-        return Err(InputError::TooLong { name: "metadata", max: limits::METADATA_CHARACTERS_MAX });
+    if metadata.stored_bytes() > max && characters.sum::<usize>() > max {
+        return Err(InputError::TooLong { name: "metadata", max });
     }
+    Ok(())
+}
+
+pub(crate) fn check_metadata(metadata: &Metadata) -> Result<(), InputError> {
+    check_metadata_length(metadata, limits::METADATA_CHARACTERS_MAX)?;
     let interval_ms = metadata.beat_interval_ms();
     if metadata.beat_timeout_ms() < interval_ms || metadata.delete_timeout_ms() < interval_ms {
         return Err(InputError::HeartBeat);
@@ -296,7 +307,7 @@ pub(crate) fn check_length(name: &'static str, value: &str, max: usize) -> Resul
     Ok(())
 }
 
-/// Check a name that may only have certain ASCII characters.
+/// Check a name that may only have certain characters.
 fn check_name_characters(
     name: &'static str,
     value: &str,
@@ -304,7 +315,7 @@ fn check_name_characters(
     is_allowed: impl Fn(char) -> bool,
 ) -> Result<(), InputError> {
     check_length(name, value, max)?;
-    if value.is_empty() || !value.bytes().map(char::from).all(is_allowed) {
+    if value.is_empty() || !value.chars().all(is_allowed) {
         return Err(InputError::Characters(name));
     }
     Ok(())
@@ -314,12 +325,13 @@ fn is_namespace_character(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '_' | '-')
 }
 
+/// As in Nacos before 2.3, letters of any script count if they fit into one `char` of Java.
 fn is_key_character(c: char) -> bool {
-    c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | ':' | '.')
+    (c.is_alphanumeric() && c.len_utf16() == 1) || matches!(c, '_' | '-' | ':' | '.')
 }
 
 fn is_forbidden_in_service(c: char) -> bool {
-    c.is_whitespace() || c.is_control() || ('\u{4e00}'..='\u{9fa5}').contains(&c)
+    c.is_whitespace() || c.is_control()
 }
 
 fn or_default<'a>(value: &'a str, default: &'a str) -> &'a str {
@@ -376,10 +388,10 @@ mod tests {
 
     #[test]
     fn names_and_metadata_are_checked_by_characters() {
-        for (name, is_valid) in [("é", true), ("a@b", true), ("g@@@a", false), ("g@@a@@b", false), ("服务", false)] {
+        for (name, is_valid) in [("é", true), ("a@b", true), ("g@@@a", false), ("g@@a@@b", false), ("服务", true)] {
             assert_eq!(ServiceName::new("", "", name).is_ok(), is_valid, "{name}");
         }
-        assert_eq!(ServiceName::new("", "é", "a").unwrap_err(), InputError::Characters("groupName"));
+        assert_eq!(ServiceName::new("", "😀", "a").unwrap_err(), InputError::Characters("groupName"));
         let check = |count| check_metadata(&Metadata::from_iter([("", "é".repeat(count))]));
         assert!(check(limits::METADATA_CHARACTERS_MAX).is_ok() && check(limits::METADATA_CHARACTERS_MAX + 1).is_err());
     }

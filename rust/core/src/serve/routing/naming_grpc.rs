@@ -50,6 +50,8 @@ struct NamingRequest<'a> {
     page_size: i64,
 }
 
+type Asked<'a> = (&'a Call<'a>, &'a NamingRequest<'a>);
+
 impl<'a> NamingRequest<'a> {
     /// Return the requested service if the sender has the permission.
     fn service(&'a self, state: &State, call: &Call<'_>, action: Action) -> Result<ServiceName<'a>, Refusal> {
@@ -76,7 +78,7 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
                 let mut input = input.ok_or(InputError::Missing("instance"))?;
                 assign_id(state, &mut input, &service);
                 let style = input.grpc_id_style();
-                let instance = input.into_instance(&service, true, style)?;
+                let instance = state.stores.admission.read(input, &service, true, style)?;
                 publish(state, call, &service, vec![instance])?;
                 Ok(REGISTER)
             }
@@ -87,7 +89,7 @@ pub(crate) fn instance(state: &mut State, call: &Call<'_>) -> Outcome {
             other => Err(InputError::RequestType(other.to_owned()).into()),
         }
     })();
-    finish(state, &request, RESPONSE, done)
+    finish(state, (call, &request), RESPONSE, done)
 }
 
 pub(crate) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
@@ -109,7 +111,7 @@ pub(crate) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
         for mut input in inputs {
             assign_id(state, &mut input, &service);
             let style = input.grpc_id_style();
-            instances.push(input.into_instance(&service, true, style)?);
+            instances.push(state.stores.admission.read(input, &service, true, style)?);
         }
         if instances.is_empty() {
             // Clients send an empty batch after they removed its last instance. Then this connection publishes nothing
@@ -120,7 +122,7 @@ pub(crate) fn batch_instance(state: &mut State, call: &Call<'_>) -> Outcome {
         }
         Ok(BATCH_REGISTER)
     })();
-    finish(state, &request, RESPONSE, done)
+    finish(state, (call, &request), RESPONSE, done)
 }
 
 /// Replace the instances that the sender has in a service.
@@ -131,7 +133,8 @@ fn publish(
     instances: Vec<Instance>,
 ) -> Result<(), Refusal> {
     let publisher = Publisher::Connection(call.client.connection);
-    state.admit_instances((&publisher, service.key()), instances.len(), &call.client.remote_ip)?;
+    let load = instances.iter().map(Instance::load).sum();
+    state.admit_instances((&publisher, service.key()), load, &call.client.remote_ip)?;
     call.client.note_application(service.key(), &instances);
     state.publish(call.client.actor(Reason::Registered), &publisher, service.key(), instances)?;
     call.client.first_service.get_or_init(|| ResourceKey::new(service.key()));
@@ -165,7 +168,7 @@ pub(crate) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
             }
         }
         let instance = serde_json::to_vec(&input).expect("writing to memory cannot fail");
-        input.into_instance(&service, false, IdStyle::AsSent)?;
+        state.stores.admission.read(input, &service, false, IdStyle::AsSent)?;
         if register {
             state.stores.registry.check_kind(service.key(), false, state.now_ms)?;
         }
@@ -186,7 +189,7 @@ pub(crate) fn persistent_instance(state: &mut State, call: &Call<'_>) -> Outcome
             state.events.push(Event::Persistent(event));
             Outcome::Delegated
         }
-        Err(refusal) => refuse(state, RESPONSE, refusal),
+        Err(refusal) => refuse(state, (call, &request), RESPONSE, refusal),
     }
 }
 
@@ -199,7 +202,7 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
     let service =
         match request.service(state, call, Action::Read).and_then(|service| Ok((service, check_clusters(clusters)?))) {
             Ok((service, ())) => service,
-            Err(refusal) => return refuse(state, RESPONSE, refusal),
+            Err(refusal) => return refuse(state, (call, &request), RESPONSE, refusal),
         };
     let connection = call.client.connection;
     let subscription = if request.subscribe {
@@ -209,7 +212,7 @@ pub(crate) fn subscribe_service(state: &mut State, call: &Call<'_>) -> Outcome {
             && registry.subscription(connection, service.key()).is_none()
             && let Err(refusal) = state.admit(Budget::Subscriptions, counts, 1, &call.client.remote_ip)
         {
-            return refuse(state, RESPONSE, refusal.into());
+            return refuse(state, (call, &request), RESPONSE, refusal.into());
         }
         state.stores.write_quietly().registry.subscribe(connection, service.key(), clusters)
     } else {
@@ -236,7 +239,7 @@ pub(crate) fn service_query(state: &mut State, call: &Call<'_>) -> Outcome {
     let service =
         match request.service(state, call, Action::Read).and_then(|service| Ok((service, check_clusters(clusters)?))) {
             Ok((service, ())) => service,
-            Err(refusal) => return refuse(state, RESPONSE, refusal),
+            Err(refusal) => return refuse(state, (call, &request), RESPONSE, refusal),
         };
     open_ok(&mut state.body, request.request_id.as_deref(), None);
     state.body.extend_from_slice(b",\"serviceInfo\":");
@@ -259,7 +262,7 @@ pub(crate) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
     // The service name is a placeholder: only namespace and group are used.
     let scope = match ServiceName::new(namespace, request.group_name.as_deref().unwrap_or(""), "any") {
         Ok(scope) => scope,
-        Err(error) => return refuse(state, RESPONSE, error.into()),
+        Err(error) => return refuse(state, (call, &request), RESPONSE, error.into()),
     };
     if let Err(denied) =
         call.check(state, Action::Read, Resource { kind: Kind::Naming, key: (scope.namespace, scope.group, ANY) })
@@ -280,7 +283,7 @@ pub(crate) fn service_list(state: &mut State, call: &Call<'_>) -> Outcome {
 
 fn finish(
     state: &mut State,
-    request: &NamingRequest<'_>,
+    (call, request): Asked<'_>,
     response: &'static str,
     done: Result<&'static str, Refusal>,
 ) -> Outcome {
@@ -292,13 +295,17 @@ fn finish(
             close_ok(&mut state.body);
             Outcome::Response(response)
         }
-        Err(refusal) => refuse(state, response, refusal),
+        Err(refusal) => refuse(state, (call, request), response, refusal),
     }
 }
 
 /// Respond with an error in the formats of protocol/answers: parameter errors in the response type of the request,
 /// others as `ErrorResponse`.
-fn refuse(state: &mut State, response: &'static str, refusal: Refusal) -> Outcome {
+fn refuse(state: &mut State, (call, request): Asked<'_>, response: &'static str, refusal: Refusal) -> Outcome {
+    if let Some(reason) = refusal.name_fault().filter(|_| !call.client.is_command()) {
+        let name = request.service_name.as_deref().unwrap_or_default();
+        state.stores.note_invalid((&call.sender, call), &reason, name, state.now_ms);
+    }
     match refusal {
         Refusal::Denied(denied) => Outcome::Denied(denied),
         Refusal::OverBudget(error) => failure(state, response, OVER_THRESHOLD, &error.to_string()),

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::forwarded::forward_to_owner;
-use super::http::{Call, Outcome};
+use super::http::{Call, Outcome, is_from_tool};
 use super::input::{
     IdStyle, InputError, InstanceInput, MetadataInput, ServiceName, check_clusters, check_length, parse_metadata,
 };
@@ -202,10 +202,10 @@ fn publish_beat(
         ..InstanceInput::default()
     };
     assign_id(state, &mut input, service);
-    let instance = input.into_instance(service, true, IdStyle::Grouped)?;
+    let instance = state.stores.admission.read(input, service, true, IdStyle::Grouped)?;
     let publisher = Publisher::address(&instance.ip, instance.port, true);
     let (ip, port) = (instance.ip.clone(), instance.port);
-    state.admit_instances((&publisher, service.key()), 1, call.remote_ip)?;
+    state.admit_instances((&publisher, service.key()), instance.load(), call.remote_ip)?;
     state.publish(call.actor(Reason::Registered), &publisher, service.key(), vec![instance])?;
     match state.stores.write().registry.beat(&ip, port, service.key(), state.now_ms) {
         Beat::Known { interval_ms } => Ok(interval_ms),
@@ -223,12 +223,12 @@ fn register(state: &mut State, call: &Call<'_>, api: Api) -> Outcome {
             return delegate_persistent(state, call, api, &service, input, true);
         }
         let style = if api == Api::V3 { IdStyle::Absent } else { IdStyle::Grouped };
-        let instance = input.into_instance(&service, true, style)?;
+        let instance = state.stores.admission.read(input, &service, true, style)?;
         if forward_to_owner(state, call, &instance.ip, instance.port) {
             return Ok(None);
         }
         let publisher = Publisher::address(&instance.ip, instance.port, true);
-        state.admit_instances((&publisher, service.key()), 1, call.remote_ip)?;
+        state.admit_instances((&publisher, service.key()), instance.load(), call.remote_ip)?;
         state.publish(call.actor(Reason::Registered), &publisher, service.key(), vec![instance])?;
         Ok(Some(()))
     })();
@@ -303,7 +303,7 @@ fn delegate_persistent(
         input.instance_id = Some(input.grouped_id(service).into());
     }
     let instance = serde_json::to_vec(&input).expect("writing to memory cannot fail");
-    input.into_instance(service, false, IdStyle::AsSent)?;
+    state.stores.admission.read(input, service, false, IdStyle::AsSent)?;
     if register {
         state.stores.registry.check_kind(service.key(), false, state.now_ms)?;
     }
@@ -469,6 +469,9 @@ fn finish(state: &mut State, call: &Call<'_>, api: Api, result: Result<Head, Ref
 
 fn refuse(state: &mut State, call: &Call<'_>, api: Api, refusal: Refusal) -> Outcome {
     let now_ms = state.now_ms;
+    if let Some(reason) = refusal.name_fault().filter(|_| !call.is_for_people() && !is_from_tool(call.request)) {
+        state.stores.note_invalid((&call.sender, call), &reason, call.get("serviceName").unwrap_or_default(), now_ms);
+    }
     let body = &mut state.body;
     Outcome::Response(match (refusal, api) {
         (Refusal::Denied(denied), _) => return Outcome::Denied(denied),

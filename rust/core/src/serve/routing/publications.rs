@@ -207,7 +207,8 @@ fn build(
 
 /// Return false for names and contents that might be blank or mistaken for a path.
 fn is_ordinary(asked: &Asked<'_>) -> bool {
-    let is_name = |name: &str| name.ends_with(char::is_alphanumeric);
+    // Other names need a later version of the cluster, which Python checks.
+    let is_name = |name: &str| name.is_ascii() && name.ends_with(char::is_alphanumeric);
     is_name(asked.key.1) && is_name(asked.key.2) && asked.content.bytes().any(|byte| byte.is_ascii_graphic())
 }
 

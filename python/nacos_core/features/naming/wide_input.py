@@ -1,0 +1,27 @@
+"""Keeps names and metadata that older members refuse away from them. The core knows which input that is."""
+
+from typing import TYPE_CHECKING
+
+from nacos_core import _core
+from nacos_core.common.names import Key
+from nacos_core.replication.versions import WIDE_INPUT_VERSION, VersionState
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+
+
+def find_version(service: Key, json: bytes = b"") -> int:
+    """Return the version that a command needs for its service, and for its instance or metadata change."""
+    return WIDE_INPUT_VERSION if _core.Naming.is_wide(*service, json) else 0
+
+
+def takes_wide(versions: VersionState, founding_version: int) -> bool:
+    """Return whether registrations may have such input. Ephemeral ones do not pass the checks of the log."""
+    has_older = any(each < WIDE_INPUT_VERSION for each in versions.recorded.values())
+    return versions.used >= WIDE_INPUT_VERSION or (founding_version >= WIDE_INPUT_VERSION and not has_older)
+
+
+def change_metadata(state: "StateMachine", service: Key, change: bytes, index: int, now_ms: int) -> None:
+    """Apply a change with the limit that held at its place in the log: what was refused then must stay refused."""
+    state.hub.naming.set_wide_overlays(state[VersionState].used >= WIDE_INPUT_VERSION)
+    state.hub.naming.change_metadata(*service, change, now_ms, index=index)
