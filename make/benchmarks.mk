@@ -1,6 +1,6 @@
 # Benchmarks
 
-.PHONY: bench generator compare site-bench threads encryption-bench tls-bench restart-bench client-bench sites-bench
+.PHONY: logins-bench bench generator compare site-bench threads encryption-bench tls-bench restart-bench client-bench sites-bench
 .PHONY: pauses-bench cluster-bench scale load results
 
 ## results: measure all tables of benches/RESULTS.md, and write it and docs/site.svg; needs root, ip and Go
@@ -37,6 +37,10 @@ tls-bench: build generator .venv/.test-tools
 ## restart-bench: measure the start, and a restart after a crash with 250,000 configurations
 restart-bench: build
 	$(BIN)/python benches/restart.py $(ARGS)
+
+## logins-bench: start Java clients with users of their own at once, after a restart; needs Java and Maven
+logins-bench: build .venv/.test-tools
+	PYTHONPATH=tests:tests/sdk $(BIN)/python benches/logins.py $(ARGS)
 
 ## client-bench: measure the Python client beside another version and nacos-sdk-python
 client-bench: build
