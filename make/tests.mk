@@ -6,11 +6,13 @@
 # Some tests wait for other processes, so there are more workers than processors. One worker runs all tests of a file,
 # because they share servers.
 PYTEST := $(BIN)/python -m pytest --numprocesses=4 --dist=loadfile --no-loadscope-reorder --durations=15
-PLAIN := -m "not (slow or external or upgrade)" --ignore=tests/sdk --ignore=tests/console
+# `--ignore` has no effect on a folder that `testpaths` names.
+without = $(foreach folder,$(1),--ignore-glob='tests/$(folder)/*')
+PLAIN := -m "not (slow or external or upgrade)" $(call without,sdk console)
 # How much of each sweep over routes, seeds, platforms or repetitions runs: `part` or `whole`.
 SWEEPS ?= part
 check test: export NACOS_TEST_SWEEPS = $(SWEEPS)
-FAST := --ignore-glob='*/process' --ignore-glob='*/wire' $(addprefix --ignore=tests/,examples installed nacos simulation windows)
+FAST := --ignore-glob='*/process' --ignore-glob='*/wire' $(call without,examples installed nacos simulation windows)
 OTHER_MAKE := $(MAKE) --no-print-directory# a variable, because `make -n` runs lines that contain $(MAKE)
 
 # The releases 0.1.0 to 0.5.0. Without optimization each compiles in two minutes.
@@ -74,7 +76,7 @@ test-all: PROFILE := quick
 test-all: verify previous-version .venv/.tests
 	@# Alone, because official clients give a request up when the machine is overloaded.
 	$(PYTEST) -m slow tests/chaos --numprocesses=2
-	$(PYTEST) -m slow --ignore=tests/chaos
+	$(PYTEST) -m slow $(call without,chaos)
 	$(OTHER_MAKE) test-windows-reactor
 	@# Last, because these run for each commit and are the least likely to fail.
 	$(OTHER_MAKE) test-ci
