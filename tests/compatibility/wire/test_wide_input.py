@@ -75,8 +75,10 @@ def test_restored_backup_serves_them_by_permission(node, tmp_path):
 
 
 def test_long_metadata_takes_its_share_of_the_budget(node):
-    hub = node.node._state_machine.hub
-    hub.connections.set_budgets(output=2**30, listeners=99, subscriptions=99, instances=40)
+    async def shrink():
+        node.node._state_machine.hub.connections.set_budgets(output=2**30, listeners=99, subscriptions=99, instances=40)
+
+    node.run(shrink())
     statuses = [register(node, serviceName="a", port=port).status for port in (1, 2, 3, 3, 4)]
     assert statuses == [200, 200, 200, 200, 503]
     assert register(node, "short", serviceName="a", port=1).status == 200

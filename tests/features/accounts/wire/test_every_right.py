@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core.node.features import ROUTES as NODE_ROUTES
-from nacos_core.server.applications import application_routes
+from nacos_core.server.applications import is_used_by_applications, name_routes
 from support import api
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts, log_in
 from support.node_thread import NodeThread
@@ -269,7 +269,7 @@ def test_enforced_namespace_refuses_like_auth_on_beside_an_open_one(tmp_path, ac
             accounts.do("POST", "access/enforcement", namespaceId="dev")
             refused[mode] = list_refused(node, "dev"), list_refused(node, "open")
         assert "Traceback" not in node.errors
-    of_applications = {*application_routes(NODE_ROUTES), *NODE_ROUTES.response_types}
+    of_applications = {*name_routes(filter(is_used_by_applications, NODE_ROUTES)), *NODE_ROUTES.response_types}
     # Without a login, a client may drain only its own address.
     drains = set() if action else {(method, "/nacos/v3/client/ns/instance/drain") for method in ("POST", "DELETE")}
     assert refused["observe"][0] == refused["on"][0] - (of_applications & FOR_ALL_USERS)
