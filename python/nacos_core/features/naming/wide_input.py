@@ -2,7 +2,6 @@
 
 from typing import TYPE_CHECKING
 
-from nacos_core import _core
 from nacos_core.common.names import Key
 from nacos_core.replication.versions import WIDE_INPUT_VERSION, VersionState
 
@@ -12,7 +11,9 @@ if TYPE_CHECKING:
 
 def find_version(service: Key, json: bytes = b"") -> int:
     """Return the version that a command needs for its service, and for its instance or metadata change."""
-    return WIDE_INPUT_VERSION if _core.Naming.is_wide(*service, json) else 0
+    from nacos_core._core import Naming  # the wheel for any platform imports the commands too
+
+    return WIDE_INPUT_VERSION if Naming.is_wide(*service, json) else 0
 
 
 def takes_wide(versions: VersionState, founding_version: int) -> bool:
