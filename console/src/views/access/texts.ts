@@ -9,7 +9,7 @@ export const t = textsOf({
     "自 {time} 起的记录是完整的。此后未运行的程序，以及更早启动的程序在启动时的读取，报告无法得知。",
   ],
   day: ["Last day", "最近一天"],
-  dns: ["{addresses} use DNS, which hides enforced namespaces.", "{addresses} 使用 DNS，而 DNS 不提供已强制鉴权的命名空间。"],
+  dns: ["Clients at {addresses} use DNS, which hides enforced namespaces.", "{addresses} 使用 DNS，而 DNS 不提供已强制鉴权的命名空间。"],
   done: ["Done", "完成"],
   enforced: ["Enforced namespaces: {names}", "已强制鉴权的命名空间：{names}"],
   forNewUser: ["{role} for a new user {user}", "{role}，用于新用户 {user}"],
