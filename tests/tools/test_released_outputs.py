@@ -9,6 +9,7 @@ from released import outputs
 pytestmark = pytest.mark.thorough
 
 
+@pytest.mark.usefixtures("old_hashes")  # the recorded ids are those of a node that has not used later versions yet
 def test_texts_and_exit_codes_are_as_recorded():
     pairs = zip(json.loads(outputs.RECORD.read_text())[0], outputs.record(is_json=False), strict=True)
     assert [(before, now) for before, now in pairs if before != now] == []

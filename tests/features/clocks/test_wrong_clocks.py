@@ -65,6 +65,7 @@ async def test_backup_from_the_future_gets_the_right_time_and_keeps_its_leases(
 
 
 @pytest.mark.thorough
+@pytest.mark.usefixtures("old_hashes")
 @on_machine
 async def test_old_folder_from_the_future_applies_nothing_early_and_recovers(
     machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

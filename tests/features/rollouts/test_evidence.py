@@ -263,10 +263,12 @@ async def test_health_path_is_compared_with_the_others(
         for service in ("orders", "without-http"):
             await fleet.do("POST", "ns/instance", serviceName=service, ip=each.ip, port=len(service), ephemeral="true")
     await fleet.do("PUT", "ns/ops/switches", entry="healthCheckEnabled", value="false")
+    await trio.sleep(1)  # only instances that the leader knows before the start are compared
     answer(find_status)
     await fleet.start("new", steps=25, pauseSeconds=1, healthPath="/health", healthService="orders")
     ended = await fleet.until()
-    assert (ended["state"], words in f"{ended['reason']} {ended['evidence']['summary']}") == (state, True), ended
+    text = f"{ended['reason']} {ended['evidence']['summary']}"
+    assert (ended["state"], words in text) == (state, True), text
 
 
 @pytest.mark.thorough

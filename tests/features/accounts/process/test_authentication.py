@@ -27,6 +27,7 @@ from nacos_core.features.accounts.attempts import (
 )
 from nacos_core.features.accounts.commands import SetAdministrator
 from nacos_core.node.features import decode_command
+from nacos_core.replication.versions import unwrap_entry
 from support.accounts import SCRYPT_WITHIN_S, Accounts
 from support.cluster_process import wait_for_log
 from support.fork_server import FULL_COST
@@ -406,7 +407,7 @@ def token_key(node: NodeProcess) -> bytes:
         payloads = [payload for _, _, payload in log.slice(2, log.last_index, 1 << 20) if payload]
     finally:
         log.close()
-    found = [decode_command(entries.decode(payload).command) for payload in payloads]
+    found = [decode_command(unwrap_entry(entries.decode(payload).command)) for payload in payloads]
     (key,) = [command.token_key for command in found if isinstance(command, SetAdministrator)]
     return key
 
