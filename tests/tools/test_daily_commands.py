@@ -44,6 +44,13 @@ def run(tmp_path, monkeypatch):
     return run
 
 
+def test_login_keeps_the_administrators_variable_on_its_machine(run, locked, monkeypatch):
+    run(f"login {locked.url} --context here", ADMIN_PASSWORD=PASSWORD)
+    monkeypatch.setattr("nacos_core.tools.contexts.login._LOOPBACK", re.compile("no host"))
+    assert "needs a password" in run(f"login {locked.url} --context far", 2, ADMIN_PASSWORD=PASSWORD)
+    run(f"login {locked.url} --context far --username nacos", ADMIN_PASSWORD=PASSWORD)
+
+
 def test_a_context_keeps_a_private_token_and_no_password(run, locked):
     run(f"login {locked.url} --context prod --password wrong", 1)
     assert contexts.list_names() == []

@@ -93,10 +93,15 @@ def _choose(url: str | None, name: str | None) -> Context:
 def _ask(out: Printer, context: Context, username: str | None, password: str | None) -> tuple[str, str]:
     from nacos_core.client.servers import parse_servers
 
-    if any(not each.is_secure and not _LOOPBACK.fullmatch(each.host) for each in parse_servers(context.server)):
+    remote = [each for each in parse_servers(context.server) if not _LOOPBACK.fullmatch(each.host)]
+    if not all(each.is_secure for each in remote):
         out.note("without https://, others in the network can read the password and the token")
+    # The administrator's variable belongs to a node of this machine, so it leaves the machine only for a typed user.
+    may_use_variable = bool(username) or not remote
     username = username or context.username
     if not username and not password and out.can_ask():
         username = out.prompt("User [nacos]:")
+    if not password and not may_use_variable:
+        password = credentials.ask_password(username or "nacos")
     username, password, _ = credentials.complete(username or "nacos", password, may_ask=True)
     return str(username), str(password)

@@ -23,10 +23,11 @@ def complete(username: str | None, password: str | None, *, may_ask: bool) -> tu
         return username or ADMINISTRATOR, password, ""
     if admin_password and (not username or username == ADMINISTRATOR):
         return ADMINISTRATOR, admin_password, "" if username else ADMIN_VARIABLE
-    return (username, _ask(username), "") if username and may_ask else (None, None, "")
+    return (username, ask_password(username), "") if username and may_ask else (None, None, "")
 
 
-def _ask(user: str) -> str:
+def ask_password(user: str) -> str:
+    """Ask in the terminal. Raise a usage error if there is none."""
     if not _has_terminal():
         raise click.UsageError(f"user {user} needs a password: set NACOS_CORE_PASSWORD, or give --password")
     try:
