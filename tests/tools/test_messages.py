@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
+from unittest.mock import Mock
 
 from nacos_core.client.errors import ServerRefused
+from nacos_core.tools.backup.restore_work import print_config
 from nacos_core.tools.config import command as config
 from nacos_core.tools.shared.failures import run_reporting_errors
 from nacos_core.tools.shared.printer import Printer
@@ -14,6 +16,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     import pytest
+
+
+def test_content_of_a_backup_cannot_control_the_terminal(capsys, monkeypatch):
+    monkeypatch.setattr(Printer, "is_for_person", True)
+    backup = Mock(config=lambda *_: Mock(text="a\x1b[2J", content=b"a\x1b[2J", values=False))
+    print_config(Printer("restore"), backup, "a/b/c")
+    assert capsys.readouterr().out == r"a\x1b[2J"
 
 
 def test_each_mistake_of_a_folder_has_its_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

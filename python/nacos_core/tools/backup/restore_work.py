@@ -91,5 +91,7 @@ def print_config(out: Printer, content: BackupContent, name: str) -> None:
     if out.is_json:
         attributes = {field: text for field, text in config.attributes().items() if text is not None}
         out.result({"content": config.text, "type": config.type, "md5": config.md5, **attributes})
+    elif out.is_for_person:
+        out.content(None, config.text)
     else:
         sys.stdout.buffer.write(config.content)
