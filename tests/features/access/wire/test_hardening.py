@@ -154,6 +154,11 @@ def test_console_port_serves_no_route_of_applications(tmp_path):
             assert grpc.recv(8) == b"HTTP/1.1"
 
 
+@pytest.mark.parametrize("node", ["--session-seconds 60"], indirect=True)
+def test_sessions_too_short_for_java_get_a_warning(node):
+    assert "renew their login too late" in node.errors
+
+
 @pytest.mark.parametrize("node", ["--session-seconds 600"], indirect=True)
 def test_doctor_names_the_missing_steps(accounts, commands):
     accounts.add("ann", dev="w")

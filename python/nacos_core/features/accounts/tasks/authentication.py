@@ -1,6 +1,7 @@
 """Authentication of requests: tokens at once, passwords after a slow hash that runs in a thread."""
 
 import base64
+import logging
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
@@ -60,6 +61,11 @@ class _Waiter:
 
 UNKNOWN_USER = "user not found!"
 """Reason for missing and for wrong credentials alike."""
+
+_JAVA_SESSION_SECONDS_MIN: Final = 120
+"""Java 3 may renew a login in the last fifteenth of its life, and checks that only every 5 s."""
+
+_logger = logging.getLogger(__name__)
 
 
 class Authenticator:
@@ -392,6 +398,11 @@ def make_authenticator(basis: "Basis", accounts: "Accounts") -> Authenticator:
 
         directory = Directory(
             settings, nursery=nursery, random_bytes=basis.random_bytes, process_events=basis.process_events
+        )
+    if settings.session_seconds < _JAVA_SESSION_SECONDS_MIN:
+        _logger.warning(
+            "with --session-seconds below %d, Java clients may renew their login too late, and requests then fail",
+            _JAVA_SESSION_SECONDS_MIN,
         )
     return Authenticator(
         hub=basis.hub,
