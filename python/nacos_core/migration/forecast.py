@@ -1,4 +1,4 @@
-"""What a nacos-core would refuse. A dry run writes nothing, so it has to ask."""
+"""The items that the target would refuse. A dry run writes nothing, so it has to ask."""
 
 import json
 from typing import Any, Final

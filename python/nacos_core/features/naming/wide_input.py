@@ -23,6 +23,6 @@ def takes_wide(versions: VersionState, founding_version: int) -> bool:
 
 
 def change_metadata(state: "StateMachine", service: Key, change: bytes, index: int, now_ms: int) -> None:
-    """Apply a change with the limit that held at its place in the log: what was refused then must stay refused."""
+    """Apply a change with the limit that held at its place in the log: a refusal must stay a refusal."""
     state.hub.naming.set_wide_overlays(state[VersionState].used >= WIDE_INPUT_VERSION)
     state.hub.naming.change_metadata(*service, change, now_ms, index=index)

@@ -1,4 +1,4 @@
-"""An empty report means that nobody breaks, and mended clients leave it."""
+"""An empty report means that no client breaks, and mended clients leave it."""
 
 import pytest
 
