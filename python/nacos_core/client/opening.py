@@ -20,6 +20,7 @@ from nacos_core.client.cache import Cache
 from nacos_core.client.labels import connection_labels
 from nacos_core.client.locks import LockClient
 from nacos_core.client.login import Login, SavedLogin
+from nacos_core.client.own_task import in_own_task
 from nacos_core.client.parts import LazyPart
 from nacos_core.client.servers import ServerAddress, parse_servers
 from nacos_core.client.session import Session
@@ -169,6 +170,7 @@ async def open_client(
         yield client
 
 
+@in_own_task
 @asynccontextmanager
 async def run_client(
     session_type: Callable[..., Session],

@@ -124,6 +124,7 @@ class Session:
     ) -> None:
         self._remote: Remote | None = None
         self._is_closed = False
+        self._loop = anyio.lowlevel.current_token()
         self._answer_seconds = CLIENT_ADMINISTRATION_SECONDS
         self.grpc_failure: Unreachable | None = None
         """Why requests go over HTTP where they can, until the first connection."""
@@ -283,6 +284,7 @@ class Session:
             OutcomeUnknown: the request was sent but not confirmed.
             ServerRefused: the server refused the request.
         """
+        self._check_usable()
         was_sent = False
         with anyio.move_on_after(self._timeout_seconds):
             while True:
@@ -309,6 +311,15 @@ class Session:
         if was_sent:
             raise OutcomeUnknown(f"the server did not respond within {seconds}; the outcome is unknown")
         raise Unreachable(f"no response to {type} within {seconds}{self._reasons()}")
+
+    def _check_usable(self) -> None:
+        if self._is_closed:
+            raise ClientClosed("this client is closed")
+        if anyio.lowlevel.current_token() != self._loop:
+            raise RuntimeError(
+                "this client belongs to another event loop: open one in this loop, or use nacos_core.connect. With "
+                "pytest-asyncio, give the fixture and the test the same loop_scope"
+            )
 
     def _read(self, current: Connected, body: bytes, response_type: type[Response]) -> Response:
         try:
