@@ -9,9 +9,20 @@ from support.patience import PATIENCE_S, wait_until
 
 
 class Agents:
-    def __init__(self, server, folder):
+    def __init__(self, url, folder, server=None):
         self.server, self.folder, self.processes = server, folder, []
-        self.environment = clean_environment() | {"NACOS_CORE_SERVER": server.url}
+        self.environment = clean_environment() | {"NACOS_CORE_SERVER": url}
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *error):
+        for each in self.processes:
+            each.terminate()
+        for each in self.processes:
+            each.wait()
+        print(self.read("log"))
+        assert "Traceback" not in self.read("log")
 
     def run(self, command, *words):
         return run_command([command, "--timeout", str(PATIENCE_S), *words], self.folder, self.environment)
@@ -34,13 +45,5 @@ class Agents:
 
 @contextmanager
 def open_agents(folder):
-    with nacos_core.testing.server() as server:
-        agents = Agents(server, folder)
-        try:
-            yield agents
-        finally:
-            for each in agents.processes:
-                each.terminate()
-                each.wait()
-            print(agents.read("log"))
-        assert "Traceback" not in agents.read("log")
+    with nacos_core.testing.server() as server, Agents(server.url, folder, server) as agents:
+        yield agents

@@ -29,6 +29,7 @@ const CHINESE: Record<string, string> = {
   enforcement_ignored: "有成员未开启鉴权，已强制鉴权的命名空间在该成员上是开放的。请用 --auth observe 或 --auth on 启动它。",
   encryption_stalled: "该成员无法加密仍为明文或使用旧密钥的数据：运行 `nacos-core key status` 查看原因",
   era_refused: "已过时或已被移除的成员被强制提升，该成员与 {all} 互不跟随。双方都保留各自的数据，且可能都接受写入：请停止已过时的一方，并按手册“Sites”页的“A promotion that is not followed”处理",
+  file_stuck: "`nacos-core sync` 无法更新文件（{reason}）：原因见该进程的日志",
   folder_damaged: "该成员的数据目录已损坏。其余成员构成多数后它会自行修复：请启动其他成员，或按手册 Failures 一页中的“No majority”处理",
   folder_unmended: "该节点无法检查或修复数据目录，下次启动可能失败：请立即备份，并在其日志中查看原因",
   history_needs_upgrade: "历史已接近旧版本的固定上限，超过后将无法撤销删除操作：请在所有成员升级后运行 `nacos-core cluster finish-upgrade`",

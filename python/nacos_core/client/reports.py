@@ -3,15 +3,18 @@
 import logging
 from collections.abc import Hashable
 from itertools import islice
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import anyio
 from anyio.abc import TaskGroup
 
 from nacos_core import limits
 from nacos_core.client.errors import ClientError
-from nacos_core.client.session import GrpcResponse, Session
-from nacos_core.features.config.reports import ABILITY, BATCH_COUNT_MAX
+from nacos_core.client.session import Connected, GrpcResponse, Session
+from nacos_core.features.config.reports import ABILITY, BATCH_COUNT_MAX, FILES_ABILITY
+
+if TYPE_CHECKING:
+    from nacos_core.features.naming.file_reports import FileState
 
 _FLUSH_SECONDS: Final = 1.0
 """The longest time for which a report delays the program."""
@@ -44,6 +47,9 @@ class Reporter:
         self._verdicts: dict[tuple[str, str], dict[Hashable, Verdict]] = {}
         """By group and data id, and by the part of the program; the latest verdict is last."""
         self._unsent: set[tuple[str, str]] = set()
+        self._file: FileState | None = None
+        self._sent_file: tuple[FileState, int] | None = None
+        """With the number of its connection."""
         self._has_work = anyio.Event()
         self._sending = anyio.Lock()
 
@@ -55,6 +61,16 @@ class Reporter:
         if verdict != earlier:
             self._unsent.add(key)
             self._has_work.set()
+        self._start()
+
+    async def report_file(self, file: "FileState") -> None:
+        """Send the state of the file that this program keeps, now and after each new connection."""
+        self._file = file
+        self._has_work.set()
+        self._start()
+        await self.flush()
+
+    def _start(self) -> None:
         if not self._is_started and self._tasks is not None:
             self._is_started = True
             self._tasks.start_soon(self._run)
@@ -92,31 +108,40 @@ class Reporter:
     async def _send(self) -> bool:
         """Send the new reports, if there is a server that takes them. Return False after a failure."""
         async with self._sending:
-            while self._unsent and (connected := self._session.find_connection(ABILITY)):
-                keys = list(islice(self._unsent, BATCH_COUNT_MAX))
-                self._unsent.difference_update(keys)
-                if not (reports := [self._describe(key) for key in keys if key in self._verdicts]):
-                    continue
-                fields = {
-                    "module": "config",
-                    "tenant": self._tenant,
-                    "appName": self._session.application,
-                    "clientName": self._name,
-                    "reports": reports,
-                }
-                try:
-                    response = await self._session.request("ConfigReportRequest", fields, _ReportResponse, at=connected)
-                    self._name, keys = response.client_name, []
-                except Exception as error:
-                    _logger.info(
-                        "cannot report versions, will retry: %s", error, exc_info=not isinstance(error, ClientError)
-                    )
-                    return False
-                finally:
-                    self._unsent.update(keys)
-                    if keys:
-                        self._has_work.set()
+            try:
+                await self._send_verdicts()
+                await self._send_file()
+            except Exception as error:
+                _logger.info(
+                    "cannot report versions, will retry: %s", error, exc_info=not isinstance(error, ClientError)
+                )
+                return False
         return True
+
+    async def _send_verdicts(self) -> None:
+        while self._unsent and (connected := self._session.find_connection(ABILITY)):
+            keys = list(islice(self._unsent, BATCH_COUNT_MAX))
+            self._unsent.difference_update(keys)
+            try:
+                if reports := [self._describe(key) for key in keys if key in self._verdicts]:
+                    await self._request(connected, reports=reports)
+            except BaseException:
+                self._unsent.update(keys)
+                self._has_work.set()
+                raise
+
+    async def _send_file(self) -> None:
+        file, connected = self._file, self._session.find_connection(FILES_ABILITY)
+        if file and connected and self._sent_file != (file, connected.number):
+            self._sent_file = None  # a request that fails may still arrive
+            await self._request(connected, file=file)
+            self._sent_file = file, connected.number
+
+    async def _request(self, connected: Connected, **content: object) -> None:
+        own = {"tenant": self._tenant, "appName": self._session.application, "clientName": self._name}
+        fields = {"module": "config", **own, **content}
+        response = await self._session.request("ConfigReportRequest", fields, _ReportResponse, at=connected)
+        self._name = response.client_name
 
     def _describe(self, key: tuple[str, str]) -> dict[str, str]:
         """Return the report on the latest version. It is rejected if any part of the program has rejected it."""

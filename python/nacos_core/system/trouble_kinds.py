@@ -125,6 +125,10 @@ KINDS: Final = {
             "An application is refused again and again: for a name or a content, or for its login or permissions.",
             "`nacos-core access report` names the application ([details](access.md#refused-input)).",
         ),
+        "file_stuck": Kind(
+            "`nacos-core sync` cannot build, write, check or reload a file, so its program has an old one.",
+            "The member's log names the file, and the log of `sync` says why ([details](sync-and-run.md#sync)).",
+        ),
         "enforcement_ignored": Kind(
             "A member runs without authentication, so enforced namespaces are open there.",
             "Start it with `--auth observe` or `--auth on` ([details](access.md#enforced-namespaces)).",

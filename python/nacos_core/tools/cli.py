@@ -5,6 +5,7 @@ Functions import the parts of a node where they use them, because commands for a
 
 import logging
 import os
+import signal
 import sys
 from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol, runtime_checkable
@@ -97,6 +98,8 @@ def _report_failure(reason: str, log_format: str) -> None:
 
 
 def _use(tool: str, arguments: list[str]) -> int:
+    if os.getpid() == 1:  # the system drops its signals while it has no handler, and the imports take a while
+        signal.signal(PLATFORM.termination_signal, lambda number, _: sys.exit(128 + number))
     from importlib import import_module
 
     from nacos_core.tools.shared import streams

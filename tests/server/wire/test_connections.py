@@ -29,6 +29,7 @@ def test_abilities_are_sent_only_to_clients_that_sent_theirs(new_node: NodeThrea
             "fuzzyWatch",
             "lock",
             "configReports",
+            "fileReports",
             "mcp",
             "mcpDraftRelease",
             "agent",

@@ -2,15 +2,13 @@
 
 import subprocess
 import sys
-import threading
-from collections import Counter
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 
-import httpx
 import pytest
 
 import nacos_core
 from support.agents import open_agents
+from support.http_load import load
 from support.patience import PATIENCE_S, wait_until
 from support.ports import free_ports
 from support.tools import need
@@ -58,30 +56,6 @@ def start_proxy(agents, stack, ip, port):
     for each in files:
         handling = "--check", f"{NGINX} -t 2>> checks", "--reload", f"{NGINX} -s reload"
         start(sys.executable, "-c", FROM_OWN_ADDRESS, ip, "sync", *each, *handling)
-
-
-@contextmanager
-def load(ips, port):
-    answers, ended = Counter(), threading.Event()
-
-    def call(ip):
-        with httpx.Client(headers={"Connection": "close"}, timeout=PATIENCE_S, trust_env=False) as http:
-            while not ended.wait(0.01):
-                try:
-                    found = http.get(f"http://{ip}:{port}").raise_for_status()
-                    answers[ip, found.headers["version"], found.text] += 1
-                except httpx.HTTPError as error:
-                    answers["failed", ip, repr(error)] += 1
-
-    threads = [threading.Thread(target=call, args=[ip]) for ip in ips]
-    for each in threads:
-        each.start()
-    try:
-        yield answers
-    finally:
-        ended.set()
-        for each in threads:
-            each.join()
 
 
 def test_one_tries_a_broken_file_and_no_request_fails_while_all_backends_change(tmp_path):

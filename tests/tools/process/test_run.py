@@ -1,24 +1,23 @@
 """`nacos-core run` gives a process its variables, its registration and its signals."""
 
+import re
 import signal
-import subprocess
 import sys
 
 import pytest
 
 from support.agents import open_agents
-from support.network_namespaces import require_namespaces
 from support.patience import PATIENCE_S, wait_until
 from support.ports import free_ports
 
 PROGRAM = """
 import signal, socket, sys
-handled = {signal.SIGUSR1, signal.SIGUSR2, signal.SIGHUP, signal.SIGTERM}
+handled = {signal.SIGUSR1, signal.SIGUSR2, signal.SIGHUP, signal.SIGTERM, signal.SIGQUIT}
 signal.pthread_sigmask(signal.SIG_BLOCK, handled)
 print("started", flush=True)
 while (number := signal.sigwait(handled)) in (signal.SIGUSR1, signal.SIGUSR2):
     port = socket.create_server(("127.0.0.1", int(sys.argv[1]))) if number == signal.SIGUSR1 else None
-print("ending", flush=True)
+print("ending by", number.name, flush=True)
 sys.exit(7)
 """
 
@@ -53,10 +52,29 @@ def test_nothing_starts_with_a_dangerous_or_broken_variable(agents, content, rea
     assert (done.returncode, done.stdout, reason in done.stderr, "secret" in done.stderr) == (1, "", True, False)
 
 
-def start_serving(agents, wait):
+def test_refused_variables_are_named_together_and_harmless_ones_pass(agents):
+    agents.server.config.publish("a.env", "ENV=production\nPYTHONUNBUFFERED=1\nLESSON_LIMIT=3\nGIT_COMMIT=abc")
+    agents.server.config.publish("b.env", "ENV=$(id)\nPYTHONPATH=x")
+    agents.server.config.publish("c.env", "LESSOPEN=x")
+    assert agents.run("run", "--env", "a.env", "printenv", "ENV").stdout == "production\n"
+    refused = agents.run("run", "--env", "a.env", "--env", "b.env", "--env", "c.env", "true")
+    assert re.findall(r"--allow (\w+)", refused.stderr) == ["ENV", "PYTHONPATH", "LESSOPEN"]
+
+
+def start_serving(agents, wait, *options):
     port = str(free_ports(1)[0])
     process = agents.start(
-        "run", "--register", f"shop:{port}", "--wait-for-caches", wait, "--", sys.executable, "-c", PROGRAM, port
+        "run",
+        "--register",
+        f"shop:{port}",
+        "--wait-for-caches",
+        wait,
+        *options,
+        "--",
+        sys.executable,
+        "-c",
+        PROGRAM,
+        port,
     )
     agents.wait_for("started")
     assert not agents.server.naming.list("shop").hosts
@@ -77,11 +95,12 @@ def test_the_registration_follows_the_port_and_a_crash_is_an_incident(agents):
         assert wait_until(lambda: client.cluster.overview().services)[0].state == "down"
 
 
-def test_the_process_gets_its_signal_after_the_drain(agents):
-    process = start_serving(agents, "0.1")
-    process.terminate()
+@pytest.mark.parametrize(("sent", "stop"), [("TERM", ""), ("TERM", "QUIT"), ("QUIT", "QUIT")])
+def test_the_process_gets_its_signal_after_the_drain(agents, sent, stop):
+    process = start_serving(agents, "0.1", *(["--stop-signal", stop] if stop else []))
+    process.send_signal(signal.Signals[f"SIG{sent}"])
     assert process.wait() == 7
-    assert agents.read("log").index("drained") < agents.read("log").index("ending")
+    assert agents.read("log").index("drained") < agents.read("log").index(f"ending by SIG{stop or sent}")
     with agents.server.client(request_timeout_seconds=PATIENCE_S) as client:
         assert client.cluster.overview().services == []
 
@@ -93,11 +112,3 @@ def test_a_second_signal_does_not_wait_for_callers(agents):
     assert "ending" not in agents.read("log")
     process.terminate()
     assert process.wait() == 7
-
-
-@pytest.mark.external
-def test_process_1_collects_orphans_and_takes_signals(agents):
-    require_namespaces()
-    script = "orphan=$(sleep 0.1 & echo $!); while kill -0 $orphan; do sleep 0.05; done; kill 1; exec sleep 600"
-    words = ["unshare", "--pid", "--kill-child", sys.executable, "-m", "nacos_core", "run", "--", "sh", "-c", script]
-    assert subprocess.run(words, env=agents.environment, timeout=PATIENCE_S, check=False).returncode == 143

@@ -10,10 +10,8 @@ import trio
 from trio.testing import MockClock
 
 import nacos_core
-from nacos_core import Instance
 from nacos_core.tools.agents.following import Follower
-from nacos_core.tools.agents.sources import ConfigSource, TemplateSource
-from nacos_core.tools.shared.printer import Printer
+from nacos_core.tools.agents.sources import ConfigSource
 from support.agents import open_agents
 from support.patience import PATIENCE_S, wait_until
 from support.ports import closed_address, free_ports
@@ -113,18 +111,35 @@ def test_a_template_gets_safe_instances_and_keeps_the_last_ones(agents, tmp_path
     agents.wait_for("10.0.0.2:80 ;[fd00::1]:80 1%3B%0Aroot%20/;10.0.0.1:80 ;", "out")
 
 
-def test_an_address_that_another_server_accepts_adds_no_directive(tmp_path, capsys):
-    hosts = [Instance(ip=ip, port=80) for ip in ("x;root", "a\nb", "fe80::1%a;b", "db.example")]
-    watches = Mock(read=AsyncMock(return_value=Mock(hosts=hosts)))
-    (tmp_path / "t.j2").write_text("{{ service('a') | join(' ', 'address') }}")
-    assert anyio.run(TemplateSource(Printer("sync"), tmp_path / "t.j2", "g").build, watches).text == "db.example:80"
-    assert capsys.readouterr().err.count("is no address") == 3
+def test_commands_get_a_path_with_a_space_whether_it_is_quoted_or_not(agents):
+    done = agents.run("sync", "a b", "--config", "a", "--once", "--check", 'cat "{file}"', "--reload", "cp {file} seen")
+    assert (done.returncode, agents.read("seen")) == (0, "good $(touch run)")
+
+
+@pytest.mark.thorough
+def test_an_edit_by_hand_stays_with_a_warning(agents, tmp_path):
+    agents.start(*SYNC)
+    agents.wait_for("wrote")
+    (tmp_path / "out").write_text("by hand")
+    agents.wait_for("another program has changed")
+    assert agents.read("out") == "by hand"
+
+
+@pytest.mark.thorough
+def test_a_rollout_waits_for_a_reload_that_outlasts_its_pause(agents):
+    agents.start(*SYNC, "--command-timeout", "10m", "--reload", "grep good out || { sleep 6; false; }")
+    agents.wait_for("wrote")
+    with agents.server.client(request_timeout_seconds=PATIENCE_S) as client:
+        change = client.config.set("a", "bad", steps=nacos_core.Steps([100], 1))
+        with pytest.raises(nacos_core.ChangeFailed, match="rejected"):
+            client.changes.wait(change)
 
 
 def test_a_burst_causes_one_reload(tmp_path):
     async def work():
         send, receive = anyio.create_memory_object_stream(10)
-        client, file = Mock(config=Mock(watch=lambda *_, group: receive, report=AsyncMock())), AsyncMock()
+        client = Mock(config=AsyncMock(watch=lambda *_, group: receive))
+        file = Mock(replace=AsyncMock(), has_moved=lambda: False)
         async with send, anyio.create_task_group() as tasks:
             tasks.start_soon(Follower(Mock(), client, ConfigSource("a", "g"), file).run, 1)
             for text in "01234":

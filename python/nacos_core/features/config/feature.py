@@ -36,8 +36,9 @@ from nacos_core.features.config.masking.tasks import MaskGuard, lacks_masks
 from nacos_core.features.config.promotion import api as promotion
 from nacos_core.features.config.promotion.tasks.comparer import Comparer
 from nacos_core.features.config.quotas import Quotas
-from nacos_core.features.config.reports import ABILITY, ClientReports
+from nacos_core.features.config.reports import ABILITY, FILES_ABILITY, ClientReports
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.config.tasks.file_reports import FileService
 from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
@@ -66,6 +67,7 @@ def _open(host: Host) -> None:
     host.keep(ConfigCommands(host.hub.configs.get, has_env))
     host.keep(PlaceGuard(context))
     host.keep(ReportService(host))
+    host.keep(FileService(host))
     strictness = host.settings.config_validation
     validator = ContentValidator(strictness, context.state, host.process_events, host.open_process)
     host.keep_running("schemas", host.keep(validator).run)
@@ -143,7 +145,7 @@ FEATURE: Final = Feature(
         console_gray,
         import_preview,
     ],
-    abilities={ABILITY: True},
+    abilities={ABILITY: True, FILES_ABILITY: True},
     open=_open,
     steps=_steps,
     start=_start,

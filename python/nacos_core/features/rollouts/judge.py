@@ -25,6 +25,8 @@ RECOVERY_SECONDS: Final = 30
 """Time for a silent member to answer, and then for its clients to return."""
 UNSETTLED_SECONDS_MAX: Final = 120
 """Time for a member that keeps disturbing its clients to calm down."""
+TRYING_SECONDS_MAX: Final = 120
+"""Time after the pause for the check and the reload of ``sync``."""
 REPEATS_COUNT_MAX: Final = 3
 """Further rounds for a step without a clear result."""
 WATCHED_COUNT_MAX: Final = 5000
@@ -163,7 +165,7 @@ class _Evaluation:
         if self._is_interruption_over():
             return self._repeat_after_interruption()
         if self._rollout.phase == "running" and is_due and not failure:
-            return self._conclude(is_tried=is_tried)
+            return self._await_files() if self._survey.trying else self._conclude(is_tried=is_tried)
         return self._note()
 
     def _find_failed_check(self) -> str:
@@ -205,6 +207,11 @@ class _Evaluation:
         survey = _ignore_silence(self._survey, self._awaited)
         reason = "a member was interrupted, so the step is watched again"
         return _repeat(self._rollout, survey, self._found, self._rollout.repeats_count, reason)
+
+    def _await_files(self) -> AnyDecision | None:
+        finding = f"`sync` has neither applied nor rejected the new version ({name_some(sorted(self._survey.trying))})"
+        is_late = self._timers.has_lasted("trying", TRYING_SECONDS_MAX)
+        return self._note(place_in_step(self._rollout, finding) if is_late else "")
 
     def _conclude(self, *, is_tried: bool) -> AnyDecision | None:
         """Decide at the end of the pause, for a step that is not clearly worse."""

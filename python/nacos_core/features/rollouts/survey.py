@@ -80,6 +80,8 @@ class Report(msgspec.Struct, array_like=True):
     """The reasons of those that have rejected it."""
     listeners: list[list[Listener]] = []
     """For each configuration of the rollout. Members of 0.4.0 send none."""
+    trying: set[str] = set()
+    """Addresses whose ``sync`` gets the new version, and has neither applied nor rejected it yet."""
 
 
 class Survey(msgspec.Struct, frozen=True):
@@ -101,7 +103,8 @@ class Survey(msgspec.Struct, frozen=True):
     deaths: dict[str, int] = {}
     applied: set[str] = set()
     rejections: dict[str, str] = {}
-    """These five unite the fields of all reports."""
+    trying: set[str] = set()
+    """These six unite the fields of all reports."""
     vacated: frozenset[str] = frozenset()
     """Ids of the members that have been down for longer than their clients need to move."""
     cohorts: list[Cohort] = []
@@ -202,6 +205,7 @@ def combine(
         aliases={pair for report in found for pair in report.aliases},
         readers={ip for report in found for ip in report.readers},
         deaths=sum((Counter(report.deaths) for report in found), Counter[str]()),
+        trying={ip for report in found for ip in report.trying},
         applied={ip for report in found for ip in report.applied},
         rejections={ip: reason for report in found for ip, reason in report.rejections.items()},
     )

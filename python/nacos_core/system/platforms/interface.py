@@ -5,7 +5,7 @@ import signal
 import socket
 import subprocess
 from abc import ABC, abstractmethod
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import IO, Any, NamedTuple, TextIO
@@ -42,6 +42,10 @@ class Platform(ABC):
     @abstractmethod
     def copy_access(self, old: Path, new: IO[bytes]) -> None:
         """Give a new file the permissions of an old one."""
+
+    def is_mounted_alone(self, file: Path) -> bool:
+        """Return whether a file is known to be the source or the target of a mount, which a rename cannot change."""
+        return False
 
     def lock_folder(self, folder: Path) -> AbstractContextManager[object]:
         """Lock a folder, if the system can. Raise BlockingIOError if another process has its lock."""
@@ -173,6 +177,10 @@ class Platform(ABC):
     def find_sockets(self) -> Iterator[socket.socket]:
         """Yield the sockets of this process. Each is valid only until the next."""
 
+    def find_descriptors(self) -> Iterator[tuple[int, os.stat_result]]:
+        """Yield the open files and sockets that a fork would inherit."""
+        yield from ()
+
     def describe_socket_error(self, error: OSError, number: int) -> str:
         """Return the text for the number of an error."""
         return os.strerror(number)
@@ -181,6 +189,8 @@ class Platform(ABC):
 
     termination_signal = signal.SIGTERM
     """The signal with which service managers stop a program."""
+    quit_signal: signal.Signals | None = None
+    """The signal with which some images stop their server."""
     terminal_signals: tuple[signal.Signals, ...] = ()
     """The signals that report the end of the terminal."""
     wait_seconds_max = 3600.0
@@ -199,9 +209,26 @@ class Platform(ABC):
     def open_signal_receiver(self, *more: signal.Signals) -> AbstractContextManager[AsyncIterator[int]]:
         """Receive the ``stop_signals``, and further ones, in the event loop of a command."""
 
+    def read_given_environment(self) -> dict[str, str]:
+        """Return the variables of this process, without those that Python has set at its start."""
+        return dict(os.environ)
+
+    def keep_exit_codes(self) -> None:  # noqa: B027 - only Unix can drop them
+        """Let this process wait for its children, whatever it has inherited."""
+
+    def start_child(
+        self, words: Sequence[str], variables: Mapping[str, str], ignored: Set[int]
+    ) -> subprocess.Popen[bytes]:
+        """Start a program as a shell would, with the inherited files, and with these signals ignored."""
+        return subprocess.Popen(words, env=variables, close_fds=False)
+
+    def shares_signals(self, child: subprocess.Popen[bytes]) -> bool:
+        """Return whether a signal to the group of this process also reaches a child."""
+        return True
+
     @abstractmethod
     def pass_signal(self, child: subprocess.Popen[bytes], number: int) -> None:
-        """Give a child a signal that this process has received."""
+        """Give a child a signal that this process has received. The number 0 has no effect."""
 
     @abstractmethod
     def wait_for_child(self, child: subprocess.Popen[bytes]) -> int:

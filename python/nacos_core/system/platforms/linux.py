@@ -1,21 +1,28 @@
 """Linux. Without ``/proc``, the answers are those of any Unix."""
 
+import errno
 import os
 import resource
+import signal
 import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 from nacos_core.system.platforms.control_groups import find_memory_limits, find_processor_limits
 from nacos_core.system.platforms.interface import MemoryUse
+from nacos_core.system.platforms.mounts import is_root_of_mount
 from nacos_core.system.platforms.unix import Unix, find_soft_limit
 
 if sys.platform != "linux":  # type checkers then skip the rest
     raise ImportError("this module needs Linux")
 
 _M_MMAP_THRESHOLD: Final = -3
+_PR_SET_PDEATHSIG: Final = 1
+_ACCESS_ATTRIBUTES: Final = ("system.posix_acl_access", "system.nfs4_acl", "security.selinux")
 
 
 class Linux(Unix):
@@ -23,6 +30,32 @@ class Linux(Unix):
 
     def allocate(self, descriptor: int, bytes_count: int) -> None:
         os.posix_fallocate(descriptor, 0, bytes_count)
+
+    def _copy_access_lists(self, old: Path, new: int) -> None:
+        for name in _ACCESS_ATTRIBUTES:
+            wanted = _read_attribute(old, name)
+            if wanted == _read_attribute(new, name):
+                continue
+            if wanted is None:
+                os.removexattr(new, name)  # inherited from the folder
+            else:
+                os.setxattr(new, name, wanted)
+
+    def is_mounted_alone(self, file: Path) -> bool:
+        return is_root_of_mount(file)
+
+    def read_given_environment(self) -> dict[str, str]:
+        found = dict(os.environ)
+        with suppress(OSError):  # in the locale C, Python sets LC_CTYPE (PEP 538)
+            given = os.fsdecode(Path("/proc/self/environ").read_bytes()).split("\0")
+            found.pop("LC_CTYPE", None)
+            found.update(each.partition("=")[::2] for each in given if each.startswith("LC_CTYPE="))
+        return found
+
+    def _prepare_tie_to_parent(self) -> Callable[[], object]:
+        import ctypes
+
+        return partial(ctypes.CDLL(None).prctl, _PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGKILL))
 
     def uptime_ns(self) -> int:
         return time.clock_gettime_ns(time.CLOCK_BOOTTIME)
@@ -72,6 +105,15 @@ class Linux(Unix):
 def _read_memory_sizes() -> list[int]:
     """Return the bytes of the address space, in memory, of those in files, two others, of data and stacks."""
     return [int(each) * os.sysconf("SC_PAGE_SIZE") for each in _read("/proc/self/statm").split()]
+
+
+def _read_attribute(file: Path | int, name: str) -> bytes | None:
+    try:
+        return os.getxattr(file, name)
+    except OSError as error:
+        if error.errno not in (errno.ENODATA, errno.ENOTSUP):
+            raise
+        return None
 
 
 def _read(file: str) -> str:

@@ -1,5 +1,6 @@
 """What Linux, macOS and other systems of the Unix family have in common."""
 
+import errno
 import fcntl
 import os
 import resource
@@ -11,24 +12,32 @@ import stat
 import subprocess
 import sys
 import time
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from types import MappingProxyType
-from typing import IO, TextIO
+from typing import IO, Final, TextIO
 
 from nacos_core.system.platforms.interface import MemoryUse, Platform
 
 if sys.platform == "win32":  # type checkers then skip the rest
     raise ImportError("this module needs Unix")
 
+_IGNORED_BY_PYTHON: Final = {signal.SIGPIPE, signal.SIGXFSZ}
+_OWN_SIGNALS: Final = {
+    *(signal.SIGKILL, signal.SIGCHLD, *_IGNORED_BY_PYTHON),
+    *(signal.SIGSTOP, signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU),  # a shell must see this process stop
+    *(signal.SIGSEGV, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGTRAP, signal.SIGSYS),  # faults
+}
+
 
 class Unix(Platform):
     """See ``Platform`` for all methods."""
 
+    quit_signal = signal.SIGQUIT
     terminal_signals = (signal.SIGHUP,)
-    passed_signals = (signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2, signal.SIGWINCH, signal.SIGALRM)
+    passed_signals = tuple(sorted(signal.valid_signals() - _OWN_SIGNALS - {signal.SIGTERM, signal.SIGINT}))
     apart_from_terminal = MappingProxyType({"start_new_session": True})
 
     def open_private(self, path: str, flags: int) -> int:
@@ -40,7 +49,11 @@ class Unix(Platform):
     def copy_access(self, old: Path, new: IO[bytes]) -> None:
         before = old.stat()
         os.fchown(new.fileno(), before.st_uid, before.st_gid)
+        self._copy_access_lists(old, new.fileno())  # first, because the mode of the group is their upper limit
         os.fchmod(new.fileno(), before.st_mode & 0o777)
+
+    def _copy_access_lists(self, old: Path, new: int) -> None:
+        pass
 
     def sync_path(self, path: Path) -> None:
         descriptor = self.open_without_waiting(str(path), os.O_RDONLY)
@@ -126,10 +139,15 @@ class Unix(Platform):
             sender.settimeout(timeout_seconds)
             sender.sendto(data, address)
 
-    def find_sockets(self) -> Iterator[socket.socket]:
+    def find_descriptors(self) -> Iterator[tuple[int, os.stat_result]]:
         for descriptor in map(int, os.listdir("/dev/fd")):
             with suppress(OSError):
-                if stat.S_ISSOCK(os.fstat(descriptor).st_mode):
+                yield descriptor, os.fstat(descriptor)
+
+    def find_sockets(self) -> Iterator[socket.socket]:
+        for descriptor, status in self.find_descriptors():
+            with suppress(OSError):
+                if stat.S_ISSOCK(status.st_mode):
                     found = socket.socket(fileno=descriptor)
                     try:
                         yield found
@@ -140,6 +158,38 @@ class Unix(Platform):
         import anyio
 
         return anyio.open_signal_receiver(*self.stop_signals, *more)
+
+    def keep_exit_codes(self) -> None:
+        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+
+    def start_child(
+        self, words: Sequence[str], variables: Mapping[str, str], ignored: Set[int]
+    ) -> subprocess.Popen[bytes]:
+        tie_to_parent = self._prepare_tie_to_parent()
+
+        def prepare() -> None:  # runs between fork and exec, so it must neither import nor lock
+            tie_to_parent()
+            for each in ignored - _IGNORED_BY_PYTHON:
+                signal.signal(each, signal.SIG_IGN)
+
+        def start(*command: str) -> subprocess.Popen[bytes]:
+            return subprocess.Popen(command, env=variables, close_fds=False, preexec_fn=prepare)
+
+        try:
+            return start(*words)
+        except OSError as error:
+            if error.errno != errno.ENOEXEC:
+                raise
+        return start("/bin/sh", "-c", 'exec "$@"', "sh", *words)  # a script without #!
+
+    def _prepare_tie_to_parent(self) -> Callable[[], object]:
+        """Return a function after which the system kills the caller at the end of its parent, if it can."""
+        return lambda: None
+
+    def shares_signals(self, child: subprocess.Popen[bytes]) -> bool:
+        with suppress(OSError):
+            return os.getpgid(child.pid) == os.getpgrp()
+        return False
 
     def pass_signal(self, child: subprocess.Popen[bytes], number: int) -> None:
         if child.returncode is None:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from functools import wraps
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from nacos_core.client.administration.notes import format_time
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import combine, option
 from nacos_core.tools.shared.credentials import ADMIN_VARIABLE
@@ -61,4 +61,4 @@ def as_application(handler: Handler) -> Handler:
 
 def inherit_variables() -> dict[str, str]:
     """Return the variables for another program, which does not need the password of this one."""
-    return {name: text for name, text in os.environ.items() if name not in _OWN_SECRETS}
+    return {name: text for name, text in PLATFORM.read_given_environment().items() if name not in _OWN_SECRETS}

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import signal
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from nacos_core.features.naming.drain_limits import WAIT_SECONDS_MAX
+from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.agents.options import Opening, as_application
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, option
@@ -30,12 +32,28 @@ def _read_service(text: str) -> tuple[str, int]:
     return name, int(port)
 
 
+def _read_signal(text: str) -> int:
+    for each in signal.Signals:
+        if text.upper() in (each.name, each.name.removeprefix("SIG"), str(each.value)):
+            if each not in (*PLATFORM.stop_signals, *PLATFORM.passed_signals):
+                raise click.BadParameter(f"{each.name} cannot be held back for a drain")
+            return each
+    raise click.BadParameter(f"{text!r} is no signal such as QUIT")
+
+
+def _end_by_interrupt() -> None:
+    """A shell ends its script only if SIGINT has killed the command. The exit code 130 is not enough."""
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    signal.raise_signal(signal.SIGINT)
+
+
 @command("run", takes_program=True, epilog=_EPILOG)
 @argument("program", metavar="-- PROGRAM...", nargs=-1, required=True)
 @option(
     "--env", metavar="DATA_ID", type=kinds.filled, multiple=True, help="configuration with variables; a later one wins"
 )
 @option("--allow", metavar="NAME", multiple=True, help="let it set a variable such as PATH; may be repeated")
+@option("--stop-signal", metavar="NAME", type=_read_signal, help="stops the program gracefully, such as QUIT for nginx")
 @_of_instance("--register", metavar="SERVICE:PORT", type=_read_service, multiple=True, help="may be repeated")
 @_of_instance(
     "--ip", envvar="NACOS_CORE_INSTANCE_IP", help="address for callers (default: that on the way to the server)"
@@ -62,6 +80,7 @@ def main(
     env: Sequence[str],
     allow: Sequence[str],
     register: Sequence[tuple[str, int]],
+    stop_signal: int | None,
     group: str,
     **instance: Any,
 ) -> int:
@@ -69,11 +88,20 @@ def main(
     import anyio
 
     from nacos_core.tools.agents.registration import Registration
-    from nacos_core.tools.agents.supervision import Supervisor, load_variables
+    from nacos_core.tools.agents.supervision import Supervisor
+    from nacos_core.tools.agents.variables import load_variables
+
+    supervisor: Supervisor | None = None
 
     async def work() -> int:
+        nonlocal supervisor
         async with opening as client:
             ports = [Registration(out, client, server, *each, group, **instance) for each in register]
-            return await Supervisor(out, ports).run(program, partial(load_variables, out, client, env, group, allow))
+            supervisor = Supervisor(out, ports, stop_signal)
+            return await supervisor.run(program, partial(load_variables, out, client, env, group, allow))
 
-    return anyio.run(work)
+    try:
+        return anyio.run(work)
+    finally:
+        if supervisor and supervisor.is_interrupted:
+            _end_by_interrupt()

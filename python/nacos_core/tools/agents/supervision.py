@@ -1,19 +1,17 @@
 """Runs the process of ``nacos-core run``, and passes on its signals and its exit code."""
 
+import signal
 import subprocess
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from typing import Final
 
 import anyio
+from anyio.abc import TaskGroup
 
-from nacos_core import Client
 from nacos_core.client.opening import open_tasks
-from nacos_core.errors import ConfigRefused
 from nacos_core.system.platforms import PLATFORM
-from nacos_core.tools.agents.options import inherit_variables
 from nacos_core.tools.agents.registration import Registration
-from nacos_core.tools.agents.sources import require_plain
-from nacos_core.tools.agents.variables import read_variables
+from nacos_core.tools.agents.signal_witness import SignalWitness
 from nacos_core.tools.shared.exit_codes import Finished
 from nacos_core.tools.shared.printer import Printer
 
@@ -23,70 +21,88 @@ _NOT_FOUND: Final = 127
 _SIGNALLED: Final = 128
 
 
-async def load_variables(
-    out: Printer, client: Client, data_ids: Sequence[str], group: str, allowed: Collection[str]
-) -> dict[str, str]:
-    """Return all variables of the process. It gets no later version, so it must not count as a listener."""
-    found: dict[str, str] = {}
-    for data_id in data_ids:
-        config = require_plain(client, await client.config.get(data_id, group=group), data_id, group)
-        if config.is_stale:
-            out.note(f"no server answers: starting with the cached {data_id}")
-        try:
-            found |= read_variables(config, allowed)
-        except ConfigRefused as error:
-            await client.config.report(config, rejection=str(error))
-            raise ConfigRefused(f"cannot use {data_id}: {error}") from None
-    if names := [name for name, text in found.items() if "${" in text]:
-        out.note(f"the process gets ${{...}} as it is written in {', '.join(names)}")
-    return inherit_variables() | found
-
-
 class Supervisor:
-    """The parent of one process."""
+    """The parent of one process.
 
-    def __init__(self, out: Printer, registrations: Sequence[Registration]) -> None:
-        self._out, self._registrations = out, registrations
+    Args:
+        stop_signal: begins the drain as SIGTERM does, and the process gets it in place of any of those signals.
+    """
+
+    def __init__(self, out: Printer, registrations: Sequence[Registration], stop_signal: int | None) -> None:
+        self._out, self._registrations, self._stop_signal = out, registrations, stop_signal
         self._process: subprocess.Popen[bytes] | None = None
         self._starting, self._serving, self._draining = (anyio.CancelScope() for _ in range(3))
-        self._stop_signal = 0
+        self._witness = SignalWitness()
+        self._ignored = {each for each in signal.valid_signals() if signal.getsignal(each) == signal.SIG_IGN}
+        """As under nohup. They are still passed on, because the process may install a handler."""
+        self._drain_signals = {*PLATFORM.stop_signals} - self._ignored | {stop_signal}
+        self._stopped_by = 0
+        self._held_signal = 0
+        """The process gets it after the drain."""
+        self.is_interrupted = False
+        """SIGINT has killed the process."""
 
     async def run(self, program: Sequence[str], load: Callable[[], Awaitable[dict[str, str]]]) -> int:
         """Return the exit code after a planned end. A failure raises ``Finished``, so the server sees it as one."""
+        PLATFORM.keep_exit_codes()
         with PLATFORM.open_signal_receiver(*PLATFORM.passed_signals) as signals:
             async with open_tasks() as tasks:
                 tasks.start_soon(self._receive, signals)
                 with self._starting:
                     variables = await load()
-                    for each in self._registrations:
-                        await each.warn_if_taken()
-                if self._stop_signal:
-                    return _SIGNALLED + self._stop_signal
+                    await self._prepare(tasks)
+                if self._stopped_by:
+                    return _SIGNALLED + self._stopped_by
                 self._process = self._start(program, variables)
                 tasks.start_soon(self._serve, self._process)
                 code = await anyio.to_thread.run_sync(PLATFORM.wait_for_child, self._process)
+        self.is_interrupted = code == -signal.SIGINT
         code = code if code >= 0 else _SIGNALLED - code
-        if code and not self._stop_signal:
+        if code and not self._stopped_by:
             raise Finished(code)
         return code
 
+    async def _prepare(self, tasks: TaskGroup) -> None:
+        for each in self._registrations:
+            await each.warn_if_taken()
+        if PLATFORM.passed_signals:
+            await tasks.start(self._witness.run, [*PLATFORM.stop_signals, *PLATFORM.passed_signals])
+
     def _start(self, program: Sequence[str], variables: dict[str, str]) -> subprocess.Popen[bytes]:
         try:
-            return subprocess.Popen(program, env=variables, close_fds=False)
+            return PLATFORM.start_child(program, variables, self._ignored)
         except OSError as error:
             self._out.note(f"cannot start {program[0]}: {error.strerror}")
             raise Finished(_NOT_FOUND if isinstance(error, FileNotFoundError) else _NOT_EXECUTABLE) from None
 
     async def _receive(self, signals: AsyncIterator[int]) -> None:
         async for number in signals:
-            if number in PLATFORM.stop_signals and not self._draining.cancel_called:
-                if self._stop_signal:  # the second one does not wait for callers
-                    self._draining.cancel()
-                self._stop_signal = number
+            is_stop, is_repeated = number in self._drain_signals, bool(self._stopped_by)
+            if is_stop:  # before any wait, because the process may end by the same signal
+                self._stopped_by = number
                 self._starting.cancel()
-                self._serving.cancel()
-            elif self._process:
+            if self._process is None:
+                continue
+            has_arrived = await self._witness.has_seen(number) and PLATFORM.shares_signals(self._process)
+            if is_stop:
+                self._stop(self._process, 0 if has_arrived else self._stop_signal or number, is_repeated=is_repeated)
+            elif not has_arrived:
+                self._warn_of_quit(number)
                 PLATFORM.pass_signal(self._process, number)
+
+    def _stop(self, process: subprocess.Popen[bytes], number: int, *, is_repeated: bool) -> None:
+        """Drain, and then send the signal unless it is 0. A repeated signal does not wait for callers."""
+        if self._draining.cancel_called:
+            PLATFORM.pass_signal(process, number)
+            return
+        self._held_signal = number or self._held_signal
+        self._serving.cancel()
+        if is_repeated:
+            self._draining.cancel()
+
+    def _warn_of_quit(self, number: int) -> None:
+        if self._registrations and number == PLATFORM.quit_signal:
+            self._out.note("passing SIGQUIT on without a drain: if it stops this program, give --stop-signal QUIT")
 
     async def _serve(self, process: subprocess.Popen[bytes]) -> None:
         with self._serving:
@@ -99,4 +115,4 @@ class Supervisor:
                 for each in self._registrations:
                     tasks.start_soon(each.drain)
         self._draining.cancel()
-        PLATFORM.pass_signal(process, self._stop_signal)
+        PLATFORM.pass_signal(process, self._held_signal)

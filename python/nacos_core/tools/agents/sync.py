@@ -34,6 +34,7 @@ def _read_mode(text: str) -> int:
 @option("--check", metavar="COMMAND", type=kinds.filled, help=_CHECK_HELP)
 @option("--reload", metavar="COMMAND", type=kinds.filled, help="makes the program read the new file")
 @flag("--once", help="write the file, and exit")
+@flag("--in-place", help="write into the existing file, for one that is mounted or has another owner; not atomic")
 @option("--mode", metavar="MODE", type=_read_mode, help="permissions (default: as they are; 600 for a new file)")
 @option("--settle", metavar="TIME", type=kinds.seconds(0), default=1.0, help="merge the changes within this time (1s)")
 @option(
@@ -62,13 +63,14 @@ def main(
 
     from nacos_core.tools.agents.following import Follower
     from nacos_core.tools.agents.guarded_file import GuardedFile
-    from nacos_core.tools.agents.sources import ConfigSource, TemplateSource
+    from nacos_core.tools.agents.sources import ConfigSource
+    from nacos_core.tools.agents.templates import TemplateSource
     from nacos_core.tools.shared.signals import until_signalled
 
     check_choice({"--config": config, "--template": template}, is_required=True)
     if template and template.resolve() == file.resolve():
         raise click.UsageError("FILE would replace its own template")
-    target = GuardedFile(out, file.resolve(), **handling)
+    target = GuardedFile(out, file.absolute(), **handling)
 
     async def work() -> int:
         await target.recover()

@@ -67,7 +67,7 @@ def drain(
         out.result(report, report.detail, "callers that poll without a subscription cannot be seen")
     except nacos_core.DrainUnconfirmed as error:
         out.result(report := error.report)
-    if rows := [(format_address(it.ip, it.port), _name(it), it.agent, it.member, it.state) for it in report.waiting]:
+    if rows := [(_locate(it), _name(it), it.agent, it.member, it.state) for it in report.waiting]:
         out.table(("SUBSCRIBER", "APPLICATION", "CLIENT", "MEMBER", "STATE"), rows)
     if report.problems:
         out.note(f"it is not known to be safe to stop {address}:", *report.problems)
@@ -97,6 +97,10 @@ def _describe_unwatched(address: str, namespace: str | None, group: str | None, 
         f"only the wait has ended: {address} stays offline, and callers may still use it. "
         f"`nacos-core naming drain {' '.join(map(quote, words))} --undo` brings it online again{reach}"
     )
+
+
+def _locate(subscriber: WaitingSubscriber) -> str:
+    return format_address(subscriber.ip, subscriber.port) if subscriber.port else subscriber.ip  # a file has no port
 
 
 def _name(subscriber: WaitingSubscriber) -> str:

@@ -172,8 +172,8 @@ class Command(_Program):
 
     def _complete_name(self, context: click.Context, name: str, known: list[str]) -> str:
         found = [name] if name in known else [each for each in known if self._abbreviates and each.startswith(name)]
-        if len(found) > 1 and "--context" in found:  # scripts are older than it, and may have `--con` for `--content`
-            found.remove("--context")
+        # Scripts are older than these options, and may have `--con` for `--content`.
+        found = [each for each in found if each not in ("--context", "--stop-signal")] or found
         if len(found) == 1:
             return found[0]
         if self.has_secrets and not name.startswith("--"):

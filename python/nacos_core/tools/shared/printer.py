@@ -2,6 +2,7 @@
 
 import json
 import logging
+import os
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -120,7 +121,10 @@ class Printer:
         """Print a line about the command to stderr, and an indented line for each detail."""
         self._end_bar()
         lines = (self.target.complete(each, is_for_person=sys.stderr.isatty()) for each in (text, *details))
-        print(f"nacos-core {self.command}: " + "\n  ".join(map(to_line, lines)), file=sys.stderr, flush=True)
+        try:
+            print(f"nacos-core {self.command}: " + "\n  ".join(map(to_line, lines)), file=sys.stderr, flush=True)
+        except OSError:  # a closed terminal must not end `run` or `sync`
+            sys.stderr = open(os.devnull, "w", encoding="utf-8")  # noqa: SIM115 - for the rest of the process
 
     def hint(self, text: str) -> None:
         """Print a line to stderr if that is a terminal. A script may take any text there for a failure."""

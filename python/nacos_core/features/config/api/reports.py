@@ -4,6 +4,7 @@ import re
 from typing import Final
 
 import msgspec
+import trio
 
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.printable import to_line
@@ -12,14 +13,17 @@ from nacos_core.features.config.api.queries import CLIENT_KEY
 from nacos_core.features.config.api.reasons import ReasonFilter
 from nacos_core.features.config.reports import BATCH_COUNT_MAX, REASON_CHARACTERS_MAX, ClientReport, Outcome
 from nacos_core.features.config.rules import check_key
+from nacos_core.features.config.tasks.file_reports import FileService
 from nacos_core.features.config.tasks.reports import ReportService
-from nacos_core.server.authorization import ANY, check, passes
+from nacos_core.features.naming.file_reports import FileReport, FileState
+from nacos_core.server.authorization import ANY, check, may, passes
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcParameters, grpc_endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 
 _NAME_CHARACTERS_MAX: Final = 64
+_PATH_CHARACTERS_MAX: Final = 400
 _ABSENT: Final = "none"
 """Stands for the MD5 of a configuration that does not exist. An empty text is more often an unset variable."""
 
@@ -70,6 +74,7 @@ class ReportedVersions(GrpcParameters):
     app_name: str = ""
     client_name: str = ""
     reports: tuple[ReportedVersion, ...] = ()
+    file: FileState | None = None
 
 
 @grpc_endpoint("ConfigReportRequest", "ConfigReportResponse", access="permission")
@@ -90,13 +95,40 @@ def report_versions(call: GrpcCall, asked: ReportedVersions) -> None:
         md5, reason = _read_md5(each.md5 or _ABSENT), each.reason if outcome == "rejected" else ""
         checked.append((key, ClientReport(client, ip, md5, outcome, now_ms, reason, application, True, name)))
     permitted = [(key, report) for key, report in checked if passes(context, request, "r", "config", key)]
-    if not permitted:
+    if asked.file:
+        _report_file(call, asked.file, namespace_of(asked.tenant), application)
+    elif not permitted:
         check(context, request, "r", "config", checked[0][0] if checked else (namespace_of(asked.tenant), ANY, ANY))
     reasons = ReasonFilter(context, request, namespace_of(asked.tenant))
     for key, report in permitted:
         reason = _shorten(reasons.hide(key, report.md5, report.reason), REASON_CHARACTERS_MAX)
         context.own(ReportService).add(key, msgspec.structs.replace(report, reason=reason))
     call.answer(clientName=name)
+
+
+def _report_file(call: GrpcCall, file: FileState, namespace: str, application: str) -> None:
+    """Store the report on a file, if its client may read one of the inputs."""
+    context, request = call.context, call.request
+    inputs = [(each.kind, (namespace, each.group, each.name), addresses) for each, addresses in file.inputs]
+    permitted = [(kind, key, addresses) for kind, key, addresses in inputs if passes(context, request, "r", kind, key)]
+    if not permitted:
+        kind, key = inputs[0][:2] if inputs else ("naming", (namespace, ANY, ANY))
+        check(context, request, "r", kind, key)
+    is_shown_as_rejection = file.problem == "rejected" and any(kind == "config" for kind, *_ in inputs)
+    report = FileReport(
+        ip=_shorten(request.client_ip),
+        name=_shorten(file.name, _PATH_CHARACTERS_MAX),
+        application=application,
+        client=request.connection_id,
+        namespace=_shorten(namespace, _PATH_CHARACTERS_MAX),
+        addresses={key: f" {' '.join(addresses)} " for kind, key, addresses in permitted if kind == "naming"},
+        is_known=file.is_known,
+        # No client may delay the drains of services that it cannot read.
+        has_all_inputs=file.has_all_inputs or not may(context, request, "r", "naming", (namespace, ANY, ANY)),
+        problem="" if is_shown_as_rejection else file.problem,
+        seen_at=trio.current_time(),
+    )
+    context.own(FileService).add(report)
 
 
 def _read_md5(text: str) -> str:

@@ -11,6 +11,7 @@ from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.features.naming.commands import RegisterPersistent
 from nacos_core.features.naming.drain_limits import NAMED_COUNT_MAX
+from nacos_core.features.naming.tasks.drain_files import add_files
 from nacos_core.features.naming.tasks.drain_member import Answer, Question, drains_of, identify
 from nacos_core.results.naming import DrainReport
 from nacos_core.server.authorization import author_of
@@ -175,9 +176,10 @@ class Drain:
                 report.problems.append(f"member {member} {answer.obstacle}")
             elif answer.is_listed or answer.has_changed:
                 report.problems.append(f"member {member} still lists it")
-        del report.waiting[NAMED_COUNT_MAX:]
         if report.waiting_count:
             report.problems.append(f"subscribers that have not acknowledged: {report.waiting_count}")
+        add_files(report, {member: each.files for member, each in self._answers.items()})
+        del report.waiting[NAMED_COUNT_MAX:]
         report.warnings += (f"member {each} is down: its clients are taken to have moved" for each in self._vacated)
         if lead_ms := max((each.lead_ms for each in answers), default=0):
             report.warnings.append(_CLOCKS.format(lead_ms / 1000))

@@ -12,6 +12,7 @@ from nacos_core.consensus.membership.observations import Row
 from nacos_core.features.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.model import Instance
 from nacos_core.features.naming.switches import ClusterSwitches
+from nacos_core.features.naming.tasks.drain_files import FollowedFile, list_files
 from nacos_core.results.naming import WaitingSubscriber
 from nacos_core.server.clients.queries import APPLICATION_UNKNOWN
 from nacos_core.server.context import Context
@@ -62,6 +63,7 @@ class Answer(msgspec.Struct):
     """These clients poll any member, so several count them."""
     lead_ms: int = 0
     """See ``LogClock.others_lead_ms``."""
+    files: list[FollowedFile] = []
 
 
 class _Reads(msgspec.Struct, rename="camel"):
@@ -215,6 +217,7 @@ class Drains:
             answer.obstacle = "does not serve clients"
         elif survey := self._surveys.get(asked.drain) or self._begin(asked, clusters):
             survey.fill(answer, asked.round)
+            answer.files = list_files(context, *place)
         else:
             answer.obstacle = "follows too many drains"
         context.background.process_events()

@@ -9,7 +9,9 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import Row
+from nacos_core.features.config.receivers import read_clients
 from nacos_core.features.config.reports import ClientReport, ClientReports
+from nacos_core.features.naming.file_reports import FileReports
 from nacos_core.features.rollouts.notes import Notes, RoundNotes
 from nacos_core.features.rollouts.state import Rollout, Rollouts
 from nacos_core.features.rollouts.survey import ADDRESS_CHARACTERS_MAX, RELEASE, Report, checksum_of, group_listeners
@@ -115,6 +117,16 @@ class Reporter:
                 report.rejections[each.ip] = each.reason
 
         await self._context.background.for_each(self._context.own(ClientReports).find(key), add)
+        report.trying |= self._find_trying(key, md5)
+
+    def _find_trying(self, key: Key, md5: str) -> set[str]:
+        """Return ``Report.trying``. Unlike other clients, ``sync`` reports on every version."""
+        syncing = {each.client for each in self._context.own(FileReports).by_file.values()}
+        if not syncing:
+            return set()
+        syncing -= {each.client for each in self._context.own(ClientReports).find(key) if each.md5 == md5}
+        listeners = read_clients(self._context.hub.configs.deliveries(*key, polls=[]))
+        return {each.client_ip for each in listeners if each.client_id in syncing and each.current_md5 == md5}
 
     async def _find_aliases(self) -> set[tuple[str, str]]:
         """Return ``Report.aliases``. The reports of all rollouts are due together, and share one scan."""

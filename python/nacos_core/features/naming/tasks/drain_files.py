@@ -1,0 +1,61 @@
+"""The files of ``sync`` in a drain. Its client acknowledges a list before the program has the new file."""
+
+from collections.abc import Mapping
+from typing import Final
+
+import msgspec
+import trio
+
+from nacos_core.common.names import Key
+from nacos_core.features.naming.file_reports import RESTART_SECONDS, FileReports
+from nacos_core.results.naming import DrainReport, WaitingSubscriber
+from nacos_core.server.context import Context
+
+_ABANDONED: Final = "a file may still have the address, but its `sync` has ended more than a minute ago"
+
+
+class FollowedFile(msgspec.Struct, array_like=True):
+    """A file that is made from the drained service."""
+
+    ip: str
+    name: str
+    application: str
+    may_have_address: bool
+    is_connected: bool
+    unseen_seconds: float
+
+
+def list_files(context: Context, service: Key, address: tuple[str, int]) -> list[FollowedFile]:
+    """Return the files that were reported to this member."""
+    found = []
+    for each in context.own(FileReports).by_file.values():
+        if each.may_use(service):
+            is_connected = context.hub.naming.client_summary(each.client) is not None
+            state = each.may_have(service, *address), is_connected, trio.current_time() - each.seen_at
+            found.append(FollowedFile(each.ip, each.name, each.application, *state))
+    return found
+
+
+def add_files(report: DrainReport, by_member: Mapping[str, list[FollowedFile]]) -> None:
+    """Add the files that may still have the address. If a client has changed its member, the latest report counts."""
+    known = [(each, member) for member, files in by_member.items() for each in files]
+    known.sort(key=lambda pair: (pair[0].is_connected, -pair[0].unseen_seconds))
+    latest = {(each.ip, each.name): (each, member) for each, member in known}
+    holding = [(each, member) for each, member in latest.values() if each.may_have_address]
+    waiting = [
+        _describe(each, member)
+        for each, member in holding
+        if each.is_connected or each.unseen_seconds < RESTART_SECONDS
+    ]
+    if len(waiting) < len(holding):
+        report.warnings.append(_ABANDONED)
+    if waiting:
+        report.problems.append(f"files of `sync` that may still have the address: {len(waiting)}")
+        report.waiting_count += len(waiting)
+        report.waiting += waiting
+
+
+def _describe(file: FollowedFile, member: str) -> WaitingSubscriber:
+    return WaitingSubscriber(
+        file.ip, 0, file.application, f"file {file.name}", member, "connected" if file.is_connected else "disconnected"
+    )
