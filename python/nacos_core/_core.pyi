@@ -2011,6 +2011,9 @@ class Log:
     @property
     def synced_index(self) -> int: ...
     @property
+    def writing_seconds(self) -> float | None:
+        """The total time that the writer thread has needed for the disk; None without such a thread."""
+    @property
     def committed_index(self) -> int:
         """The committed index. After a restart it is the one in the last synced write or in the snapshot."""
     @property

@@ -231,7 +231,7 @@ def tls_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Pa
     assert cli.main(["tls", "init", "--folder", str(folder)]) == 0
     files = {"tls_cert": "localhost.pem", "tls_key": "localhost-key.pem", "tls_client_ca": "ca.pem"}
     settings = Settings(port=0, data=folder / "data", **{name: folder / file for name, file in files.items()})
-    background = Background(lambda ports: run_node(settings), clock=MovableClock())
+    background = Background(lambda: run_node(settings), clock=MovableClock())
     yield f"127.0.0.1:{background.resource.http_port}", folder
     background.stop()
 

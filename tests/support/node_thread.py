@@ -147,9 +147,8 @@ class NodeThread:
         connection.call("HealthCheckRequest", {})  # the response follows the pushes
 
     @asynccontextmanager
-    async def _open(self, ports: list[int]) -> AsyncIterator[Node]:
+    async def _open(self) -> AsyncIterator[Node]:
         _log_lines.set(self._log_lines)
-        ports += [self.port, self.grpc_port]
         # Further threads of the core would count real time.
         own = ["--threads", "1", "--port", str(self.port), "--data", str(self.data)]
         flags = parse_flags([*own, *self.arguments])

@@ -7,9 +7,11 @@ import signal
 import subprocess
 import sys
 import time
+from contextlib import closing
 
 import pytest
 
+from nacos_core._core import Log
 from nacos_core.system.stalls import Stalls
 
 
@@ -60,6 +62,35 @@ def test_slow_sync_is_measured_from_the_write(caplog: pytest.LogCaptureFixture, 
     assert warning.startswith("stall: a sync of the log took 300 ms. If")
 
 
+@pytest.mark.parametrize(
+    ("disk_seconds", "remedy", "cause"), [(0.01, "interpreter lock", "lock"), (0.9, "disk", "sync")]
+)
+def test_the_disk_is_blamed_only_for_its_own_time(caplog, disk_seconds, remedy, cause):
+    stalls = Stalls(lambda: 0.0, is_guest=True)
+    stalls.record_write(1, 0.0)
+    stalls.record_sync(1, 1, 0.001, writing_seconds=7.0)
+    stalls.record_write(2, 1.0)
+    stalls.record_sync(2, 2, 2.0, writing_seconds=7.0 + disk_seconds)
+    (warning,) = warnings(caplog)
+    assert (remedy in warning, cause in stalls.find_cause(1.0, 2.0)) == (True, True)
+
+
+def test_many_waits_for_the_interpreter_lock_explain_a_slow_request():
+    stalls = Stalls(lambda: 0.0, is_guest=True)
+    for due in range(10):
+        stalls.record_wakeup(due, due + 0.6)
+    stalls.record_delay("no majority", 0, 10, is_specific=False)
+    assert "interpreter lock" in stalls.find_cause(0, 10)
+
+
+def test_the_log_measures_the_time_of_its_disk(tmp_path):
+    with closing(Log.open(tmp_path)) as log:
+        before = log.writing_seconds
+        log.append(1, [b"a"])
+        log.sync()
+        assert log.writing_seconds > before
+
+
 HALTED = """
 import sys, trio
 
@@ -91,3 +122,4 @@ def test_paused_process_logs_a_warning() -> None:
         output, _ = process.communicate()
     assert process.returncode == 0
     assert "the process did not run for" in output
+    assert "interpreter lock" in output, "these nodes are embedded"

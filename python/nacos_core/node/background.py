@@ -13,6 +13,7 @@ import trio
 
 from nacos_core.errors import NacosCoreError
 from nacos_core.system.platforms import PLATFORM
+from nacos_core.system.platforms.green_threads import refuse_green_threads
 
 _logger = logging.getLogger(__name__)
 
@@ -24,11 +25,9 @@ _EXIT_SECONDS: Final = 5.0
 
 
 class Background(Generic[Resource]):
-    """An event loop in a daemon thread. It opens a resource with ports and keeps it open until ``stop``.
+    """An event loop in a daemon thread. It opens a resource and keeps it open until ``stop``.
 
     Args:
-        open: opens the resource. The context manager notes its ports in the list that it gets, so that forked processes
-            can release them.
         waits: False if the caller will await ``opened`` instead.
 
     Raises:
@@ -41,14 +40,14 @@ class Background(Generic[Resource]):
 
     def __init__(
         self,
-        open: Callable[[list[int]], AbstractAsyncContextManager[Resource]],
+        open: Callable[[], AbstractAsyncContextManager[Resource]],
         *,
         clock: trio.abc.Clock | None = None,
         waits: bool = True,
     ) -> None:
+        refuse_green_threads()
         self._open = open
         self._clock = clock
-        self._ports: list[int] = []
         self._process_id = os.getpid()
         self.failure: BaseException | None = None
         self._started: Future[Resource] = Future()
@@ -132,16 +131,6 @@ class Background(Generic[Resource]):
                     self._token.run_sync_soon(lambda: self._stop.set() if self._started.done() else self._life.cancel())
             self._thread.join(timeout_seconds)
 
-    def release_after_fork(self) -> None:
-        """Close the sockets in a forked process. Otherwise they would stay open after the end of the original one."""
-        null = os.open(os.devnull, os.O_RDWR)
-        for found in PLATFORM.find_sockets():
-            with suppress(OSError):
-                address = found.getsockname()
-                if isinstance(address, tuple) and len(address) > 1 and address[1] in self._ports:
-                    os.dup2(null, found.fileno(), inheritable=False)  # the objects of the event loop keep their numbers
-        os.close(null)
-
     def _run_soon(self, function: Callable[[], object]) -> None:
         if os.getpid() != self._process_id:
             raise RuntimeError(
@@ -178,7 +167,7 @@ class Background(Generic[Resource]):
         self._token, self._stop, self._life = trio.lowlevel.current_trio_token(), trio.Event(), trio.CancelScope()
         self._has_loop.set()
         with self._life:
-            async with self._open(self._ports) as resource, trio.open_nursery() as self._calls:
+            async with self._open() as resource, trio.open_nursery() as self._calls:
                 self._started.set_result(resource)
                 await self._stop.wait()
                 self._calls.cancel_scope.cancel()
@@ -219,11 +208,5 @@ def _stop_all() -> None:
         each.stop(_EXIT_SECONDS)
 
 
-def _release_all_after_fork() -> None:
-    for each in list(_running):
-        each.release_after_fork()
-    _running.clear()
-
-
 atexit.register(_stop_all)
-PLATFORM.register_at_fork(after_in_child=_release_all_after_fork)
+PLATFORM.register_at_fork(after_in_child=_running.clear)

@@ -18,7 +18,7 @@ from nacos_core.node.running import run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.node.visits import Visited, awaited
 from nacos_core.settings import Settings
-from nacos_core.system.listeners import open_listener
+from nacos_core.system.listeners import bind, open_listener
 from nacos_core.system.supervision import only_error
 
 RESERVATION_OFFSET: Final = 3
@@ -212,7 +212,7 @@ def _reserving(ports: list[int]) -> Iterator[None]:
     with ExitStack() as reservations:
         for port in ports:
             with suppress(OSError):  # a taken port keeps them away, too
-                reservations.enter_context(socket.socket()).bind(("127.0.0.1", port + RESERVATION_OFFSET))
+                bind(reservations.enter_context(socket.socket()), "127.0.0.1", port + RESERVATION_OFFSET)
         yield
 
 

@@ -147,7 +147,7 @@ class Node(Visited, WithClient):
         if is_log_empty:
             address = "" if self._listeners is None else self.address
             found_cluster(self._log, self.identity, address, settings, self._cluster_settings, random_bytes)
-        self._stalls = Stalls(runtime.cpu_seconds, warns=self._cluster is not None)
+        self._stalls = Stalls(runtime.cpu_seconds, warns=self._cluster is not None, is_guest=runtime.shares_interpreter)
         self._raft = RaftDriver(
             replica=self._make_replica(),
             log=self._log,

@@ -8,20 +8,23 @@ from typing import Any, Final, Generic, TypeVar
 
 import trio
 
-from nacos_core import limits
 from nacos_core.errors import SettingsError
 from nacos_core.node.background import Background
 from nacos_core.node.clients import WithBlockingClient
 from nacos_core.node.embedded_cluster import EmbeddedCluster, cluster_settings, run_cluster
 from nacos_core.node.node import Node
 from nacos_core.node.running import run_node
+from nacos_core.node.runtime import Runtime
+from nacos_core.node.start_watch import StartWatch
 from nacos_core.options import Auth
 from nacos_core.settings import Settings, from_arguments
+from nacos_core.system.forks import open_temporary_folder
 from nacos_core.system.logs import log_to_stderr
 
 Opened = TypeVar("Opened")
 Blocking = TypeVar("Blocking")
 
+_EMBEDDED: Final = Runtime(shares_interpreter=True)
 _OF_ONE_MEMBER: Final = frozenset({"host", "port", "peer_port", "data", "cluster", "join", "advertise"})
 
 
@@ -30,13 +33,13 @@ class Opening(AsyncContextDecorator, Generic[Opened, Blocking]):
 
     def __init__(
         self,
-        open: Callable[[list[int]], AbstractAsyncContextManager[Opened]],
+        open: Callable[[], AbstractAsyncContextManager[Opened]],
         wrap: Callable[[Background[Opened]], Blocking],
     ) -> None:
         self._open, self._wrap = open, wrap
 
     async def __aenter__(self) -> Opened:
-        self._block = self._open([]) if trio.lowlevel.in_trio_task() else self._beside_asyncio()
+        self._block = self._open() if trio.lowlevel.in_trio_task() else self._beside_asyncio()
         return await self._block.__aenter__()
 
     async def __aexit__(self, *error: Any) -> None:
@@ -109,6 +112,7 @@ def open_node(
     push_merge_ms: int = 100,
     admin_password: str | None = None,
     data_key_file: str | Path | None = None,
+    start_timeout_seconds: float | None = None,
     **settings: object,
 ) -> Opening[Node, BlockingNode]:
     """Run a node inside a block. At its end the node is stopped and all resources are released.
@@ -119,6 +123,7 @@ def open_node(
         port: HTTP port. The gRPC port is 1000 higher. 0 selects free ports, None opens no sockets at all.
         data: data folder. None creates a temporary one, which is removed at the end.
         data_key_file: encrypts the stored data (docs/reference/encryption.md).
+        start_timeout_seconds: raise ``StartError`` after this time. None: wait for the other members without an end.
         settings: any other setting, with its name and value in the TOML file, and ``cluster_secret``.
 
     Raises:
@@ -126,10 +131,10 @@ def open_node(
         LogError: the log failed while the node was running. Only under trio does that cancel the block.
     """
 
-    def open(ports: list[int]) -> AbstractAsyncContextManager[Node]:
+    def open() -> AbstractAsyncContextManager[Node]:
         plain = Settings(host=host, port=port, push_merge_ms=push_merge_ms, admin_password=admin_password)
         chosen = _choose(plain, data=data, auth=auth, insecure=insecure, data_key_file=data_key_file, **settings)
-        return run_node(chosen, announce=lambda node: ports.extend(_list_ports(chosen, node.http_port)))
+        return run_node(chosen, runtime=_EMBEDDED, watch=StartWatch(start_timeout_seconds))
 
     return Opening(open, lambda background: BlockingNode(background.resource))
 
@@ -157,17 +162,14 @@ def open_cluster(
     """
 
     @asynccontextmanager
-    async def open(ports: list[int]) -> AsyncIterator[EmbeddedCluster]:
-        import tempfile
-
+    async def open() -> AsyncIterator[EmbeddedCluster]:
         if own := settings.keys() & _OF_ONE_MEMBER:
             raise SettingsError(f"open_cluster chooses {min(own)} for each node: to set it, open each with open_node")
         members = cluster_settings(count, election_timeout_ms=election_timeout_ms, heartbeat_ms=heartbeat_ms)
         shared = {"auth": auth, "admin_password": admin_password, "data_key_file": data_key_file, **settings}
-        ports += (port for each in members for port in _list_ports(each, each.port))
-        with tempfile.TemporaryDirectory(prefix="nacos-core-cluster-") as folder:
+        with open_temporary_folder("nacos-core-cluster-") as folder:
             members = [_choose(each, data=Path(folder, str(number)), **shared) for number, each in enumerate(members)]
-            async with run_cluster(members) as cluster:
+            async with run_cluster(members, lambda number: _EMBEDDED) as cluster:
                 await cluster.start_all()
                 yield cluster
 
@@ -182,12 +184,3 @@ def _choose(plain: Settings, **given: object) -> Settings:
     elif "log_level" in given:
         logging.getLogger("nacos_core").setLevel(chosen.log_level.upper())
     return chosen
-
-
-def _list_ports(settings: Settings, port: int | None) -> list[int]:
-    """Return the ports that a forked process must release."""
-    if port is None:
-        return []
-    is_member = settings.cluster or settings.join or settings.advertise
-    peer_ports = [settings.peer_port or port + limits.PEER_PORT_OFFSET] if is_member else []
-    return [port, port + limits.GRPC_PORT_OFFSET, *peer_ports]

@@ -1,7 +1,8 @@
 """Runs a node inside a block: its start, the healing of a damaged folder before it, and its stop."""
 
 from collections.abc import AsyncIterator, Callable
-from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack, asynccontextmanager, nullcontext
+from typing import TypeAlias
 
 import trio
 
@@ -17,12 +18,21 @@ from nacos_core.system.resources import raise_descriptor_limit
 from nacos_core.system.storage import lock_log, open_folder
 from nacos_core.system.supervision import only_error
 
+Watch: TypeAlias = Callable[[Node], AbstractContextManager[object]]
+
 
 @asynccontextmanager
 async def run_node(
-    settings: Settings, *, announce: Callable[["Node"], None] = lambda node: None, runtime: Runtime | None = None
+    settings: Settings,
+    *,
+    announce: Callable[["Node"], None] = lambda node: None,
+    runtime: Runtime | None = None,
+    watch: Watch = nullcontext,
 ) -> AsyncIterator["Node"]:
-    """Run a node like ``open_node``. Call ``announce`` when the ports are bound, before the node is ready."""
+    """Run a node like ``open_node``. Call ``announce`` when the ports are bound, before the node is ready.
+
+    ``watch`` surrounds the waits of the start.
+    """
     check_runs_on_trio("run_node")
     raise_descriptor_limit(PLATFORM.open_files_count_min)
     runtime = runtime or Runtime()
@@ -33,20 +43,22 @@ async def run_node(
         except (LogCorrupt, FolderDamaged) as error:
             damage = error
         if damage is not None:  # outside the handler, or later errors would name this one as their cause
-            await _heal(damage, settings, runtime)
+            await _heal(damage, settings, runtime, watch)
             node = await stack.enter_async_context(_assemble(settings, runtime))
-        await node._start(announce)
+        with watch(node):
+            await node._start(announce)
         yield node
         await node._hand_over()
 
 
-async def _heal(error: LogCorrupt | FolderDamaged, settings: Settings, runtime: Runtime) -> None:
+async def _heal(error: LogCorrupt | FolderDamaged, settings: Settings, runtime: Runtime, watch: Watch) -> None:
     with ExitStack() as resources:
         storage = runtime.storage or open_folder(settings.data, resources, open_keyring(settings.data_key_file))
         damage = healing.judge_damage(error, storage, settings)
         with lock_log(storage.place):  # no command may change the folder meanwhile
             async with _assemble(settings, healing.stand_in(runtime, storage.place, damage)) as node:
-                cluster, peers = await node._wait_for_majority(damage)
+                with watch(node):
+                    cluster, peers = await node._wait_for_majority(damage)
         healing.heal(storage, runtime, damage, cluster, peers)
 
 

@@ -61,6 +61,8 @@ class Runtime(msgspec.Struct, frozen=True, kw_only=True):
     """Connects to targets of health checks; None: TCP."""
     cpu_seconds: Callable[[], float] = process_cpu_seconds
     """CPU time used so far. It distinguishes a process that was paused from one that was busy."""
+    shares_interpreter: bool = False
+    """Another program runs in this process, and may delay the node."""
     open_process: OpenProcess = trio.lowlevel.open_process
     traffic: Traffic | None = None
     """Only for tests. None: the core answers most requests without Python."""

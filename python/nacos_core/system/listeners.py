@@ -4,6 +4,7 @@ import errno
 import socket
 from typing import Final
 
+from nacos_core.system.forks import withhold_port
 from nacos_core.system.hosts import Place
 from nacos_core.system.platforms import PLATFORM
 
@@ -27,7 +28,7 @@ def open_listener(place: Place, port: int, backlog_count: int) -> socket.socket:
     """
     family, host = place
     if port and any(_is_answered(each, port) for each in _LOOPBACKS_OF_WILDCARDS.get(host, [place])):
-        cause = "another server answers there, such as a forgotten Nacos"
+        cause = "another server answers there, such as a forgotten Nacos, or another process of this program"
         raise OSError(errno.EADDRINUSE, f"Address already in use: {cause}")
     listener = socket.socket(family, socket.SOCK_STREAM)
     try:
@@ -46,6 +47,7 @@ def bind(opened: socket.socket, host: str, port: int) -> None:
         opened.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0 if host == "::" else 1)
     opened.bind((host, port))
     opened.setblocking(False)
+    withhold_port(opened)
 
 
 def _is_answered(place: Place, port: int) -> bool:

@@ -25,8 +25,14 @@ _logger = logging.getLogger(__name__)
 
 NO_LEADER: Final = "no leader was known"
 PAUSED: Final = "the process was paused or busy"
+LOCK_HELD: Final = "the program held the interpreter lock, or the process was paused"
 PASSWORD_CHECKS: Final = "passwords waited for their check"
 _SLOW_SYNC: Final = "a sync of the log was slow"
+_FOR_OWN_PROCESS: Final = "If this happens often, give the node more processor time or a longer --election-timeout-ms"
+_FOR_GUEST: Final = (
+    "The node waits while its program holds the interpreter lock or the event loop. If this happens often, move "
+    "computing work or the node to another process"
+)
 
 
 class _Delay(msgspec.Struct):
@@ -45,12 +51,16 @@ class Stalls:
     Args:
         cpu_seconds: returns the CPU time used by this process so far.
         warns: log stalls, which can cause an election.
+        is_guest: the node runs inside another program.
     """
 
-    def __init__(self, cpu_seconds: Callable[[], float], *, warns: bool = True) -> None:
+    def __init__(self, cpu_seconds: Callable[[], float], *, warns: bool = True, is_guest: bool = False) -> None:
         self.count = 0
         """Number of reported stalls."""
         self._warns = warns
+        self._pause, self._remedy = (LOCK_HELD, _FOR_GUEST) if is_guest else (PAUSED, _FOR_OWN_PROCESS)
+        self._writing_seconds = 0.0
+        """The total time of the disk at the last sync."""
         self._delays: deque[_Delay] = deque(maxlen=DELAYS_COUNT)
         self._lasting: dict[str, float] = {}
         """Start of each delay that has not ended."""
@@ -77,16 +87,16 @@ class Stalls:
     def record_wakeup(self, due: float, now: float) -> None:
         """Record that the timer task has woken up, which was due at ``due``."""
         late = now - due
-        self.record_delay(PAUSED, due, now, is_specific=False)
+        self.record_delay(self._pause, due, now, is_specific=False)
         if late >= STALL_SECONDS and self._warns:
             # Some of this CPU time may have been used before ``due``, so the reported pause is a lower bound.
             self.count += 1
             ran = min(late, self._cpu_seconds() - self._cpu_before)
             _logger.warning(
-                "stall: the timer woke %.0f ms late; the process did not run for %.0f ms of that. If this "
-                "happens often, give the node more processor time or a longer --election-timeout-ms",
+                "stall: the timer woke %.0f ms late; the process did not run for %.0f ms of that. %s",
                 late * 1000,
                 (late - ran) * 1000,
+                self._remedy,
             )
 
     def record_write(self, ticket: int, now: float) -> None:
@@ -105,8 +115,11 @@ class Stalls:
         if self._open_checks_count == HANGING_CHECKS_COUNT:
             _logger.error("the disk hangs: a sync of the log has been open for %.0f s", now - since)
 
-    def record_sync(self, ticket: int, newest_ticket: int, now: float) -> None:
-        """Record that the log is durable up to ``ticket``; ``newest_ticket`` is its last write."""
+    def record_sync(self, ticket: int, newest_ticket: int, now: float, writing_seconds: float | None = None) -> None:
+        """Record that the log is durable up to ``ticket``; ``newest_ticket`` is its last write.
+
+        ``writing_seconds`` is that of the log. It tells a slow disk from a node that has noticed the sync late.
+        """
         waited_for, since = self._written
         if not waited_for or ticket < waited_for:
             return
@@ -114,15 +127,24 @@ class Stalls:
             _logger.warning("the disk works again after %.0f s", now - since)
         self._open_checks_count = 0
         self._written = (newest_ticket, now) if newest_ticket > ticket else (0, 0.0)
-        if now - since < limits.DELAY_SECONDS:
+        disk_seconds = now - since
+        if writing_seconds is not None:
+            disk_seconds, self._writing_seconds = writing_seconds - self._writing_seconds, writing_seconds
+        if now - since >= limits.DELAY_SECONDS:
+            self._record_slow_sync(since, now, is_disk_slow=disk_seconds >= (now - since) / 2)
+
+    def _record_slow_sync(self, since: float, now: float, *, is_disk_slow: bool) -> None:
+        self.record_delay(_SLOW_SYNC if is_disk_slow else self._pause, since, now, is_specific=is_disk_slow)
+        if now - since < STALL_SECONDS or not self._warns:
             return
-        self.record_delay(_SLOW_SYNC, since, now)
-        if now - since >= STALL_SECONDS and self._warns:
-            self.count += 1
+        self.count += 1
+        took_ms = (now - since) * 1000
+        if is_disk_slow:
             _logger.warning(
-                "stall: a sync of the log took %.0f ms. If this happens often, use a faster disk for --data",
-                (now - since) * 1000,
+                "stall: a sync of the log took %.0f ms. If this happens often, use a faster disk for --data", took_ms
             )
+        else:
+            _logger.warning("stall: the node noticed a finished write only after %.0f ms. %s", took_ms, self._remedy)
 
     def record_delay(self, cause: str, started: float, ended: float, *, is_specific: bool = True) -> None:
         """Remember a delay that may explain slow requests. Ignore short ones."""
@@ -155,4 +177,7 @@ class Stalls:
             overlap = min(ended, delay.ended) - max(started, delay.started)
             if overlap > 0 and (not among or delay.cause in among):
                 rated.append((delay.is_specific and overlap >= (ended - started) / 2, overlap, delay.cause))
+        # The lock causes many short delays, and these also make the other members seem slow.
+        if held_seconds := sum(overlap for _, overlap, cause in rated if cause == LOCK_HELD):
+            rated.append((held_seconds >= (ended - started) / 2, held_seconds, LOCK_HELD))
         return max(rated)[2] if rated else None

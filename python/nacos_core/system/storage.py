@@ -15,6 +15,7 @@ from nacos_core._core import Log, LogError
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.system.atomic_file import retry_while_in_use
 from nacos_core.system.data_keys import Keyring, check_keys, make_durable
+from nacos_core.system.forks import open_temporary_folder, withhold_lock
 from nacos_core.system.platforms import PLATFORM
 
 RESERVE_BYTES: Final = 1024 * 1024
@@ -116,6 +117,7 @@ class Folder:
             keys = self.keyring.keys
             make_durable(self.keyring.file)
         folder = self.place / LOG_FOLDER
+        withhold_lock(self, folder / LOCK_FILE)
         log = Log.open(folder, unsafe_no_sync=not self.is_lasting, keys=keys, needs_witness=needs_witness)
         if keys is not None:
             log.change_keys(keys)  # ends the last segment now, even if nothing is written
@@ -253,8 +255,6 @@ def open_folder(place: Path | None, resources: ExitStack, keyring: Keyring | Non
     """
     if place is not None:
         return Folder(place, keyring=keyring)
-    from tempfile import TemporaryDirectory
-
     # A temporary folder need not survive a power failure.
-    place = Path(resources.enter_context(TemporaryDirectory(prefix="nacos-core-")))
+    place = resources.enter_context(open_temporary_folder("nacos-core-"))
     return Folder(place, is_lasting=False, keyring=keyring)

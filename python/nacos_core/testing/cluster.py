@@ -38,7 +38,7 @@ _PATIENCE_SECONDS: Final = 10.0
 """Maximum duration of this wait."""
 _STEP_SECONDS: Final = 0.1
 """Time that members may spend without messages of each other."""
-_PORT_OFFSETS: Final = (0, limits.GRPC_PORT_OFFSET, limits.PEER_PORT_OFFSET)
+
 _STARTS_COUNT: Final = 3
 """Attempts to start on free ports, because another program may take one of them first."""
 
@@ -115,9 +115,8 @@ class RunningCluster:
             storage.found_cluster(member.node_id, configuration)
 
     @asynccontextmanager
-    async def open(self, ports: list[int]) -> "AsyncIterator[RunningCluster]":
+    async def open(self) -> "AsyncIterator[RunningCluster]":
         """Run the cluster inside the block. At its start, all members serve clients."""
-        ports += [port + offset for port in self._ports for offset in _PORT_OFFSETS]
         async with run_cluster(self._settings, self._runtime_of) as self.nodes:
             for number in range(len(self._settings)):
                 await self.nodes.start(number)

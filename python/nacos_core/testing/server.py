@@ -83,15 +83,14 @@ class RunningNode:
 
 @asynccontextmanager
 async def open_running_node(
-    settings: Settings, seeds: Seeds, clock: MovableClock, ports: list[int], traffic: Traffic | None = None
+    settings: Settings, seeds: Seeds, clock: MovableClock, traffic: Traffic | None = None
 ) -> AsyncIterator[RunningNode]:
-    """Run a node inside the block, with its data in memory. Note its ports in ``ports`` as soon as they are open."""
+    """Run a node inside the block, with its data in memory."""
     traffic = traffic or Traffic()
     runtime = clock.drive(Runtime(storage=MemoryStorage(), traffic=traffic))
 
     def announce(node: Node) -> None:
         clock.on_skip = lambda by_ms: node.hub.connections.postpone_timeouts(by_ms)
-        ports.extend(port for port in (node.http_port, node.grpc_port) if port is not None)
 
     async with run_node(settings, announce=announce, runtime=runtime) as node:
         running = RunningNode(node, clock, traffic, seeds)

@@ -390,6 +390,11 @@ impl Log {
     }
 
     #[getter]
+    fn writing_seconds(&self) -> Option<f64> {
+        self.log.writing_time().map(|total| total.as_secs_f64())
+    }
+
+    #[getter]
     fn synced_index(&self) -> PyResult<u64> {
         self.with(|log| log.synced().index)
     }

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from typing import TYPE_CHECKING
 
 import pytest
+
+import nacos_core
+from support.node_process import clean_environment
+from support.ports import free_ports
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -59,3 +64,50 @@ def test_node_can_restart_while_a_forked_child_runs(tmp_path: Path) -> None:
         [sys.executable, "-c", PROGRAM, str(tmp_path / "data")], capture_output=True, text=True, timeout=120
     )
     assert done.returncode == 0, done.stderr
+
+
+EXITING_CHILD = """
+import gc, os, pathlib, sys, nacos_core
+with getattr(nacos_core, sys.argv[1])() as node, node.client(request_timeout_seconds=60) as client:
+    client.naming.register("a", "10.0.0.1", 80)
+    files = [*pathlib.Path().rglob("lock")]
+    if os.fork() == 0:
+        gc.collect()
+        sys.exit()
+    assert os.wait()[1] == 0
+    assert files and all(each.exists() for each in files)
+    client.config.publish("a", "1")
+    assert client.naming.list("a").hosts
+"""
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", ["open_node", "open_cluster"])
+def test_only_the_parent_removes_the_temporary_folder(tmp_path, name):
+    words, environment = [sys.executable, "-c", EXITING_CHILD, name], clean_environment() | {"TMPDIR": str(tmp_path)}
+    done = subprocess.run(words, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=120)
+    assert (done.returncode, "Traceback" in done.stderr, [*tmp_path.iterdir()]) == (0, False, []), done.stderr
+
+
+CRASHING_PARENT = """
+import json, os, sys, nacos_core, trio
+
+async def main():
+    async with nacos_core.open_node(**json.loads(sys.argv[1])):
+        if os.fork() == 0:
+            print("forked", flush=True)
+            sys.stdin.read()
+        os._exit(0)
+
+trio.run(main)
+"""
+
+
+def test_an_orphan_holds_no_lock_and_no_port(tmp_path):
+    settings = dict(zip(("port", "dns_port", "console_port"), free_ports(3), strict=True), data=str(tmp_path))
+    settings |= {"auth": True, "admin_password": "a password"}
+    words = [sys.executable, "-c", CRASHING_PARENT, json.dumps(settings)]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as parent:
+        assert (parent.stdout.readline(), parent.wait()) == (b"forked\n", 0)
+        with nacos_core.open_node(**settings) as node:
+            assert node.address.endswith(str(settings["port"]))

@@ -505,7 +505,7 @@ class RaftDriver:
             self._jobs.report_disk()
         self._synced()
         if self._stalls is not None:
-            self._stalls.record_sync(self.replica.synced_ticket, self._log.ticket, now)
+            self._stalls.record_sync(self.replica.synced_ticket, self._log.ticket, now, self._log.writing_seconds)
         self._after_step()
 
     async def _keep_time(self) -> None:

@@ -14,6 +14,7 @@ import trio
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.settings import is_loopback
+from nacos_core.system.listeners import bind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -125,8 +126,7 @@ class UdpPort:
         if self._socket is None:
             opened = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
             try:
-                opened.setblocking(False)
-                opened.bind((self._host, 0))
+                bind(opened, self._host, 0)
             except BaseException:
                 opened.close()
                 raise

@@ -85,7 +85,7 @@ async def _serve_until_cancelled(args: "Options", clock: MovableClock) -> None:
         folder = None if args.seed is None else SeedFolder(args.seed)
         seeds = Seeds() if folder is None else folder.read()
         traffic = ControlledTraffic()
-        async with open_running_node(settings, seeds, clock, [], traffic) as running:
+        async with open_running_node(settings, seeds, clock, traffic) as running:
             traffic.control.running = running
             write_address(running.node.address)
             say(f"nacos-core dev is ready at {running.node.address}")

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from nacos_core.system.stalls import PASSWORD_CHECKS, PAUSED
+from nacos_core.system.stalls import LOCK_HELD, PASSWORD_CHECKS, PAUSED
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -26,7 +26,8 @@ async def run_slow_requests(*, hub: "Hub", stalls: "Stalls", slow_ms: int) -> No
         now = trio.current_time()
         for method, route, status, seconds, age_seconds in hub.connections.take_slow_requests():
             ended = now - age_seconds
-            among = (PASSWORD_CHECKS, PAUSED) if route.endswith("/login") else ()  # a login waits for no write
+            # A login waits for no write.
+            among = (PASSWORD_CHECKS, PAUSED, LOCK_HELD) if route.endswith("/login") else ()
             cause = stalls.find_cause(ended - seconds, ended, among) or "its own work"
             name = f"{method} {route}".strip() or "unknown request"
             duration_ms = round(seconds * 1000)

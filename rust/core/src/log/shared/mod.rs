@@ -8,7 +8,7 @@ use std::hint::spin_loop;
 use std::io::{self, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, TryLockError, Weak};
 use std::thread::{self, JoinHandle, Thread};
@@ -72,6 +72,8 @@ struct Shared {
     /// Wakes the callers of `sync`.
     done: Condvar,
     signal: OnceLock<Signal>,
+    /// Total time of the writer thread's writes and syncs.
+    writing_ns: AtomicU64,
 }
 
 #[derive(Debug)]
@@ -160,6 +162,12 @@ impl SharedLog {
         // Records may have been synced before the descriptor existed, so it starts readable.
         signal.raise();
         Ok(self.shared.signal.get_or_init(|| signal).fileno())
+    }
+
+    /// Return the total time that the writer thread has needed for the disk, or `None` without such a thread.
+    pub fn writing_time(&self) -> Option<Duration> {
+        let total = Duration::from_nanos(self.shared.writing_ns.load(Ordering::Relaxed));
+        matches!(self.writing, Writing::InThread(_)).then_some(total)
     }
 
     /// Return the durable position. Reset the descriptor first, so that no later sync is missed.
@@ -281,7 +289,13 @@ impl Drop for SharedLog {
 impl Shared {
     fn new(log: Log) -> Arc<Self> {
         let inner = Mutex::new(Inner { log: Some(log), closing: false });
-        Arc::new(Self { inner, writer: OnceLock::new(), done: Condvar::new(), signal: OnceLock::new() })
+        Arc::new(Self {
+            inner,
+            writer: OnceLock::new(),
+            done: Condvar::new(),
+            signal: OnceLock::new(),
+            writing_ns: AtomicU64::new(0),
+        })
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -379,7 +393,11 @@ impl Shared {
             match work {
                 // `work` is dropped here, before the log evicts its chunks. So the log is the last owner of the buffers
                 // and can reuse them.
-                Some(work) => written = self.write(&mut writer, work),
+                Some(work) => {
+                    let started = Instant::now();
+                    written = self.write(&mut writer, work);
+                    self.writing_ns.fetch_add(started.elapsed().as_nanos() as u64, Ordering::Relaxed);
+                }
                 None if closing => return,
                 None => thread::park(),
             }
