@@ -117,7 +117,10 @@ def test_way_back_shows_its_difference_and_asks(prod, line):
     assert "11" in prod.config.get("a.yaml").text
 
 
-@pytest.mark.parametrize("line", ["value rollback n 1", "config undo change-3", f"changes undo change-3 --at {LATER}"])
+@pytest.mark.parametrize(
+    "line",
+    ["value rollback n 1", "config undo change-3", pytest.param(f"changes undo change-3 --at {LATER}", id="later")],
+)
 def test_declined_way_back_leaves_no_change(prod, line):
     type_in("value set n 1")
     type_in("value set n 2")
@@ -153,7 +156,7 @@ def test_apply_beyond_the_namespace_of_the_context_asks(prod):
     assert type_in("config apply git --context dev", piped=SCRIPT).code == 0
 
 
-@pytest.mark.parametrize("terms", ["--steps 50,100 --pause 1h", f"--at {LATER}"])
+@pytest.mark.parametrize("terms", ["--steps 50,100 --pause 1h", pytest.param(f"--at {LATER}", id="later")])
 def test_interrupted_wait_names_the_command_that_stops_it(staging, monkeypatch, terms):
     def wait(_, change, progress):
         with staging.client(request_timeout_seconds=PATIENCE_S) as client:
