@@ -27,12 +27,13 @@ SITE = "location / { proxy_pass http://orders; proxy_next_upstream off; add_head
 NGINX = "nginx -p . -e error.log -c nginx.conf"
 
 
-def start_backend(agents, name):
+def start_backend(agents, stack, name):
     (agents.folder / name).mkdir()
     (agents.folder / name / "index.html").write_text(name)
     (port,) = free_ports(1)
     program = f"exec {sys.executable} -m http.server -b 127.0.0.1 -d {name} {port} 2>/dev/null"
     process = agents.start("run", "--register", f"orders:{port}", "--", "sh", "-c", program)
+    stack.callback(process.kill)  # its drain would wait for the files of the proxies, which end too
     agents.wait_for(f"registered 127.0.0.1:{port}")
     return process
 
@@ -64,7 +65,7 @@ def test_one_tries_a_broken_file_and_no_request_fails_while_all_backends_change(
     with open_agents(tmp_path) as agents, ExitStack() as stack:
         client = stack.enter_context(agents.server.client(request_timeout_seconds=PATIENCE_S))
         client.config.publish("shop.conf", SITE)
-        old = [start_backend(agents, name) for name in ("old-1", "old-2")]
+        old = [start_backend(agents, stack, name) for name in ("old-1", "old-2")]
         for ip in ips:
             start_proxy(agents, stack, ip, port)
         wait_until(lambda: len(client.config.delivery("shop.conf").clients) == 4)
@@ -77,7 +78,7 @@ def test_one_tries_a_broken_file_and_no_request_fails_while_all_backends_change(
                 client.config.set("shop.conf", SITE.replace("1", "2"), steps=nacos_core.Steps([25, 100], 3))
             )
             for process, name in zip(old, ("new-1", "new-2"), strict=True):
-                start_backend(agents, name)
+                start_backend(agents, stack, name)
                 process.terminate()
                 assert process.wait() == 143
             wait_until(lambda: all(answers[ip, "2", "new-2"] for ip in ips))
