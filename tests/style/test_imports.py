@@ -18,6 +18,7 @@ LAYERS = (
     "errors limits common results",
     "system",
     "options settings",
+    "formats",
     "replication",
     "consensus",
     "server",
@@ -66,6 +67,8 @@ def is_pure(path: Path) -> bool:
     match parts_of(path):
         case ("features", "backup", *_):
             return False  # it is about files
+        case ("formats", *_):
+            return True
         case ("features", _, name, *below):
             return IMPURE_IN_FEATURES.isdisjoint((name, *below))
         case ("consensus", "peers", name):

@@ -39,7 +39,7 @@ from nacos_core.client.servers import ServerAddress
 from nacos_core.client.tls import Tls, http_context
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.errors import OutcomeUnknown
-from nacos_core.features.config.difference import content_name, unified
+from nacos_core.formats.difference import content_name, unified
 from nacos_core.results.config import FoundConfig as FoundConfig
 from nacos_core.results.config import HistoryEvent as HistoryEvent
 

@@ -13,8 +13,8 @@ from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import STEPS_COUNT_MAX, Property, Scalar, Step, split_name
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.model import Format
-from nacos_core.common.properties import Entry, read_entries
-from nacos_core.features.config.validation.parse_errors import Malformed, check_toml_keys, explain_toml
+from nacos_core.formats.parse_errors import Malformed, check_toml_keys, explain_toml
+from nacos_core.formats.properties import Entry, read_entries
 
 Document: TypeAlias = list[Property]
 

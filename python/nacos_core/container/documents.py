@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, TypeAlias
 
-from nacos_core.common.properties import parse_properties
 from nacos_core.common.text_files import NotText, decode
 from nacos_core.errors import SettingsError
+from nacos_core.formats.properties import parse_properties
 
 Document: TypeAlias = dict[str, str]
 """Values by the dotted names of their properties."""

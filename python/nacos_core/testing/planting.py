@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
-from nacos_core.common.content_types import type_of_name
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError, SettingsError
 from nacos_core.features.config import rules
@@ -23,6 +22,7 @@ from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNames
 from nacos_core.features.naming.model import Instance
 from nacos_core.features.values.changes import ValueChange, check_limits
 from nacos_core.features.values.state import Values, reference_of
+from nacos_core.formats.content_types import type_of_name
 from nacos_core.seeds.reading import Seeds, address_of, describe, place_of
 from nacos_core.seeds.values import SeedValue, ValueKey
 

@@ -18,16 +18,16 @@ from nacos_core import _core
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
-from nacos_core.features.config.validation.schema import (
+from nacos_core.features.config.tasks.validation import (
+    CHECKS_WAITING_COUNT_MAX,
+    ContentValidator,
+    SchemaProcess,
+)
+from nacos_core.formats.validation.schema import (
     SCHEMA_FAST_BYTES_MAX,
     SCHEMA_SLOW_BYTES_MAX,
     Subject,
     ValidationResult,
-)
-from nacos_core.features.config.validation.tasks.schemas import (
-    CHECKS_WAITING_COUNT_MAX,
-    ContentValidator,
-    SchemaProcess,
 )
 from nacos_core.node import Node, run_node
 from nacos_core.node.features import make_state_machine
@@ -318,7 +318,7 @@ async def test_with_warnings_only_a_bad_schema_is_refused(caplog: pytest.LogCapt
         await node.config.publish("a", '{"port": "x"}', type="json", schema=PORT)
         assert caplog.record_tuples == [
             (
-                "nacos_core.features.config.validation.tasks.schemas",
+                "nacos_core.features.config.tasks.validation",
                 logging.WARNING,
                 "validation failed: the content of DEFAULT_GROUP/a does not conform to its schema: "
                 'at /port: value is not of type "integer" config=public/DEFAULT_GROUP/a',

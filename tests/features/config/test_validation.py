@@ -14,8 +14,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core.errors import ConfigRefused, Overloaded, SettingsError
-from nacos_core.features.config.validation.schema import TYPES
-from nacos_core.features.config.validation.tasks import schema_process
+from nacos_core.formats.validation import schema_process
+from nacos_core.formats.validation.schema import TYPES
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.options import Strictness
@@ -159,7 +159,7 @@ async def test_warning_node_publishes_invalid_content_and_logs_it(caplog: pytest
         await node.config.publish("a", "{", type="json")
         assert caplog.record_tuples == [
             (
-                "nacos_core.features.config.validation.tasks.schemas",
+                "nacos_core.features.config.tasks.validation",
                 logging.WARNING,
                 "validation failed: content is not json: Input data was truncated (in DEFAULT_GROUP/a) "
                 "config=public/DEFAULT_GROUP/a",
@@ -174,7 +174,7 @@ async def test_repeated_key_is_refused_with_both_lines() -> None:
 
 
 async def test_content_too_long_for_a_check_is_published_and_logged(caplog: pytest.LogCaptureFixture) -> None:
-    caplog.set_level(logging.WARNING, "nacos_core.features.config.validation.schema")
+    caplog.set_level(logging.WARNING, "nacos_core.features.config.subjects")
     async with a_node(Strictness.ERROR) as node:
         await node.config.publish("a", "a: b: c" + " " * TYPES["yaml"], type="yaml")
         assert caplog.messages == [
@@ -196,7 +196,7 @@ async def test_without_validation_nothing_is_started() -> None:
 
 async def test_small_content_does_not_wait_for_a_long_check(monkeypatch: pytest.MonkeyPatch) -> None:
     """The process for large contents never answers here."""
-    monkeypatch.setattr("nacos_core.features.config.validation.tasks.schemas.CHECKS_WAITING_BYTES_MAX", 50_000)
+    monkeypatch.setattr("nacos_core.features.config.tasks.validation.CHECKS_WAITING_BYTES_MAX", 50_000)
     started: list[trio.Process] = []
 
     async def open_process(command: list[str], **options: Any) -> trio.Process:

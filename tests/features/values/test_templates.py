@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core._core import Template
-from nacos_core.common import properties
+from nacos_core.formats import properties
 from support.templates import PLACES, WORD, WORDS, fill, replace_word
 
 READERS = {

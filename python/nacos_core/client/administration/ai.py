@@ -20,7 +20,7 @@ from nacos_core.client.resources import PAGE_COUNT, PATH, RemoteResource
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import Items
 from nacos_core.errors import InvalidParameter, SettingsError
-from nacos_core.features.config.difference import unified
+from nacos_core.formats.difference import unified
 from nacos_core.results.ai import MAIN_FILES, AiContent, AiResource, AiSummary, Kind, SentVersion, Status
 
 Grant: TypeAlias = Literal["r", "rw", "none"]

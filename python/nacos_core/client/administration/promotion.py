@@ -16,12 +16,12 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.signing_in import open_admin
-from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
-from nacos_core.features.config.masking.hiding import MASK, hidden_difference, hide
-from nacos_core.features.config.promotion.outline import Uncertain
-from nacos_core.features.config.promotion.pairs import Pair, Version
+from nacos_core.formats.comparison.pairs import Pair, Version
+from nacos_core.formats.content_types import DEFAULT_TYPE
+from nacos_core.formats.keys.outline import Uncertain
+from nacos_core.formats.masking.hiding import MASK, hidden_difference, hide
 from nacos_core.results.config import StoredConfig
 from nacos_core.results.promotion import ConfigDifference, KeyPromotion
 

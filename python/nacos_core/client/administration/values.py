@@ -109,7 +109,7 @@ class Values:
         return await extract(remote, Choice.of(only, skip, rename or {}), confirm, is_dry_run=dry_run)
 
     async def _check_plain(self, name: str, text: str) -> None:
-        from nacos_core.features.config.masking import hiding  # it takes long to import
+        from nacos_core.formats.masking import hiding  # it takes long to import
 
         with suppress(NotFound, AccessDenied):  # the user may have only the right to write
             if (await values.read_value(self._remote.admin, self._namespace, name)).value.is_secret:

@@ -5,10 +5,10 @@ from typing import Final, NamedTuple, TypeAlias
 
 import msgspec
 
-from nacos_core.common.content_types import DEFAULT_TYPE, ENV_TYPE
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.attributes import Attributes
 from nacos_core.features.config.rules import known_type
+from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE
 
 Key: TypeAlias = tuple[str, str]
 """Group and data id, or group and name of a service."""

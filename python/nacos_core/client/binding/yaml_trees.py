@@ -13,8 +13,8 @@ from yaml.resolver import Resolver
 
 from nacos_core.client.binding.budget import Budget
 from nacos_core.client.binding.model import Scalar
-from nacos_core.features.config.validation.parse_errors import Malformed, explain_repeated
-from nacos_core.features.config.validation.yaml_syntax import TAG_PREFIX, VALUES_COUNT_MAX, compose
+from nacos_core.formats.parse_errors import Malformed, explain_repeated
+from nacos_core.formats.yaml_syntax import TAG_PREFIX, VALUES_COUNT_MAX, compose
 
 _TAGGED: Final = re.compile(r"(?:&\S+\s+)?!")
 _TEXT_TAGS: Final = {f"{TAG_PREFIX}{each}" for each in ("str", "value", "merge")}

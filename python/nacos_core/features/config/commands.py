@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 import msgspec
 
-from nacos_core.common.content_types import ENV_TYPE, ENV_VERSION
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.attributes import IS_TEMPLATE, Omitted
@@ -15,6 +14,7 @@ from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
 from nacos_core.features.values.filling import Filler, Filling
 from nacos_core.features.values.state import VALUES_VERSION, Values
+from nacos_core.formats.content_types import ENV_TYPE, ENV_VERSION
 from nacos_core.replication.commands import (
     ITEM_BYTES,
     Command,

@@ -5,7 +5,7 @@ from typing import Final
 
 from nacos_core.common.names import Key
 from nacos_core.errors import ConfigRefused, NacosCoreError, OverQuota, QuotaLevel
-from nacos_core.features.config.validation.schema import StoredSchemaRefused
+from nacos_core.formats.validation.schema import StoredSchemaRefused
 
 NO_DETAILS: Final = "the details need the permission to read it"
 

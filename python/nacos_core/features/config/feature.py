@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from nacos_core.common.content_types import ENV_VERSION
 from nacos_core.features.config import commands
 from nacos_core.features.config.api import (
     applies,
@@ -26,30 +25,31 @@ from nacos_core.features.config.api import (
     queries,
     quotas,
     reports,
+    schemas,
     search,
 )
+from nacos_core.features.config.api import keys as promotion
 from nacos_core.features.config.api.plain import take_plain_publications
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, FolderMarks
 from nacos_core.features.config.history import Setbacks
-from nacos_core.features.config.masking.tasks import MaskGuard, lacks_masks
-from nacos_core.features.config.promotion import api as promotion
-from nacos_core.features.config.promotion.tasks.comparer import Comparer
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.config.reports import ABILITY, FILES_ABILITY, ClientReports
 from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.config.tasks.comparer import Comparer
 from nacos_core.features.config.tasks.file_reports import FileService
+from nacos_core.features.config.tasks.masks import MaskGuard, lacks_masks
 from nacos_core.features.config.tasks.orphans import OrphanRemover
 from nacos_core.features.config.tasks.protections import Protections
 from nacos_core.features.config.tasks.quotas import QuotaSettings
 from nacos_core.features.config.tasks.receipts import find_warnings
 from nacos_core.features.config.tasks.reports import ReportService
+from nacos_core.features.config.tasks.syntax import SyntaxGuard
+from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
 from nacos_core.features.config.templates.tasks.references import ReferenceGuard
-from nacos_core.features.config.validation import api as schemas
-from nacos_core.features.config.validation.tasks.schemas import ContentValidator
-from nacos_core.features.config.validation.tasks.syntax import SyntaxGuard
+from nacos_core.formats.content_types import ENV_VERSION
 from nacos_core.options import Strictness
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.context import Context

@@ -10,9 +10,9 @@ from collections.abc import Iterable, Iterator
 from itertools import chain, repeat, takewhile
 from typing import Final
 
-from nacos_core.features.config.masking.hiding import MASK
-from nacos_core.features.config.masking.known_texts import WORD_CHARACTERS_MIN, Span, read_all
 from nacos_core.features.values.state import Value
+from nacos_core.formats.masking.hiding import MASK
+from nacos_core.formats.masking.known_texts import WORD_CHARACTERS_MIN, Span, read_all
 
 _HEAD_CHARACTERS: Final = 4
 """Shorter secrets occur in most texts by chance, and are not hidden."""

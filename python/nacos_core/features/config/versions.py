@@ -4,9 +4,9 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.features.config.attributes import ATTRIBUTES, Omitted, by_api_name
 from nacos_core.features.config.commands import PublishConfig
+from nacos_core.formats.content_types import DEFAULT_TYPE
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView

@@ -9,11 +9,11 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.features.ai import rules
-from nacos_core.features.config.difference import unified
-from nacos_core.features.config.masking import hiding
 from nacos_core.features.config.versions import DATA_KEY, Version
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.resources import read_files
+from nacos_core.formats.difference import unified
+from nacos_core.formats.masking import hiding
 from nacos_core.results.reviews import ChangedField, ReviewedChange
 
 _MCP_GROUPS: Final = (rules.VERSIONS_GROUP, rules.SPECIFICATIONS_GROUP, rules.TOOLS_GROUP, rules.RESOURCES_GROUP)

@@ -5,7 +5,6 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import msgspec
 
-from nacos_core.common.content_types import DEFAULT_TYPE
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
@@ -15,6 +14,7 @@ from nacos_core.features.config.templates.value_uses import list_new_references
 from nacos_core.features.config.versions import DATA_KEY, Version, build_version, predict_publication, read_version
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Value, Values
+from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.replication.commands import Command, walk
 from nacos_core.replication.versions import VersionState
 from nacos_core.results.reviews import Action

@@ -6,10 +6,10 @@ Members do this while they apply the log, so a change of the results needs a new
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.state import Value, Values, reference_of
+from nacos_core.formats.content_types import format_of
 
 if TYPE_CHECKING:
     from nacos_core._core import Template

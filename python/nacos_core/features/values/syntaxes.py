@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from enum import Flag, auto
 from typing import Final, NamedTuple
 
-from nacos_core.common.content_types import DEFAULT_TYPE, ENV_TYPE
+from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE
 
 AFTER_BYTES_COUNT: Final = 300
 """Source after a reference that shows its syntax."""

@@ -3,9 +3,9 @@
 from collections.abc import Collection
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.config.masking.hiding import Finder, hidden_difference
 from nacos_core.features.config.releases import STEP
 from nacos_core.features.webhooks.events import Event
+from nacos_core.formats.masking.hiding import Finder, hidden_difference
 
 if TYPE_CHECKING:
     from nacos_core._core import ConfigView, HistoryEvent

@@ -10,9 +10,9 @@ from typing import Final
 from dotenv.parser import parse_stream
 
 from nacos_core import Client, Config
-from nacos_core.common.content_types import format_of
-from nacos_core.common.properties import parse_properties
 from nacos_core.errors import ConfigRefused
+from nacos_core.formats.content_types import format_of
+from nacos_core.formats.properties import parse_properties
 from nacos_core.tools.agents.options import inherit_variables
 from nacos_core.tools.agents.sources import require_plain
 from nacos_core.tools.shared.printer import Printer

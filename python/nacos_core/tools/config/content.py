@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from nacos_core.client.administration.files import decode_text, read_bytes
-from nacos_core.common.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES, format_of
 from nacos_core.errors import ConfigRefused, SettingsError
+from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES, format_of
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, combine, option
@@ -73,7 +73,7 @@ def _looks_like_file(content: str) -> bool:
 
 def print_difference(out: Printer, data_id: str, type: str | None, old: str, new: str, label: str) -> None:
     """Print the difference of two contents with their secrets masked. ``label`` describes the new one."""
-    from nacos_core.features.config.masking.hiding import hidden_difference
+    from nacos_core.formats.masking.hiding import hidden_difference
 
     format = format_of(data_id, type or DEFAULT_TYPE)
     out.patch(hidden_difference(old, new, format, data_id, data_id, f"{data_id}, {label}").split("\n")[:-1])

@@ -13,8 +13,8 @@ from msgspec.structs import replace
 
 import nacos_core
 from nacos_core.client.administration.files import decode_text, read_bytes
-from nacos_core.common.content_types import DEFAULT_TYPE, format_of
 from nacos_core.errors import ConfigRefused, NacosCoreError, SettingsError
+from nacos_core.formats.content_types import DEFAULT_TYPE, format_of
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.tools.changes.following import report_change, settle
 from nacos_core.tools.config import kept_text, merging
@@ -211,7 +211,7 @@ class _Draft:
         import anyio
 
         from nacos_core.client.administration.folders.validation import find_syntax_error
-        from nacos_core.features.config.masking.secret_values import REFERENCE
+        from nacos_core.formats.masking.secret_values import REFERENCE
 
         if not text.strip():
             raise ConfigRefused("the text is blank, which servers refuse")

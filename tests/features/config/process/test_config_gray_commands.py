@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from nacos_core.client.administration import gray, one_config
-from nacos_core.features.config.validation.schema import TYPES
+from nacos_core.formats.validation.schema import TYPES
 from nacos_core.tools.config import command as config
 from support import stopped
 from support.wire.client import call_http

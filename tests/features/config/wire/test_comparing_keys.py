@@ -2,7 +2,7 @@
 
 import pytest
 
-from nacos_core.features.config.promotion.tasks import comparer
+from nacos_core.features.config.tasks import comparer
 from support.wire import phrases
 from support.wire.client import call_http
 

@@ -7,9 +7,9 @@ from collections.abc import Container, Iterable
 from itertools import count
 from typing import Final, cast
 
-from nacos_core.features.config.masking.leaves import Leaf, read_leaves
-from nacos_core.features.config.masking.secret_names import Path
-from nacos_core.features.config.masking.secret_values import REFERENCE
+from nacos_core.formats.masking.leaves import Leaf, read_leaves
+from nacos_core.formats.masking.secret_names import Path
+from nacos_core.formats.masking.secret_values import REFERENCE
 
 _WORDS_COUNT_MAX: Final = 3
 _NAME_CHARACTERS_MAX: Final = 100

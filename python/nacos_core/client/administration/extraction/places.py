@@ -13,17 +13,17 @@ from nacos_core import _core
 from nacos_core.client.administration.extraction.fields import find_field, without_comment_marks
 from nacos_core.client.administration.extraction.names import Settings
 from nacos_core.client.any_server.model import Config
-from nacos_core.common.content_types import DEFAULT_TYPE, ENV_TYPE, format_of, type_of_new_template
 from nacos_core.common.names import Key
-from nacos_core.features.config.masking.hiding import MASK
-from nacos_core.features.config.masking.known_texts import find_known
-from nacos_core.features.config.masking.secret_names import Role, is_secret
-from nacos_core.features.config.masking.secret_patterns import scan_text
-from nacos_core.features.config.masking.secret_values import REFERENCE, UNREAD, read_secrets
 from nacos_core.features.values.changes import VALUE_BYTES_MAX
 from nacos_core.features.values.filling import TEMPLATE_BYTES_MAX
 from nacos_core.features.values.misfits import check_places
 from nacos_core.features.values.syntaxes import URL_QUERY, URL_USER, Site, Trait, find_traits, read_site
+from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, format_of, type_of_new_template
+from nacos_core.formats.masking.hiding import MASK
+from nacos_core.formats.masking.known_texts import find_known
+from nacos_core.formats.masking.secret_names import Role, is_secret
+from nacos_core.formats.masking.secret_patterns import scan_text
+from nacos_core.formats.masking.secret_values import REFERENCE, UNREAD, read_secrets
 
 PLACES_COUNT_MAX: Final = 1000
 """Secrets of one content. Each is tried by filling in the whole content."""

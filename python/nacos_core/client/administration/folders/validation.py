@@ -6,9 +6,9 @@ from io import BytesIO
 
 import anyio
 
-from nacos_core.features.config.validation.schema import TYPES, Subject, ValidationResult
-from nacos_core.features.config.validation.tasks import schema_protocol as protocol
-from nacos_core.features.config.validation.tasks.schema_process import find_verdict
+from nacos_core.formats.validation import schema_protocol as protocol
+from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
+from nacos_core.formats.validation.schema_process import find_verdict
 from nacos_core.system import helper_programs
 
 

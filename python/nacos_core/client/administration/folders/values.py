@@ -12,9 +12,9 @@ from nacos_core.client.administration.notes import describe_setting
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import AccessDenied
-from nacos_core.common.content_types import format_of
 from nacos_core.common.names import Key
-from nacos_core.features.config.masking import hiding
+from nacos_core.formats.content_types import format_of
+from nacos_core.formats.masking import hiding
 from nacos_core.results.applies import Action
 from nacos_core.results.values import NamedValue, Preview, ValueUser
 from nacos_core.seeds.folder import SeedFolder, locate_values

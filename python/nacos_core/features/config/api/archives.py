@@ -16,9 +16,9 @@ from nacos_core.features.config.api.parameters import (
     read_scope,
 )
 from nacos_core.features.config.api.permitted import find_by_ids
+from nacos_core.features.config.api.viewing import note_reveal
 from nacos_core.features.config.archive import ArchiveRefused
 from nacos_core.features.config.copies import Policy
-from nacos_core.features.config.masking.api import note_reveal
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.service import ConfigCommands

@@ -13,8 +13,8 @@ from nacos_core.common.names import Key, namespace_of
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.api.history import require_event
 from nacos_core.features.config.api.parameters import check_same_namespace
+from nacos_core.features.config.api.viewing import VIEWED_KEY, ViewedConfig, may_read, show
 from nacos_core.features.config.history import read_events
-from nacos_core.features.config.masking.api import VIEWED_KEY, ViewedConfig, may_read, show
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.config.rules import check_key
 from nacos_core.results.config import ConfigVersion

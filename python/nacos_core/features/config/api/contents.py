@@ -9,8 +9,7 @@ from nacos_core.common.names import namespace_of
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.console_search import containing
 from nacos_core.features.config.api.parameters import check_same_namespace
-from nacos_core.features.config.masking import hiding
-from nacos_core.features.config.masking.api import (
+from nacos_core.features.config.api.viewing import (
     SECRETS,
     Secrets,
     ViewedConfig,
@@ -21,6 +20,7 @@ from nacos_core.features.config.masking.api import (
     show,
 )
 from nacos_core.features.config.rules import check_key
+from nacos_core.formats.masking import hiding
 from nacos_core.results.config import ConfigVersion
 from nacos_core.server.authorization import ANY
 from nacos_core.server.call import Call, Deferred

@@ -9,10 +9,10 @@ from nacos_core.features.config import gray
 from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.difference import content_name, unified
 from nacos_core.features.config.history import build_rollback
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.templates.extractions import find_suspect
+from nacos_core.formats.difference import content_name, unified
 from nacos_core.server import responses
 from nacos_core.server.authorization import ANY, check, may
 from nacos_core.server.call import Call, Deferred

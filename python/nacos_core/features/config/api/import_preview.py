@@ -10,13 +10,13 @@ from nacos_core.errors import CommandRefused, ConfigRefused, InvalidParameter
 from nacos_core.features.config import archive, copies
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
+from nacos_core.features.config.api.viewing import find_known_secrets
 from nacos_core.features.config.archive import ArchiveRefused
 from nacos_core.features.config.commands import PublishConfig, check_fillings
-from nacos_core.features.config.masking import hiding
-from nacos_core.features.config.masking.api import find_known_secrets
 from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
+from nacos_core.formats.masking import hiding
 from nacos_core.server import responses
 from nacos_core.server.authorization import check, may
 from nacos_core.server.call import Call

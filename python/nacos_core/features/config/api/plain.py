@@ -4,9 +4,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from nacos_core._core import GrpcRequest, Publications
-from nacos_core.common.content_types import TYPE_ALIASES, TYPES
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.api import changes, grpc
+from nacos_core.formats.content_types import TYPE_ALIASES, TYPES
 from nacos_core.server.response_styles import style_of
 from nacos_core.server.writes import PlainWrites
 

@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from nacos_core.common.content_types import format_of
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.features.config import warnings
 from nacos_core.features.config.change_sets import ApplyChanges
@@ -18,10 +17,11 @@ from nacos_core.features.config.commands import (
 )
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.releases import find_unchanged, is_step
+from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.config.templates.references import find_reference
-from nacos_core.features.config.validation.schema import TYPES, Subject, ValidationResult, explain_unenforced
-from nacos_core.features.config.validation.tasks.schemas import ContentValidator
 from nacos_core.features.namespaces.state import Namespaces
+from nacos_core.formats.content_types import format_of
+from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult, explain_unenforced
 from nacos_core.server.authorization import may_enter, may_view
 
 if TYPE_CHECKING:

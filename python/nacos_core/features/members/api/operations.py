@@ -35,7 +35,7 @@ _DRIVERS: Final = {
     "quotas": "features.config.tasks.quotas",
     "raft": "consensus.raft.driver",
     "saved_instances": "system.journal",
-    "schemas": "features.config.validation.tasks.schemas",
+    "schemas": "features.config.tasks.validation",
     "slow_requests": "features.telemetry.tasks.slow_requests",
     "stalls": "system.stalls",
     "udp": "server.push.udp_port",
@@ -53,9 +53,9 @@ _ALIASES: Final = {
     **{f"core-{name}": _DRIVERS[name] for name in ("raft", "distro", "cluster")},
     **{f"naming-{name}": _DRIVERS[name] for name in ("raft", "distro")},
     **{
-        f"nacos_core.{parent}config.{name}": f"features.config.validation.{name}"  # up to 0.4.0
-        for parent in ("", "features.")
-        for name in ("schema", "tasks.schemas")
+        f"nacos_core.{parent}.{name}": present
+        for parent in ("config", "features.config", "features.config.validation")  # up to 0.5.0
+        for name, present in (("schema", "features.config.subjects"), ("tasks.schemas", _DRIVERS["schemas"]))
     },
     **{f"nacos_core.{parent}config.tasks.history": _DRIVERS["history"] for parent in ("", "features.")},  # up to 0.5.0
     "core": "consensus",

@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from nacos_core.features.config.masking.hiding import make_finder
 from nacos_core.features.webhooks import changes
+from nacos_core.formats.masking.hiding import make_finder
 
 if TYPE_CHECKING:
     from nacos_core._core import HistoryEvent

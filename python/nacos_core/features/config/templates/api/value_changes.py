@@ -4,10 +4,10 @@ import msgspec
 
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.config.masking.hiding import MASK
 from nacos_core.features.config.rules import check_key
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 from nacos_core.features.values.state import FORMER_SECRETS_VERSION, Values, reference_of
+from nacos_core.formats.masking.hiding import MASK
 from nacos_core.replication.versions import VersionState, explain_unfinished
 from nacos_core.server.authorization import ANY, Action, check, may
 from nacos_core.server.call import Call

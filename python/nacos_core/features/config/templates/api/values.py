@@ -6,7 +6,6 @@ from urllib.parse import quote
 
 import msgspec
 
-from nacos_core.common.content_types import format_of
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import CommandRefused
@@ -15,7 +14,6 @@ from nacos_core.features.config import rules
 from nacos_core.features.config.api.applies import apply_checked, prepare_apply
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE_INPUT, read_namespace
 from nacos_core.features.config.change_sets import ApplyWithValues
-from nacos_core.features.config.masking import hiding
 from nacos_core.features.config.releases import find_unchanged
 from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_right, has_right
 from nacos_core.features.config.templates.tasks.places import PlaceGuard, asks_for_force
@@ -23,6 +21,8 @@ from nacos_core.features.config.templates.unknown_namespaces import warn_of_name
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
+from nacos_core.formats.content_types import format_of
+from nacos_core.formats.masking import hiding
 from nacos_core.results.values import (
     ChangedValue,
     NamedValue,

@@ -10,7 +10,6 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from nacos_core.common.content_types import format_of
 from nacos_core.common.names import FORCE_HEADER, Key
 from nacos_core.errors import Coded, CommandRefused, ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
@@ -18,6 +17,7 @@ from nacos_core.features.config.commands import ConfigEdit, PromoteGray, Publish
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.misfits import check_places
 from nacos_core.features.values.state import Values, reference_of
+from nacos_core.formats.content_types import format_of
 from nacos_core.server.background import BUSY
 
 if TYPE_CHECKING:

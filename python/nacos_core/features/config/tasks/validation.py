@@ -1,0 +1,356 @@
+"""Validates contents against their type and JSON Schema before they go into the log, in separate processes.
+
+Only the node that receives a request validates it. The other nodes apply the log as it is, so the result of a
+validation never affects the meaning of the log. There are two processes, so that small contents never wait for a slow
+check. Each starts when it is first needed.
+"""
+
+import logging
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from importlib.util import find_spec
+from subprocess import DEVNULL, PIPE
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+import trio
+
+from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
+from nacos_core.features.config.change_sets import find_filler
+from nacos_core.features.config.commands import ConfigEdit, Refill, find_config_edits
+from nacos_core.features.config.protections import check_protections
+from nacos_core.features.config.subjects import plan_check
+from nacos_core.features.values.filling import Filler
+from nacos_core.features.values.state import Values
+from nacos_core.formats.validation import schema_protocol as protocol
+from nacos_core.formats.validation.schema import (
+    DOCUMENT_TYPES,
+    Subject,
+    ValidationResult,
+    build_refusal,
+)
+from nacos_core.options import Strictness
+from nacos_core.system import helper_programs
+from nacos_core.system.platforms import PLATFORM
+from nacos_core.system.resources import memory_bytes_max
+
+if TYPE_CHECKING:
+    from nacos_core.replication.state_machine import StateMachine
+    from nacos_core.server.writes import Request, Write
+    from nacos_core.system.services import OpenProcess
+
+SCHEMA_MEMORY_BYTES_MIN: Final = 96 * 1024 * 1024
+"""The libraries need about half of this."""
+SCHEMA_ANSWER_SECONDS: Final = 15.0
+"""Timeout for a response of the validation process. On a busy machine a check takes longer than its processor time."""
+SCHEMA_LOOKS_COUNT: Final = 256
+"""Configurations of a bulk write that are scanned for schemas before other tasks run."""
+CHECKS_SECONDS: Final = 300.0
+"""Timeout for the validation of all contents of one request."""
+CHECKS_WAITING_COUNT_MAX: Final = 1024
+"""Contents that wait for validation."""
+CHECKS_WAITING_BYTES_MAX: Final = 64 * 1024 * 1024
+"""Total size of contents that wait for validation. A single content may be larger."""
+
+
+_logger = logging.getLogger(__name__)
+
+_STOPPING: Final = "the node is stopping"
+_LIBRARY_MISSING: Final = "this server has no library for schemas: install nacos-core[schema]"
+
+Done = Callable[[NacosCoreError | None], None]
+Check = Callable[["SchemaProcess"], Awaitable[NacosCoreError | None]]
+
+
+class _NoAnswer(Exception):
+    """The process did not answer. The message says why."""
+
+
+class SchemaProcess:
+    """A validation process. It starts when needed, and again after it has ended. It runs one check at a time."""
+
+    def __init__(self, open_process: "OpenProcess") -> None:
+        self._open_process = open_process
+        self._program = protocol.read_program()
+        self._process: trio.Process | None = None
+
+    async def check(self, subject: Subject) -> tuple[ValidationResult, str]:
+        """Return the verdict and its reason. Cancellation ends the process."""
+        if subject.schema and self._process is None and find_spec("jsonschema_rs") is None:
+            return ValidationResult.SCHEMA, _LIBRARY_MISSING
+        try:
+            return protocol.read_answer(await self._ask(protocol.write_request(subject)))
+        except (_NoAnswer, OSError, *DECODING_ERRORS) as error:
+            return ValidationResult.UNKNOWN, str(error)
+
+    async def close(self) -> None:
+        """End the process."""
+        process, self._process = self._process, None
+        if process is not None:
+            process.kill()
+            with trio.CancelScope(shield=True):
+                await process.wait()
+                for pipe in (process.stdin, process.stdout):
+                    assert pipe is not None, "both pipes are open"
+                    await pipe.aclose()
+
+    async def _ask(self, request: bytes) -> bytes:
+        if self._process is None:
+            self._process = await self._start()
+            request = self._program + request
+        is_answered = False
+        try:
+            with trio.move_on_after(SCHEMA_ANSWER_SECONDS):
+                answer = await _exchange(self._process, request)
+                is_answered = True
+                return answer
+            raise _NoAnswer(f"the validation process did not respond within {SCHEMA_ANSWER_SECONDS:g} s")
+        finally:
+            if not is_answered:
+                await self.close()
+
+    async def _start(self) -> trio.Process:
+        if not helper_programs.has_interpreter():
+            raise _NoAnswer(protocol.NO_INTERPRETER)
+        command = protocol.build_command(choose_memory_bytes())
+        return await self._open_process(
+            command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, **PLATFORM.apart_from_terminal
+        )
+
+
+def choose_memory_bytes() -> int:
+    """Return the address space for a process that parses contents."""
+    return min(protocol.SCHEMA_MEMORY_BYTES, max(memory_bytes_max() // 3, SCHEMA_MEMORY_BYTES_MIN))
+
+
+async def _exchange(process: trio.Process, request: bytes) -> bytes:
+    assert process.stdin is not None, "both pipes are open"
+    try:
+        await process.stdin.send_all(request)
+        head = await _receive(process, protocol.LENGTH_BYTES)
+        return await _receive(process, int.from_bytes(head, "big"))
+    except trio.BrokenResourceError:
+        raise _NoAnswer(protocol.explain_exit(await process.wait())) from None
+
+
+async def _receive(process: trio.Process, count: int) -> bytes:
+    assert process.stdout is not None, "both pipes are open"
+    received = bytearray()
+    while len(received) < count:
+        chunk = await process.stdout.receive_some(count - len(received))
+        if not chunk:
+            raise trio.BrokenResourceError
+        received += chunk
+    return bytes(received)
+
+
+class _Queue:
+    """Queue of edits that wait for validation, with its own process."""
+
+    def __init__(self, process: SchemaProcess) -> None:
+        self.process = process
+        self.add, self.waiting = trio.open_memory_channel[tuple[Check, Done]](CHECKS_WAITING_COUNT_MAX)
+        self.waiting_bytes = 0
+
+
+class ContentValidator:
+    """The step of the stage ``validation``.
+
+    Args:
+        strictness: unless it is ERROR, a change of a value is still refused if it makes a content violate its schema.
+            Its author does not see that content.
+        process_events: called after each check, to send the command or the error.
+    """
+
+    def __init__(
+        self,
+        strictness: Strictness,
+        state: "StateMachine",
+        process_events: Callable[[], None],
+        open_process: "OpenProcess",
+    ) -> None:
+        self._strictness = strictness
+        self._state, self._hub = state, state.hub
+        self._process_events = process_events
+        self._small, self._large = _Queue(SchemaProcess(open_process)), _Queue(SchemaProcess(open_process))
+        self._is_stopped = False
+
+    def check(self, write: "Write") -> bool:
+        """Hold a write until its contents are checked. An invalid one ends it with ``ConfigRefused``.
+
+        Raises:
+            Overloaded: too many are waiting.
+            NotReady: the node is stopping.
+        """
+        edits = find_config_edits(write.command, self._state)
+        filler = find_filler(write.command, self._state)
+        subjects = [subject for each in edits if (subject := self._plan(each, filler))]
+        if not subjects:
+            return True
+        queue = self._queue_of(subjects[0]) if len(subjects) == 1 else self._large
+        size = sum(len(each.content) for each in subjects)
+
+        def done(refused: NacosCoreError | None) -> None:
+            queue.waiting_bytes -= size
+            write.resume(refused or self._check_protections(edits))  # other writes went ahead meanwhile
+
+        self._refuse_if_stopped()
+        try:
+            if queue.waiting_bytes and queue.waiting_bytes + size > CHECKS_WAITING_BYTES_MAX:
+                raise trio.WouldBlock
+            queue.add.send_nowait((partial(self._verdict, edits, filler), done))
+        except trio.WouldBlock:
+            raise Overloaded("too many contents wait to be checked, please try again later") from None
+        queue.waiting_bytes += size
+        return False
+
+    def _plan(self, edit: ConfigEdit, filler: Filler) -> Subject | None:
+        if isinstance(edit, Refill):  # a value cannot break the syntax
+            new = edit.new_version(self._hub.configs)
+            return plan_check(self._hub, edit, filler) if new is not None and new.schema else None
+        return None if self._strictness is Strictness.OFF else plan_check(self._hub, edit, filler)
+
+    def _check_protections(self, edits: "Sequence[ConfigEdit]") -> ConfigRefused | None:
+        for each in edits:
+            if lost := check_protections(self._hub, each):
+                return lost
+        return None
+
+    async def check_all(self, request: "Request | None", writes: "Sequence[Write]") -> None:
+        """Validate a bulk write, which starts only if all its contents are valid.
+
+        Raises:
+            ConfigRefused: a content is invalid, or the checks take too long.
+            NotReady: the node is stopping.
+        """
+        with trio.move_on_after(CHECKS_SECONDS):
+            for number, (edit, filler) in enumerate(self._find_edits(writes)):
+                if number % SCHEMA_LOOKS_COUNT == 0:
+                    await trio.lowlevel.checkpoint()
+                if (subject := self._plan(edit, filler)) is not None:
+                    await self._check(self._queue_of(subject), partial(self._verdict, (edit,), filler))
+            return
+        raise _too_slow()
+
+    def _find_edits(self, writes: "Sequence[Write]") -> Iterator[tuple[ConfigEdit, Filler]]:
+        for write in writes:
+            filler = find_filler(write.command, self._state)
+            yield from ((edit, filler) for edit in find_config_edits(write.command, self._state))
+
+    async def inspect(self, subject: Subject, seconds: float) -> tuple[ValidationResult, str]:
+        """Return the verdict on a content that is published already, or ``UNKNOWN`` after ``seconds``."""
+        waiting = [subject]
+        result = ValidationResult.UNKNOWN, f"the check has not ended within {seconds:g} s"
+
+        async def check(process: SchemaProcess) -> None:
+            nonlocal result
+            if waiting:
+                result = await process.check(waiting[0])
+
+        with trio.move_on_after(seconds), suppress(NotReady):
+            await self._check(self._queue_of(subject), check)
+        waiting.clear()  # a check that has not begun must neither hold its content nor delay others
+        return result
+
+    async def _check(self, queue: _Queue, check: Check) -> None:
+        self._refuse_if_stopped()
+        is_done, results = trio.Event(), list[NacosCoreError | None]()
+
+        def done(refused: NacosCoreError | None) -> None:
+            results.append(refused)
+            is_done.set()
+
+        await queue.add.send((check, done))
+        await is_done.wait()
+        if results[0] is not None:
+            raise results[0]
+
+    def _queue_of(self, subject: Subject) -> _Queue:
+        return self._small if subject.is_small else self._large
+
+    async def run(self) -> None:
+        """Run the checks until cancelled."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._run, self._small)
+            nursery.start_soon(self._run, self._large)
+
+    async def _run(self, queue: _Queue) -> None:
+        done: Done | None = None
+        self._is_stopped = False
+        try:
+            async for check, done in queue.waiting:
+                self._deliver(done, await check(queue.process))
+                done = None
+                self._process_events()
+        finally:
+            self._is_stopped = True
+            await queue.process.close()
+            if done is not None:
+                self._deliver(done, NotReady(_STOPPING))
+            self._drain(queue)
+
+    async def _verdict(
+        self, edits: Sequence[ConfigEdit], filler: Filler, process: SchemaProcess
+    ) -> NacosCoreError | None:
+        deadline = trio.current_time() + CHECKS_SECONDS
+        for edit in edits:
+            if trio.current_time() > deadline:
+                return _too_slow()
+            if refused := await self._check_edit(process, edit, filler):
+                return refused
+        return None
+
+    async def _check_edit(self, process: SchemaProcess, edit: ConfigEdit, filler: Filler) -> NacosCoreError | None:
+        subject = self._plan(edit, filler)
+        if subject is None:  # the configuration has changed in the meantime
+            return None
+        too_long = subject.too_long
+        verdict, why = await process.check(subject if too_long is None else msgspec.structs.replace(subject, type=""))
+        if verdict is ValidationResult.FITS and too_long is not None:
+            verdict, why = ValidationResult.UNKNOWN, too_long
+        if verdict is ValidationResult.FITS and subject.evading_type:
+            verdict, why = ValidationResult.EVADED, subject.evading_type
+        key = (subject.namespace, subject.group, subject.data_id)
+        if verdict is ValidationResult.FITS:
+            if subject.sets_schema and subject.schema and subject.type not in DOCUMENT_TYPES:
+                _logger.warning("the schema does not apply to the type of its configuration: config=%s/%s/%s", *key)
+            return None
+        refused = build_refusal(subject, verdict, why)
+        if self._strictness is Strictness.ERROR or (verdict is ValidationResult.SCHEMA and subject.sets_schema):
+            return refused
+        if isinstance(edit, Refill) and await self._fits_now(process, edit):
+            return refused
+        _logger.warning("validation failed: %s config=%s/%s/%s", refused, *key)
+        return None
+
+    async def _fits_now(self, process: SchemaProcess, edit: Refill) -> bool:
+        """Return whether a template passes its check with the stored values."""
+        subject = self._plan(edit, Filler(self._state[Values]))
+        if subject is None or subject.too_long is not None:
+            return False
+        return (await process.check(subject))[0] is ValidationResult.FITS
+
+    def _refuse_if_stopped(self) -> None:
+        if self._is_stopped:
+            raise NotReady(_STOPPING)
+
+    @staticmethod
+    def _deliver(done: Done, refused: NacosCoreError | None) -> None:
+        try:
+            done(refused)
+        except Exception:
+            _logger.exception("cannot deliver the result of a validation")
+
+    def _drain(self, queue: _Queue) -> None:
+        while True:
+            try:
+                *_, done = queue.waiting.receive_nowait()
+            except trio.WouldBlock:
+                return
+            self._deliver(done, NotReady(_STOPPING))
+
+
+def _too_slow() -> ConfigRefused:
+    return ConfigRefused(f"checking these configurations takes more than {CHECKS_SECONDS:g} s: use fewer")

@@ -1,0 +1,167 @@
+"""Contents and differences with their secrets hidden (docs/reference/masking.md).
+
+The functions take linear time, but many seconds for the longest contents: servers call them in a worker thread. Their
+argument ``known`` has the texts of named secrets, which are hidden wherever they stand.
+"""
+
+import json
+import re
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Collection, Iterable
+from functools import lru_cache
+from itertools import repeat
+from typing import Final, TypeAlias
+
+from nacos_core.formats.difference import unified
+from nacos_core.formats.masking.secret_values import REFERENCE, Secret, read_secrets
+
+MASK: Final = "******"
+"""Stands for a secret of any length. In the new one of two versions: the old one has the same value at this path."""
+CHANGED_MASK: Final = "****** (changed)"
+"""Stands for a secret that differs from the one at the same path of the old content."""
+NEW_MASK: Final = "****** (new)"
+"""Stands for a secret at a path where the old content has none."""
+HIDING_CHARACTERS_MAX: Final = 1024 * 1024
+"""Longer contents are hidden as a whole."""
+
+# A bare mask is invalid in YAML and JSON. These stand-ins are valid wherever a value may stand.
+_PASTED: Final = "1_pasted_mask"
+_REFERRED: Final = "1_____named_value"
+
+_mask = re.compile(r"\*{6}(?<!\*{7})(?!\*)(?: \((?:changed|new)\))?")
+
+Finder: TypeAlias = Callable[[str, str, str, Collection[str]], list[Secret]]
+
+
+def make_finder(kept_count: int) -> Finder:
+    """Return a search for secrets that remembers the last contents. Its known texts must be hashable."""
+    return lru_cache(kept_count)(_find)  # type: ignore[return-value]
+
+
+def hide(content: str, type: str, data_id: str, known: Collection[str] = ()) -> str:
+    """Return the content with ``MASK`` instead of each secret."""
+    return _replace(content, _find(content, type, data_id, known), repeat(MASK))
+
+
+def hide_value(name: str, text: str, known: Collection[str] = ()) -> str:
+    """Return a plain named value, or ``MASK`` if a setting with its name and text would have something hidden."""
+    setting = json.dumps({name: text}, ensure_ascii=False)
+    return text if hide(setting, "json", "", known) == setting else MASK
+
+
+def hide_pair(
+    old: str,
+    new: str,
+    type: str,
+    data_id: str,
+    old_type: str = "",
+    known: Collection[str] = (),
+    find: Finder | None = None,
+) -> tuple[str, str]:
+    """Hide the secrets of two versions. In the new one, each mask says whether its secret is the same as before.
+
+    Args:
+        old_type: the type of the old version, if it is another one.
+    """
+    find = find or _find
+    old_secrets, new_secrets = find(old, old_type or type, data_id, known), find(new, type, data_id, known)
+    by_place: dict[int, deque[Secret]] = defaultdict(deque)
+    for each in old_secrets:
+        by_place[each.place].append(each)
+
+    def choose_mask(secret: Secret) -> str:
+        if not by_place[secret.place]:
+            return NEW_MASK
+        before = by_place[secret.place].popleft()
+        return MASK if (before.value, before.kind) == (secret.value, secret.kind) else CHANGED_MASK
+
+    return _replace(old, old_secrets, repeat(MASK)), _replace(new, new_secrets, map(choose_mask, new_secrets))
+
+
+def hidden_difference(
+    old: str,
+    new: str,
+    type: str,
+    data_id: str,
+    old_name: str,
+    new_name: str,
+    old_type: str = "",
+    known: Collection[str] = (),
+    find: Finder | None = None,
+) -> str:
+    """Return the differences as ``diff -u`` prints them, without secrets; empty if the contents are equal."""
+    return "" if old == new else unified(*hide_pair(old, new, type, data_id, old_type, known, find), old_name, new_name)
+
+
+def locate(content: str, type: str, data_id: str, known: Collection[str] = ()) -> list[tuple[int, int]]:
+    """Return start and end of each secret in UTF-16 units, as JavaScript counts."""
+    units, at, count = [], 0, 0
+    for secret in _find(content, type, data_id, known):
+        for place in (secret.start, secret.end):
+            count += len(content[at:place].encode("utf-16-le")) // 2
+            at = place
+            units.append(count)
+    return list(zip(units[::2], units[1::2], strict=True))
+
+
+def writes_mask(old: str, new: str, type: str, data_id: str, old_type: str = "", known: Collection[str] = ()) -> bool:
+    """Return whether a mask would replace a secret or a reference, as after a copy from a hidden view.
+
+    Without an old content, each mask in the place of a secret counts.
+    """
+    if not _mask.search(new) or old == new:
+        return False
+    if _mask.fullmatch(new.strip()):
+        return not old or (not _mask.fullmatch(old.strip()) and bool(_find(old, old_type or type, data_id, known)))
+
+    def split(marked: str, type: str, *known: str) -> tuple[list[Secret], list[Secret]]:
+        secrets = _find(marked, type, data_id, (*known, _PASTED, _REFERRED))
+        return [each for each in secrets if _is_pasted(each)], [each for each in secrets if not _is_pasted(each)]
+
+    # A refusal must confirm no guess. So no values are compared, and the new content is not searched for known texts.
+    old, new = (REFERENCE.sub(_REFERRED, _mask.sub(_PASTED, each)) for each in (old, new))
+    (old_masks, old_secrets), (new_masks, new_secrets) = split(old, old_type or type, *known), split(new, type)
+    added = _count_places(new_masks) - _count_places(old_masks)
+    lost = _count_places(old_secrets) - _count_places(new_secrets)
+    if added & lost:
+        return True
+    # The key of a secret may have been renamed or moved.
+    is_at_secret_key = any(each.kind != "known" and each.place in added for each in new_masks)
+    if is_at_secret_key and len(new_masks) > len(old_masks) and (lost or not old):
+        return True
+    # A secret that only its shape gives away leaves a mask at another path, but in a line of the hidden view.
+    copied = _count_masked_lines(_replace(old, old_secrets, repeat(_PASTED))) & _count_masked_lines(new)
+    kept = _count_places(each for each in new_secrets if _PASTED not in each.value)
+    return bool(copied - _count_masked_lines(old) and _count_places(old_secrets) - kept)
+
+
+def _is_pasted(secret: Secret) -> bool:
+    return any(part.lstrip().startswith(_PASTED) for part in secret.value.split(_REFERRED))
+
+
+def _count_places(secrets: Iterable[Secret]) -> Counter[int]:
+    return Counter(each.place for each in secrets)
+
+
+def _count_masked_lines(marked: str) -> Counter[str]:
+    return Counter(line.strip() for line in marked.splitlines() if _PASTED in line)
+
+
+def _find(content: str, type: str, data_id: str, known: Collection[str]) -> list[Secret]:
+    if content and (data_id.startswith("cipher-") or len(content) > HIDING_CHARACTERS_MAX):
+        return [Secret(0, len(content), 0, content)]
+    return read_secrets(content, type, known)
+
+
+def _replace(content: str, secrets: list[Secret], masks: Iterable[str]) -> str:
+    parts: list[str] = []
+    at = 0
+    for secret, mask in zip(secrets, masks, strict=False):
+        before = content[at : secret.start]
+        if secret.kind == "bare":  # JSON stays valid
+            mask = f'"{mask}"'
+        elif content[secret.start] in "\r\n" and before.endswith(":"):
+            mask = f" {mask}"
+        parts += (before, mask)
+        at = secret.end
+    return "".join((*parts, content[at:]))

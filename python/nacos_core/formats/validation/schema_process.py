@@ -1,0 +1,301 @@
+"""Process that validates contents for a node. The node starts this file as a program.
+
+It checks contents against their type and a JSON Schema. No library limits the cost of that: recursive schemas can take
+exponential time, and deep nesting can overflow the stack. Here the kernel limits processor time and memory, and ends
+only this process. ``schemas.py`` is the node's side and starts a new process if needed.
+
+Messages on stdin and stdout are msgpack with a length prefix of four bytes. A request has type, schema and content.
+With an empty type only the schema is checked, with an empty schema only the type. A response has a verdict
+(``validation/schema.py``) and the reason. Reasons reach logs, so they quote nothing of the content. The process
+never loads anything from the network.
+"""
+
+import base64
+import re
+import sys
+from collections.abc import Callable, Iterable
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, BinaryIO, Final
+
+import msgspec
+
+from nacos_core.formats.parse_errors import (
+    TOO_DEEP,
+    Malformed,
+    check_toml_keys,
+    describe_place,
+    explain_toml,
+)
+from nacos_core.formats.properties import find_malformed_escape
+from nacos_core.system.platforms import PLATFORM
+
+if TYPE_CHECKING:
+    import jsonschema_rs
+    import yaml
+
+_LENGTH_BYTES: Final = 4
+_REASON_CHARACTERS_MAX: Final = 300
+"""Maximum length of a reason."""
+_PATTERN_HINT: Final = ": patterns must be small, without look-around and backreferences"
+_SCHEMAS_COUNT: Final = 8
+"""Number of compiled schemas to cache. An import often has many contents with the same schema."""
+_YAML_BYTES_PER_SECOND: Final = 64 * 1024
+"""Parsing gets one more second of processor time for this much YAML."""
+_PLACES_COUNT_MAX: Final = 3
+"""Lines that an error lists for a name that it withholds."""
+
+
+class _CheckFailed(Exception):
+    """A check failed. The arguments are verdict and reason."""
+
+
+@lru_cache(_SCHEMAS_COUNT)
+def _validator(text: str) -> "jsonschema_rs.Validator":
+    """Compile a schema. Raise ``_CheckFailed`` if it is invalid."""
+    import jsonschema_rs
+
+    try:
+        schema = msgspec.json.decode(text)
+    except (msgspec.DecodeError, RecursionError) as error:
+        raise _CheckFailed("schema", f"it is not JSON: {error}") from None
+
+    def compile(mask: str | None) -> "jsonschema_rs.Validator":
+        # This engine matches in linear time. It does not support patterns with look-around, which are refused.
+        patterns = jsonschema_rs.RegexOptions()
+        return jsonschema_rs.validator_for(schema, retriever=_fetch_nothing, mask=mask, pattern_options=patterns)
+
+    try:
+        return compile("value")  # mask values in errors: contents may be secret, and errors are logged
+    except ValueError:
+        pass
+    try:
+        compile(None)  # schemas are not secret: get the error again, without masked values
+    except jsonschema_rs.ValidationError as error:
+        raise _CheckFailed("schema", _describe_schema_error(error)) from None
+    except ValueError as error:
+        raise _CheckFailed("schema", _cut(str(error))) from None
+    raise AssertionError("an invalid schema fails every time")
+
+
+def _fetch_nothing(uri: str) -> Any:
+    raise ValueError(f"{uri} is not part of the schema: external references are not supported")
+
+
+def _describe(path: Iterable[object], message: str) -> str:
+    at = "/".join(["", *map(str, path)])
+    return _cut(f"at {at}: {message}" if at else message)
+
+
+def _describe_schema_error(error: "jsonschema_rs.ValidationError") -> str:
+    import jsonschema_rs
+
+    is_pattern = isinstance(error.kind, jsonschema_rs.ValidationErrorKind.Format) and error.kind.format == "regex"
+    return _describe(error.instance_path, error.message) + (_PATTERN_HINT if is_pattern else "")
+
+
+def _describe_violation(error: "jsonschema_rs.ValidationError", schema: str, content: bytes) -> str:
+    """Withhold names that the schema lacks: without its space, ``{password:secret}`` is a name."""
+    from jsonschema_rs import ValidationErrorKind as Kind
+
+    path, message = list(error.instance_path), error.message
+    match error.kind:
+        case Kind.AdditionalProperties() | Kind.UnevaluatedProperties():
+            path, message = [*path, error.kind.unexpected[0]], "the schema does not allow this property"
+        case Kind.PropertyNames():
+            path, message = [*path, str(error.kind.error.instance)], "the schema does not allow this name"
+        case Kind.AdditionalItems() | Kind.UnevaluatedItems():
+            message = "the list has more items than the schema allows"
+    known = msgspec.json.encode(msgspec.json.decode(schema))  # without optional escapes
+    withheld = [each for each in path if isinstance(each, str) and msgspec.json.encode(each) not in known]
+    lines = _find_lines(withheld[-1], content.decode()) if withheld else []
+    place = f" (see line {' or '.join(map(str, lines[:_PLACES_COUNT_MAX]))})" if lines else ""
+    return _describe(("*" if each in withheld else each for each in path), message) + place
+
+
+def _find_lines(name: str, text: str) -> list[int]:
+    """Return the numbers of the lines in which a name seems to be a key."""
+    has_key = re.compile(rf"""(?<![\w-]){re.escape(name)}["']?\s*[:=.,\]}}]""").search
+    return [number for number, line in enumerate(text.split("\n"), 1) if has_key(line)]
+
+
+def _cut(text: str) -> str:
+    return text if len(text) <= _REASON_CHARACTERS_MAX else f"{text[:_REASON_CHARACTERS_MAX]}..."
+
+
+def _read_json(content: bytes, type: Any = Any) -> Any:
+    try:
+        return msgspec.json.decode(content, type=type)
+    except msgspec.ValidationError:  # its text has the names that lead to the number
+        raise Malformed("a number is out of range") from None
+    except msgspec.DecodeError as error:  # its texts are constant, but count bytes
+        problem, _, offset = str(error).removesuffix(")").partition(" (byte ")
+        raise Malformed(f"{problem}, at {_place_of(content, int(offset))}" if offset else problem) from None
+
+
+def _place_of(content: bytes, offset: int) -> str:
+    return describe_place(content[:offset].decode(errors="ignore"))
+
+
+def _check_json(content: bytes) -> None:
+    _read_json(content, msgspec.Raw)  # parses everything without creating objects
+
+
+def _check_xml(content: bytes) -> None:
+    from xml.parsers import expat
+
+    parser = expat.ParserCreate("utf-8")
+
+    def refuse_entity(*_: object) -> None:
+        # Nested entities can expand to more than any memory can hold.
+        raise Malformed(f"it declares an entity, at line {parser.CurrentLineNumber}")
+
+    parser.EntityDeclHandler = refuse_entity
+    try:
+        parser.Parse(content, True)
+    except expat.ExpatError as error:
+        raise Malformed(f"{expat.ErrorString(error.code)}, at line {error.lineno}, column {error.offset + 1}") from None
+
+
+def _check_properties(content: bytes) -> None:
+    if (offset := find_malformed_escape(content)) is not None:
+        raise Malformed(f"\\u must be followed by four hexadecimal digits, at {_place_of(content, offset)}")
+
+
+def _read_yaml(content: bytes) -> "list[yaml.Node]":
+    """Extend the timer meanwhile: the parser is written in Python, and needs about a second for the longest YAML."""
+    from nacos_core.formats.validation import yaml_rules
+
+    with PLATFORM.extend_work_timer(len(content) / _YAML_BYTES_PER_SECOND):
+        return yaml_rules.read(content.decode())
+
+
+def _parse_json(content: bytes) -> Iterable[Any]:
+    return [_read_json(content)]
+
+
+def _parse_toml(content: bytes) -> Iterable[Any]:
+    return [_as_json(_read_toml(content))]
+
+
+def _read_toml(content: bytes) -> dict[str, Any]:
+    import tomllib
+
+    text = content.decode()
+    check_toml_keys(text)
+    try:
+        return tomllib.loads(text)
+    except ValueError as error:
+        raise explain_toml(error, text) from None
+
+
+def _parse_yaml(content: bytes) -> Iterable[Any]:
+    from yaml import YAMLError
+    from yaml.constructor import SafeConstructor
+
+    roots = _read_yaml(content)
+    try:
+        return [_as_json(SafeConstructor().construct_document(root)) for root in roots]
+    except (YAMLError, LookupError, ValueError):
+        raise _CheckFailed("content", "it has a key or a value that JSON cannot express") from None
+
+
+def _as_json(value: Any) -> Any:
+    """Convert values of YAML and TOML that JSON does not have to text."""
+    match value:
+        case None | bool() | int() | float() | str():
+            return value
+        case dict():
+            return {_as_key(key): _as_json(each) for key, each in value.items()}
+        case list() | tuple() | set():
+            return [_as_json(each) for each in value]
+        case bytes():
+            return base64.b64encode(value).decode()
+        case _:
+            return value.isoformat() if hasattr(value, "isoformat") else str(value)
+
+
+def _as_key(key: Any) -> str:
+    return key if isinstance(key, str) else msgspec.json.encode(_as_json(key)).decode().strip('"')
+
+
+_CHECKERS: Final[dict[str, Callable[[bytes], object]]] = {
+    "json": _check_json,
+    "properties": _check_properties,
+    "toml": _read_toml,
+    "xml": _check_xml,
+    "yaml": _read_yaml,
+}
+_PARSERS: Final[dict[str, Callable[[bytes], Iterable[Any]]]] = {
+    "json": _parse_json,
+    "yaml": _parse_yaml,
+    "toml": _parse_toml,
+}
+
+
+def _check(type: str, schema: str, content: bytes, mask: str) -> tuple[str, str]:
+    validator = _validator(schema) if schema else None
+    documents: Iterable[Any] = ()
+    try:
+        if validator is not None and type in _PARSERS:
+            documents = _PARSERS[type](content)
+        elif type:
+            _CHECKERS[type](content)
+    except RecursionError:
+        raise _CheckFailed("type", TOO_DEEP) from None
+    except UnicodeDecodeError:
+        raise _CheckFailed("type", "it is not UTF-8") from None
+    except Malformed as error:
+        raise _CheckFailed("type", str(error)) from None
+    if validator is not None:
+        _validate(documents, validator, schema, content, mask)
+    return "fits", ""
+
+
+def _validate(
+    documents: Iterable[Any], validator: "jsonschema_rs.Validator", schema: str, content: bytes, mask: str
+) -> None:
+    """Validate all documents. Raise ``_CheckFailed`` for the first one that does not match."""
+    import jsonschema_rs
+
+    for document in documents:
+        try:
+            validator.validate(document)
+        except jsonschema_rs.ValidationError as error:  # only the first error: all of them may need too much memory
+            errors = validator.iter_errors(document) if mask else [error]
+            for each in errors:
+                if not (mask and isinstance(each.instance, str) and mask in each.instance):
+                    raise _CheckFailed("content", _describe_violation(each, schema, content)) from None
+
+
+def find_verdict(type: str, schema: str, content: bytes, mask: str = "") -> tuple[str, str]:
+    """Return a ``ValidationResult`` and its reason."""
+    try:
+        return _check(type, schema, content, mask)
+    except _CheckFailed as error:
+        verdict, text = error.args
+        return verdict, text
+    except MemoryError:
+        return "unknown", "it takes too much memory"
+    except ValueError:  # its text may quote the content
+        return "content", "it has a number or a nesting that the validation does not support"
+
+
+def _read(stream: BinaryIO) -> bytes | None:
+    head = stream.read(_LENGTH_BYTES)
+    return stream.read(int.from_bytes(head, "big")) if len(head) == _LENGTH_BYTES else None
+
+
+def main(cpu_seconds: float, memory_bytes: int) -> None:
+    """Answer requests until stdin is closed. The kernel ends the process if a check exceeds ``cpu_seconds``."""
+    PLATFORM.confine(memory_bytes)
+    requests, answers = sys.stdin.buffer, sys.stdout.buffer
+    while (request := _read(requests)) is not None:
+        PLATFORM.set_work_timer(cpu_seconds)
+        answer = msgspec.msgpack.encode(find_verdict(*msgspec.msgpack.decode(request)))
+        PLATFORM.set_work_timer(0)
+        answers.write(len(answer).to_bytes(_LENGTH_BYTES, "big") + answer)
+        answers.flush()
+
+
+if __name__ == "__main__":
+    main(float(sys.argv[1]), int(sys.argv[2]))

@@ -1,0 +1,93 @@
+"""Differences of contents: they can be applied, and look like the output of ``diff -u``."""
+
+from __future__ import annotations
+
+import difflib
+from functools import cache
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from nacos_core.formats.difference import DIFF_LINES_MAX, unified
+from support.work import within_steps
+
+
+def patched(old: str, text: str) -> str:
+    """Apply a unified difference with a minimal parser."""
+    old_lines = old.splitlines(keepends=True)
+    new: list[str] = []
+    at = 0
+    last_mark = ""
+    for line in text.splitlines(keepends=True)[2:]:
+        if line.startswith("@@"):
+            first, _, count = line.split()[1][1:].partition(",")
+            place = int(first) if count == "0" else int(first) - 1
+            new += old_lines[at:place]
+            at = place
+        elif line.startswith("\\"):
+            new[-1:] = [new[-1][:-1]] if last_mark in " +" else new[-1:]
+        else:
+            last_mark, content = line[0], line[1:]
+            if last_mark in " -":
+                assert old_lines[at].rstrip("\n") == content.rstrip("\n")
+                at += 1
+            if last_mark in " +":
+                new.append(content)
+    return "".join(new + old_lines[at:])
+
+
+LINES = st.lists(st.sampled_from(["a", "b", "c", ""]), max_size=12)
+TEXTS = st.builds(lambda lines, ends: "\n".join(lines) + ("\n" if ends and lines else ""), LINES, st.booleans())
+
+
+@given(TEXTS, TEXTS)
+def test_difference_can_be_applied(old: str, new: str) -> None:
+    text = unified(old, new, "old", "new")
+    assert (text == "") == (old == new)
+    if text:
+        assert patched(old, text) == new
+
+
+def test_difference_looks_like_diff_u() -> None:
+    old = "".join(f"line {number}\n" for number in range(20))
+    new = old.replace("line 3\n", "line three\n").replace("line 17\n", "")
+    expected = difflib.unified_diff(old.splitlines(keepends=True), new.splitlines(keepends=True), "a", "b")
+    assert unified(old, new, "a", "b") == "".join(expected)
+    assert "@@ -1,7 +1,7 @@" in unified(old, new, "a", "b")
+
+
+def test_many_changed_lines_are_not_compared() -> None:
+    count = DIFF_LINES_MAX + 1
+    old, new = "x\n" + "a\nb\n" * count + "y\n", "x\n" + "b\na\n" * count + "y\n"
+    text = unified(old, new, "old", "new")
+    assert patched(old, text) == new
+    assert text.count("\n-") == text.count("\n+") - 1 == 2 * count
+
+
+@given(TEXTS, TEXTS)
+def test_difference_changes_the_fewest_lines(old: str, new: str) -> None:
+    a, b = old.splitlines(keepends=True), new.splitlines(keepends=True)
+
+    @cache
+    def distance(i: int, j: int) -> int:
+        if i == len(a) or j == len(b):
+            return len(a) - i + len(b) - j
+        return distance(i + 1, j + 1) if a[i] == b[j] else 1 + min(distance(i + 1, j), distance(i, j + 1))
+
+    assert sum(line[0] in "+-" for line in unified(old, new, "a", "b").splitlines()[2:]) == distance(0, 0)
+
+
+@pytest.mark.parametrize("count", [500, DIFF_LINES_MAX // 2])
+def test_renamed_hosts_take_linear_work_and_keep_their_other_lines(count: int) -> None:
+    old, new = ("".join(f"- host: {name}{n}.example\n  enabled: true\n" for n in range(count)) for name in "ab")
+    text = within_steps(200 * count, unified, old, new, "old", "new")
+    hosts = (f"-- host: a{n}.example\n+- host: b{n}.example\n   enabled: true\n" for n in range(count))
+    assert text == f"--- old\n+++ new\n@@ -1,{2 * count} +1,{2 * count} @@\n{''.join(hosts)}"
+
+
+def test_million_short_lines_are_not_split() -> None:
+    same = "=\n" * 1_000_000
+    text = within_steps(1000, unified, same + "a\n" * 1_000_000 + same, same + "b\n" + same, "old", "new")
+    assert text.startswith("--- old\n+++ new\n@@ -999998,1000006 +999998,7 @@\n =\n =\n =\n-a\n")
+    assert text.endswith("-a\n+b\n =\n =\n =\n")
