@@ -161,7 +161,7 @@ _MODULES: Final = {
     **dict.fromkeys(("Client", "Config", "open_client", "HeldLock", "LiveSettings"), "client"),
     **dict.fromkeys(("InvalidSettings", "LockLost", "LockTimeout"), "client.errors"),
     **dict.fromkeys(("BlockingCluster", "BlockingNode", "EmbeddedCluster", "open_cluster"), "node.opening"),
-    **dict.fromkeys(("Instance", "Service"), "features.naming.model"),
+    **dict.fromkeys(("Instance", "Service"), "domain.naming.model"),
     **dict.fromkeys(("Node", "open_node"), "node"),
     **dict.fromkeys(
         ("ChangeFailed", "DrainUnconfirmed", "NeedsPerson", "NotSupported", "PlanRefused"), "client.errors"

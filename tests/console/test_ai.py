@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import expect
 
 from console.conftest import accessibility_errors
-from nacos_core.features.ai import archives
+from nacos_core.domain.ai import archives
 from support.ai_samples import REMOTE_SERVER
 from support.node_process import NodeProcess
 from support.wire import phrases

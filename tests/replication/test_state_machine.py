@@ -12,12 +12,12 @@ import pytest
 from nacos_core import _core
 from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.entries import Entry
+from nacos_core.domain.ai.rules import VERSIONS_GROUP
+from nacos_core.domain.config.attributes import Omitted
 from nacos_core.errors import AlreadyExists, CasMismatch, CommandRefused, OutcomeUnknown
 from nacos_core.features.accounts.commands import SetAdministrator
 from nacos_core.features.accounts.state import Accounts, Administrator
 from nacos_core.features.ai.index import McpIndex
-from nacos_core.features.ai.rules import VERSIONS_GROUP
-from nacos_core.features.config.attributes import Omitted
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RollbackConfig
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.namespaces.state import Namespaces

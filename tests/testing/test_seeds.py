@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import nacos_core
+from nacos_core.domain.config import archive
+from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
-from nacos_core.features.config import archive
-from nacos_core.features.naming.model import Instance
 from nacos_core.seeds.folder import SeedFolder
 from nacos_core.seeds.reading import Seeds
 from nacos_core.testing.planting import plan_changes, plant

@@ -17,8 +17,8 @@ from nacos_core import _core, limits, testing
 from nacos_core.client import ServerRefused
 from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.login import CLIENT_TOKEN_FRESH_SECONDS
+from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import OutcomeUnknown
-from nacos_core.features.naming.model import Instance
 from nacos_core.node import run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.server.push.retries import PUSH_ACK_TIMEOUT_SECONDS, PUSH_RETRY_SECONDS

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from nacos_core.client.opening import Client, open_client
     from nacos_core.client.services import ServiceName
     from nacos_core.client.states import States
-    from nacos_core.features.naming.model import Instance, Service
+    from nacos_core.domain.naming.model import Instance, Service
 
 __all__ = [
     "AccessDenied",
@@ -88,8 +88,8 @@ _MODULES: Final = {
     "open_client": "client.opening",
     "ServiceName": "client.services",
     "States": "client.states",
-    "Instance": "features.naming.model",
-    "Service": "features.naming.model",
+    "Instance": "domain.naming.model",
+    "Service": "domain.naming.model",
 }
 
 

@@ -5,7 +5,7 @@ from typing import Literal, NamedTuple, TypeAlias
 import msgspec
 
 from nacos_core.client.errors import InvalidSettings
-from nacos_core.features.naming.model import short_repr
+from nacos_core.domain.naming.model import short_repr
 
 
 class Config(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):

@@ -16,7 +16,7 @@ import anyio.to_thread
 
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.features.naming.model import DEFAULT_CLUSTER
+from nacos_core.domain.naming.model import DEFAULT_CLUSTER
 from nacos_core.integrations.presence import DRAIN_SECONDS, RETRY_SECONDS, Presence
 from nacos_core.system.platforms import PLATFORM
 

@@ -13,7 +13,7 @@ import msgspec
 
 from nacos_core.client.blocking import BlockingClient
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.features.naming.model import DEFAULT_CLUSTER
+from nacos_core.domain.naming.model import DEFAULT_CLUSTER
 from nacos_core.integrations.presence import DRAIN_SECONDS, RETRY_SECONDS, Address, Presence
 from nacos_core.system.clock import monotonic_seconds
 

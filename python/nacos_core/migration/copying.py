@@ -18,7 +18,7 @@ from nacos_core.client.any_server.configs import (
 from nacos_core.client.any_server.model import Config, DecryptedConfig, Key, Listed, is_from_template, stored_type
 from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import AccessDenied, ServerRefused
-from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.migration.forecast import find_config_refusal
 from nacos_core.migration.ledger import CHANGED_HERE, DIFFERS, REMOVED_HERE, Ledger, Options

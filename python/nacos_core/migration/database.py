@@ -29,7 +29,7 @@ from nacos_core.client.any_server.model import (
     Service,
 )
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.features.config.attributes import COLUMNS
+from nacos_core.domain.config.attributes import COLUMNS
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.migration import resource_tables
 from nacos_core.migration.accounts import normalize_resource

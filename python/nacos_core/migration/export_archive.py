@@ -6,10 +6,10 @@ from typing import Final
 
 from nacos_core import limits
 from nacos_core.client.any_server.model import Remark, Row
+from nacos_core.domain.config import archive
+from nacos_core.domain.config.attributes import COLUMNS
+from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.errors import SettingsError
-from nacos_core.features.config import archive
-from nacos_core.features.config.attributes import COLUMNS
-from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.formats.content_types import type_of_name
 
 _COLUMNS: Final = {**COLUMNS, "encrypted_data_key": "encrypted_data_key"}

@@ -9,8 +9,8 @@ from nacos_core.client.any_server.model import Config, Instance, Service
 from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import NotFound
 from nacos_core.common.optional_core import HAS_CORE
+from nacos_core.domain.config import rules
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.config import rules
 from nacos_core.migration.report import Report
 
 _ASKED_COUNT: Final = 20

@@ -12,7 +12,8 @@ from nacos_core.client.any_server.model import Key, Remark
 from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
-from nacos_core.features.ai import documents, prompts, rules
+from nacos_core.domain.ai import rules
+from nacos_core.features.ai import documents, prompts
 from nacos_core.features.ai.cards import CARD
 from nacos_core.features.ai.index import VERSIONS_GROUP, versions_data_id
 from nacos_core.features.ai.package_cards import Card

@@ -20,7 +20,7 @@ from nacos_core.client.any_server.model import (
     Service,
 )
 from nacos_core.client.any_server.server import Server, run_all
-from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.migration import accounts
 from nacos_core.migration.resources import Found, load_resources
 

@@ -10,14 +10,9 @@ import trio
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.tags import join_tags
-from nacos_core.errors import InvalidParameter
-from nacos_core.features.config.contents import read_content
-from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.locks import rules
-from nacos_core.features.locks.state import Locks
-from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
-from nacos_core.features.naming.local import LocalPublications
-from nacos_core.features.naming.model import (
+from nacos_core.domain.config.contents import read_content
+from nacos_core.domain.naming.local import LocalPublications
+from nacos_core.domain.naming.model import (
     DEFAULT_CLUSTER,
     Instance,
     Service,
@@ -26,6 +21,11 @@ from nacos_core.features.naming.model import (
     read_service,
     write_instances,
 )
+from nacos_core.errors import InvalidParameter
+from nacos_core.features.config.service import ConfigCommands
+from nacos_core.features.locks import rules
+from nacos_core.features.locks.state import Locks
+from nacos_core.features.naming.commands import DeregisterPersistent, RegisterPersistent
 from nacos_core.node.visits import Visited, awaited, called, watched
 
 if TYPE_CHECKING:

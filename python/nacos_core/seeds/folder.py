@@ -19,17 +19,17 @@ import msgspec
 from nacos_core import limits
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.text_files import NotText, decode
+from nacos_core.domain.config import archive, metadata_yaml
+from nacos_core.domain.config.archive import ArchivedConfig
+from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.errors import SettingsError
-from nacos_core.features.config import archive, metadata_yaml
-from nacos_core.features.config.archive import ArchivedConfig
-from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.seeds.reading import Seeds, check_config, check_namespace, describe, located, read_services
 from nacos_core.seeds.values import SeedValue, ValueKey, read_namespaces, read_values
 
 if TYPE_CHECKING:
     import yaml
 
-    from nacos_core.features.naming.model import Instance
+    from nacos_core.domain.naming.model import Instance
 
 _logger = logging.getLogger(__name__)
 

@@ -22,12 +22,12 @@ import msgspec
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE, read_flag
 from nacos_core.common.suggestions import guess_of
+from nacos_core.domain.config.archive import ArchivedConfig
+from nacos_core.domain.config.contents import read_content
+from nacos_core.domain.namespaces import check_id
+from nacos_core.domain.naming.model import Instance, check_address, write_instances
 from nacos_core.errors import InvalidParameter, SettingsError
-from nacos_core.features.config.archive import ArchivedConfig
-from nacos_core.features.config.contents import read_content
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.namespaces.rules import check_id
-from nacos_core.features.naming.model import Instance, check_address, write_instances
 from nacos_core.formats.content_types import ALL_TYPES, TYPE_ALIASES
 from nacos_core.seeds.values import SeedValue, ValueKey, read_values
 

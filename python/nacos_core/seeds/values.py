@@ -4,8 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import Final, NamedTuple, TypeAlias
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.domain.namespaces import check_id
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.namespaces.rules import check_id
 from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 
 ValueKey: TypeAlias = tuple[str, str]
@@ -77,7 +77,7 @@ def read_namespaces(listed: object) -> list[str]:
 
 def write_values(values: Mapping[str, SeedValue]) -> Iterator[str]:
     """Yield the lines of a file with these values, by name. It has no text of a secret."""
-    from nacos_core.features.config.metadata_yaml import quote
+    from nacos_core.domain.config.metadata_yaml import quote
 
     for name, value in sorted(values.items()):
         entry = "secret: true" if value.is_secret else quote(value.text or "")

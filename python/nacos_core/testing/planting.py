@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config import rules
+from nacos_core.domain.config.archive import ArchivedConfig
+from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.features.config import rules
-from nacos_core.features.config.archive import ArchivedConfig
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace
-from nacos_core.features.naming.model import Instance
 from nacos_core.features.values.changes import ValueChange, check_limits
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.formats.content_types import type_of_name

@@ -8,10 +8,10 @@ import msgspec
 
 from nacos_core import _core
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
+from nacos_core.domain.naming.model import Instance
 from nacos_core.features.accounts.api import login
 from nacos_core.features.config.api import changes, listeners, queries, search
 from nacos_core.features.naming.api import catalog, instances, registration
-from nacos_core.features.naming.model import Instance
 from nacos_core.node.features import ROUTES
 
 if TYPE_CHECKING:

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from nacos_core.domain.ai.rules import Refused
 from nacos_core.features.ai import a2a
-from nacos_core.features.ai.rules import Refused
 from support.ai_samples import NEW_INTERFACE, OLD_INTERFACE, REQUIREMENTS, SECURE_CARD, SECURITY
 
 OLD = {"url": "http://a/"}

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, TypeAlias
 import pytest
 
 from nacos_core.client.resources import RemoteResource
-from nacos_core.features.ai import archives
+from nacos_core.domain.ai import archives
 from nacos_core.tools.ai import command as ai
 from support import stopped
 from support.ai_samples import PACKAGE

@@ -12,8 +12,8 @@ import zipfile
 
 import pytest
 
+from nacos_core.domain.ai import archives
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.ai import archives
 
 
 def zip_of(*entries: tuple[str | zipfile.ZipInfo, bytes], compression: int = zipfile.ZIP_DEFLATED) -> bytes:

@@ -11,12 +11,12 @@ import trio
 
 import nacos_core
 from nacos_core import _core
+from nacos_core.domain.ai.rules import Reason, Refused, derive_id
 from nacos_core.errors import CasMismatch, OverQuota
 from nacos_core.features.ai import lifecycle, servers
 from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.release import Release, address_of, read_release, select_tools
-from nacos_core.features.ai.rules import Reason, Refused, derive_id
 from nacos_core.features.ai.servers import MCP, id_of
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, Transaction
 from nacos_core.node.features import make_state_machine

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from nacos_core.features.ai import server_json
-from nacos_core.features.ai.rules import Refused
+from nacos_core.domain.ai import server_json
+from nacos_core.domain.ai.rules import Refused
 from support.ai_samples import PACKAGE, REMOTE
 
 PYPI = {"registryType": "pypi", "identifier": "parcels"}

@@ -15,14 +15,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core import _core, limits
-from nacos_core.features.config import archive, metadata_yaml
-from nacos_core.features.config.archive import (
+from nacos_core.domain.config import archive, metadata_yaml
+from nacos_core.domain.config.archive import (
     ARCHIVE_ABSENT_COUNT_MAX,
     ARCHIVE_PART_BYTES,
     ArchivedConfig,
     ArchiveRefused,
 )
-from nacos_core.features.config.metadata_yaml import MetadataIllegal
+from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -330,7 +330,7 @@ def test_too_large_archives_are_refused(monkeypatch: pytest.MonkeyPatch) -> None
 
 @pytest.mark.parametrize("with_v2", [True, False])
 def test_archive_is_packed_in_small_parts(monkeypatch: pytest.MonkeyPatch, with_v2: bool) -> None:
-    monkeypatch.setattr("nacos_core.features.config.archive.ARCHIVE_PART_COUNT", 10)
+    monkeypatch.setattr("nacos_core.domain.config.archive.ARCHIVE_PART_COUNT", 10)
     view = found()[0][3]
     taken: list[str] = []
 
@@ -339,7 +339,7 @@ def test_archive_is_packed_in_small_parts(monkeypatch: pytest.MonkeyPatch, with_
             taken.append(str(number))
             yield "ns", "G", str(number), view
 
-    monkeypatch.setattr("nacos_core.features.config.archive.ARCHIVE_PART_BYTES", 1000)
+    monkeypatch.setattr("nacos_core.domain.config.archive.ARCHIVE_PART_BYTES", 1000)
     whole, most_count, before_count = b"", 0, 0
     for part in archive.pack(many, with_v2=with_v2):
         whole += part

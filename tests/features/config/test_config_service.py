@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from nacos_core import _core, limits
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import ConfigRefused, ParameterRefused
-from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishWithValues
 from nacos_core.features.config.service import ConfigCommands
 

@@ -11,8 +11,8 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
+from nacos_core.domain.config import rules
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.config import rules
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.formats.content_types import ALL_TYPES
 from support.sessions import NOW_MS, new_hub

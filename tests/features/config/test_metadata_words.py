@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from nacos_core.features.config import metadata_yaml
+from nacos_core.domain.config import metadata_yaml
 
 
 @pytest.mark.parametrize(

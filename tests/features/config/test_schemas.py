@@ -15,8 +15,8 @@ import pytest
 import trio
 
 from nacos_core import _core
+from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
-from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.tasks.validation import (
     CHECKS_WAITING_COUNT_MAX,

@@ -16,6 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nacos_core._core import Hub
+from nacos_core.domain.naming.model import Instance, write_instances
 from nacos_core.features.dns.answers import (
     DNS_ADDRESSES_COUNT_MAX,
     DNS_NEGATIVE_TTL_SECONDS,
@@ -25,7 +26,6 @@ from nacos_core.features.dns.answers import (
 )
 from nacos_core.features.dns.names import address_label, read_address_label
 from nacos_core.features.naming.changes import Selector, UpdateService, write_change
-from nacos_core.features.naming.model import Instance, write_instances
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -9,9 +9,9 @@ import msgspec
 import pytest
 
 from nacos_core import _core
+from nacos_core.domain.namespaces import NamespaceAbsent, NamespaceExists, NamespaceRefused
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace, UpdateNamespace
-from nacos_core.features.namespaces.rules import NamespaceAbsent, NamespaceExists, NamespaceRefused
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.namespaces.state import Namespace, Namespaces
 from nacos_core.node.features import make_state_machine

@@ -5,7 +5,7 @@ import io
 import pytest
 from dotenv import dotenv_values
 
-from nacos_core.features.values.misfits import check_places
+from nacos_core.domain.values.misfits import check_places
 from nacos_core.formats.content_types import format_of
 from support.templates import WORDS, fill
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core._core import BULK_VALUES_COUNT_MAX, JSON_VALUES_COUNT_MAX
-from nacos_core.features.ai import archives
+from nacos_core.domain.ai import archives
 from nacos_core.server.sizes import TEXT_CHARACTERS_MAX, WILDCARDS_COUNT_MAX
 from support.wire import phrases
 from support.wire.client import GrpcConnection, call_http

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.client.administration import git_ignore
 from nacos_core.client.administration.files import read_bytes
 from nacos_core.common.text_files import from_system
+from nacos_core.domain.ai import archives, private_files
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.ai import archives, private_files
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:

@@ -12,8 +12,8 @@ from nacos_core.client.administration.notes import respell
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.text_files import from_system, to_system
 from nacos_core.common.windows_names import is_reserved
+from nacos_core.domain.ai import archives
 from nacos_core.errors import InvalidParameter, SettingsError
-from nacos_core.features.ai import archives
 from nacos_core.results.ai import MAIN_FILES, AiFile, Kind
 from nacos_core.system.platforms import PLATFORM
 

@@ -71,7 +71,7 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
 
 
 def _has_templates(content: bytes) -> bool:
-    from nacos_core.features.config import archive, metadata_yaml
+    from nacos_core.domain.config import archive, metadata_yaml
 
     try:
         return any(each.values.lower() not in ("", "false") for each in archive.unpack(content).configs)

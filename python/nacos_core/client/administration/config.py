@@ -139,7 +139,7 @@ class Configurations(ConfigClient):
         For many configurations, use ``apply``.
         """
         from nacos_core.client.administration.one_config import Publication
-        from nacos_core.features.config.rules import known_type
+        from nacos_core.domain.config.rules import known_type
 
         wanted = Publication(
             content=content,

@@ -10,9 +10,9 @@ from typing import Final
 
 from nacos_core.client.administration.notes import format_time, respell, warn
 from nacos_core.client.administration.remote import CHANGE_PATH, Remote, to_ms
+from nacos_core.domain.config import warnings
+from nacos_core.domain.values.references import find_reference
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config import warnings
-from nacos_core.features.config.templates.references import find_reference
 from nacos_core.results.changes import ChangePage, ChangeRow
 from nacos_core.results.values import ValueUser
 

@@ -14,9 +14,9 @@ from nacos_core.client.naming import NamingClient
 from nacos_core.client.spelling import option
 from nacos_core.common.items import Items, Page, one_page
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
+from nacos_core.domain.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT
+from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
-from nacos_core.features.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT
-from nacos_core.features.naming.model import Instance
 
 if TYPE_CHECKING:
     from nacos_core.results.naming import Callers, DrainReport, History, NearestRules

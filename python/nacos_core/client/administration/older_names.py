@@ -11,7 +11,7 @@ from nacos_core.client.administration.values import Values
 from nacos_core.client.errors import NotFound
 from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking
-from nacos_core.features.config.rules import known_type
+from nacos_core.domain.config.rules import known_type
 from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.results.applies import ApplyDetails, ApplySummary
 from nacos_core.results.reviews import ReviewRequest

@@ -19,8 +19,8 @@ from nacos_core.common.change_ids import explain_doubt, list_readings
 from nacos_core.common.items import Items, Page
 from nacos_core.common.names import FORCE_HEADER, RECEIPT_HEADER
 from nacos_core.common.suggestions import guess_of
+from nacos_core.domain.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.errors import SettingsError
-from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.results.changes import ChangeDetails
 from nacos_core.results.receipts import Receipt
 

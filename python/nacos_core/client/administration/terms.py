@@ -70,7 +70,8 @@ class Steps(msgspec.Struct, frozen=True):
     """Its status must stay 2xx."""
 
     def __post_init__(self) -> None:
-        from nacos_core.features.rollouts import checks, plan
+        from nacos_core.domain.rollouts import plan
+        from nacos_core.features.rollouts import checks
 
         outside = self.health_path, self.health_service, self.prometheus_url, self.prometheus_query, self.check_url
         try:

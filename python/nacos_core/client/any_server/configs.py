@@ -23,9 +23,9 @@ from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
 from nacos_core.client.location import is_before
 from nacos_core.client.values import NO_VALUES, list_values
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.features.config import archive, metadata_yaml
-from nacos_core.features.config.attributes import ATTRIBUTES, by_api_name, by_field
-from nacos_core.features.config.templates.references import find_reference
+from nacos_core.domain.config import archive, metadata_yaml
+from nacos_core.domain.config.attributes import ATTRIBUTES, by_api_name, by_field
+from nacos_core.domain.values.references import find_reference
 from nacos_core.formats.content_types import DEFAULT_TYPE, type_of_name
 
 _CONFIG: Final = {3: "/nacos/v3/admin/cs/config", 1: "/nacos/v1/cs/configs"}

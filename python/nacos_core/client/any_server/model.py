@@ -5,9 +5,9 @@ from typing import Final, NamedTuple, TypeAlias
 
 import msgspec
 
+from nacos_core.domain.config.attributes import Attributes
+from nacos_core.domain.config.rules import known_type
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.config.attributes import Attributes
-from nacos_core.features.config.rules import known_type
 from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE
 
 Key: TypeAlias = tuple[str, str]

@@ -7,6 +7,7 @@ import msgspec
 
 from nacos_core.common.names import namespace_of
 from nacos_core.consensus.membership.observations import Row
+from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.access import hardening
 from nacos_core.features.access.commands import EnforceNamespace, ReleaseNamespace
@@ -15,7 +16,6 @@ from nacos_core.features.access.sightings import MemberPart, Merge, Sighting
 from nacos_core.features.access.state import Enforcement
 from nacos_core.features.access.tasks import checks_applications
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.config.rules import check_key
 from nacos_core.results.access import AccessReport, HardeningStep, ProposedRole
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.members import ask_parts

@@ -6,8 +6,8 @@ where a card has both. So a card gets the addresses of both versions, and its se
 
 from typing import Final
 
-from nacos_core.features.ai.rules import Reason, Refused
-from nacos_core.features.ai.shapes import Default, Entries, Object, Required, Shape, Then, conform, refuse
+from nacos_core.domain.ai.rules import Reason, Refused
+from nacos_core.domain.ai.shapes import Default, Entries, Object, Required, Shape, Then, conform, refuse
 
 JSONRPC: Final = "JSONRPC"
 """The default transport."""

@@ -5,9 +5,10 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
+from nacos_core.domain.ai.rules import ENDPOINTS_GROUP, Reason, Refused, endpoints_service_name
+from nacos_core.domain.naming.model import DEFAULT_CLUSTER, Instance, write_instances
 from nacos_core.features.ai.documents import ServiceRef, Specification
 from nacos_core.features.ai.release import Endpoint
-from nacos_core.features.ai.rules import ENDPOINTS_GROUP, Reason, Refused, endpoints_service_name
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.naming.changes import (
     Cluster,
@@ -19,7 +20,6 @@ from nacos_core.features.naming.changes import (
     write_change,
 )
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent
-from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, write_instances
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

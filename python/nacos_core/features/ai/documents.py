@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.features.ai.index import VERSIONS_GROUP, versions_data_id
-from nacos_core.features.ai.rules import (
+from nacos_core.domain.ai.rules import (
     RESOURCES_GROUP,
     SPECIFICATIONS_GROUP,
     TOOLS_GROUP,
@@ -19,6 +18,7 @@ from nacos_core.features.ai.rules import (
     specification_data_id,
     tools_data_id,
 )
+from nacos_core.features.ai.index import VERSIONS_GROUP, versions_data_id
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

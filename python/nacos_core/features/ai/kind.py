@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai.commands import ChangeResource
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Resource, Resources, Version
 from nacos_core.results.ai import Scope
 from nacos_core.system.clock import timestamp

@@ -11,9 +11,9 @@ import msgspec
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.optional_core import find_size_error
 from nacos_core.common.text_files import NotText, decode
-from nacos_core.features.ai import archives
+from nacos_core.domain.ai import archives
+from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai.kind import Content, Kind
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Resource
 
 FRONT_MATTER_CHARACTERS_MAX: Final = 16 * 1024

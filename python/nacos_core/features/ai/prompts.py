@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.kind import Actor, Content, Kind
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Resource, Version
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
 

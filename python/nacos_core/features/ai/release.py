@@ -5,7 +5,15 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.features.ai import server_json
+from nacos_core.domain.ai import server_json
+from nacos_core.domain.ai.rules import (
+    ENDPOINTS_GROUP,
+    Reason,
+    Refused,
+    check_name,
+    check_version,
+    endpoints_service_name,
+)
 from nacos_core.features.ai.documents import (
     ENDPOINT,
     PARTS,
@@ -20,14 +28,6 @@ from nacos_core.features.ai.documents import (
     read_specification,
     to_json,
     without_nulls,
-)
-from nacos_core.features.ai.rules import (
-    ENDPOINTS_GROUP,
-    Reason,
-    Refused,
-    check_name,
-    check_version,
-    endpoints_service_name,
 )
 from nacos_core.features.ai.state import Files
 

@@ -18,7 +18,9 @@ from msgspec.structs import replace
 from nacos_core import limits
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.features.ai import documents, lifecycle, rules, server_json, view
+from nacos_core.domain.ai import rules, server_json
+from nacos_core.domain.ai.rules import SPECIFICATIONS_GROUP, Reason, Refused, specification_data_id
+from nacos_core.features.ai import documents, lifecycle, view
 from nacos_core.features.ai.addresses import Addresses, Other
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.documents import (
@@ -49,7 +51,6 @@ from nacos_core.features.ai.release import (
     read_version,
     write_files,
 )
-from nacos_core.features.ai.rules import SPECIFICATIONS_GROUP, Reason, Refused, specification_data_id
 from nacos_core.features.ai.state import Files, Resource, Resources, Version
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
 from nacos_core.results.ai import Status

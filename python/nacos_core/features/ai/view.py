@@ -7,7 +7,9 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.features.ai import server_json
+from nacos_core.domain.ai import server_json
+from nacos_core.domain.ai.rules import Refused
+from nacos_core.domain.naming.model import read_service
 from nacos_core.features.ai.documents import (
     RESOURCES,
     SERVER,
@@ -23,9 +25,7 @@ from nacos_core.features.ai.documents import (
     to_json,
 )
 from nacos_core.features.ai.release import STDIO, address_of
-from nacos_core.features.ai.rules import Refused
 from nacos_core.features.ai.state import Files
-from nacos_core.features.naming.model import read_service
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem, ValueItem
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import (
     FINISHED_BYTES_MAX,
     ConfigEdit,

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.attributes import IS_TEMPLATE, Omitted
 from nacos_core.errors import CommandRefused
-from nacos_core.features.config.attributes import IS_TEMPLATE, Omitted
 from nacos_core.features.config.quotas import QuotaDefaults, Quotas
 from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent, RegisterPersistent

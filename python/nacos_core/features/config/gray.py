@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.optional_core import check_gray_rule
+from nacos_core.domain.config.attributes import Omitted
 from nacos_core.errors import Coded, InvalidParameter
-from nacos_core.features.config.attributes import Omitted
 from nacos_core.features.config.commands import PublishConfig, PublishGray, PublishGrayTemplate
 from nacos_core.formats.content_types import DEFAULT_TYPE
 

@@ -10,7 +10,7 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core._core import HISTORY_KEEP_COUNT
-from nacos_core.features.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import PublishConfig, RollbackConfig, TrimHistory
 from nacos_core.replication.retention import find_start
 

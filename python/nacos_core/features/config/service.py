@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.config import rules
+from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE, Omitted
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.config import rules
-from nacos_core.features.config.attributes import ATTRIBUTES, IS_TEMPLATE, Omitted
 from nacos_core.features.config.commands import DescribeConfig, PublishConfig, RemoveConfig
 from nacos_core.features.values.filling import has_references
 from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, type_of_name, type_of_new_template

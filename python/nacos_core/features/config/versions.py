@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.features.config.attributes import ATTRIBUTES, Omitted, by_api_name
+from nacos_core.domain.config.attributes import ATTRIBUTES, Omitted, by_api_name
 from nacos_core.features.config.commands import PublishConfig
 from nacos_core.formats.content_types import DEFAULT_TYPE
 

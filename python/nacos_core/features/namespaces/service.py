@@ -3,9 +3,9 @@
 from collections.abc import Callable
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.features.namespaces import rules
+from nacos_core.domain import namespaces as rules
+from nacos_core.domain.namespaces import DEFAULT_DESCRIPTION
 from nacos_core.features.namespaces.commands import CreateNamespace, RemoveNamespace, UpdateNamespace
-from nacos_core.features.namespaces.rules import DEFAULT_DESCRIPTION
 from nacos_core.features.namespaces.state import Namespace, Namespaces
 
 UUID_BYTES = 16

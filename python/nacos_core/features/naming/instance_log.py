@@ -8,6 +8,7 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.naming.model import Instance, write_instances
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.records import RECORDS_VERSION, InstanceItems
 from nacos_core.features.change_log.state import ChangeLog
@@ -21,7 +22,6 @@ from nacos_core.features.naming.changes import (
     write_change,
 )
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent
-from nacos_core.features.naming.model import Instance, write_instances
 from nacos_core.replication.commands import (
     Command,
     Incomplete,

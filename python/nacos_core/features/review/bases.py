@@ -12,11 +12,11 @@ from msgspec.structs import replace
 
 from nacos_core import limits
 from nacos_core.common.names import Key
+from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RemoveConfig, WithGray
-from nacos_core.features.config.contents import NO_CONTENT_MD5
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.config.versions import Version
 from nacos_core.features.review.edits import Edit, find_edits

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 from msgspec.structs import astuple, replace
 
+from nacos_core.domain.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
@@ -13,7 +14,6 @@ from nacos_core.features.ai.state import Resources
 from nacos_core.features.change_log.records import RECORDS_VERSION
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
-from nacos_core.features.config.rules import MESSAGE_CHARACTERS_MAX
 from nacos_core.features.review.bases import Base, check_bases, check_due, check_renewal
 from nacos_core.features.review.conflicts import check_schedule
 from nacos_core.features.review.edits import Edit, ReviewCommand, find_edits

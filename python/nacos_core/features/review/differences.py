@@ -8,7 +8,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.features.ai import rules
+from nacos_core.domain.ai import rules
 from nacos_core.features.config.versions import DATA_KEY, Version
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.resources import read_files

@@ -11,8 +11,8 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config.attributes import ATTRIBUTES, IS_TEMPLATE
 from nacos_core.features.config.change_sets import ApplyChanges, revision_of
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues
 from nacos_core.features.config.releases import is_step

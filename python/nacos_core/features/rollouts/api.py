@@ -4,11 +4,11 @@ from functools import partial
 from typing import Final
 
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.rules import check_key, read_message
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import gray
-from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.error_redaction import hide_usage
-from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.rollouts.cohorts import drop_covered, hide_names, name_all
 from nacos_core.features.rollouts.commands import (

@@ -1,3 +1,3 @@
-"""The path of ``nacos_core.features.naming.model`` in version 0.1.0."""
+"""The path of ``nacos_core.domain.naming.model`` in version 0.1.0."""
 
-from nacos_core.features.naming.model import *  # noqa: F403
+from nacos_core.domain.naming.model import *  # noqa: F403

@@ -9,8 +9,8 @@ import anyio
 
 from nacos_core import Client, DrainUnconfirmed
 from nacos_core.client.servers import parse_servers
+from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.naming.drain_limits import WAIT_SECONDS_MAX
 from nacos_core.integrations.presence import find_ip, is_foreign, is_local
 from nacos_core.tools.naming.addresses import format_address
 from nacos_core.tools.shared.printer import Printer

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from nacos_core.features.naming.drain_limits import WAIT_SECONDS_MAX
+from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
 from nacos_core.system.platforms import PLATFORM
 from nacos_core.tools.agents.options import Opening, as_application
 from nacos_core.tools.shared import kinds

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import nacos_core
 from nacos_core.common.names import DEFAULT_GROUP
-from nacos_core.features.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
+from nacos_core.domain.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
 from nacos_core.tools.naming.addresses import format_address, parse_address, service_argument
 from nacos_core.tools.shared import kinds
 from nacos_core.tools.shared.commands import argument, command, flag, option

@@ -43,7 +43,7 @@ def run_reporting_errors(
 
 
 def _explain(error: Exception, options: Mapping[str, Any]) -> str:
-    from nacos_core.features.config.rules import check_key
+    from nacos_core.domain.config.rules import check_key
 
     if isinstance(error, AccessDenied) and error.is_anonymous:
         return (

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from features.ai.wire.test_ai_registry import Registry
-from nacos_core.features.ai import server_json
+from nacos_core.domain.ai import server_json
 from nacos_core.features.ai.cards import AgentKind
 from nacos_core.features.ai.kind import Content
 from support import stopped

@@ -12,7 +12,7 @@ import pytest
 from features.ai.wire.test_ai_registry import CARD, Registry
 from features.ai.wire.test_skills import skill
 from nacos_core.consensus.peers.frames import PEER_FRAME_BYTES_MAX
-from nacos_core.features.ai import archives
+from nacos_core.domain.ai import archives
 from nacos_core.features.ai.api import access
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from features.ai.test_archives import named
-from nacos_core.features.ai import archives
+from nacos_core.domain.ai import archives
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
 from support.node_thread import NodeThread
 from support.wire.client import HttpAnswer, call_http

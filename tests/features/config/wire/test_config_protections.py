@@ -21,8 +21,8 @@ from features.config.wire.test_config_copies_over_http import (
     clone_entry,
     copy_result,
 )
+from nacos_core.domain.config.rules import CONTENT_JSON_BYTES_MAX
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.config.rules import CONTENT_JSON_BYTES_MAX
 from support import stopped
 from support.patience import PATIENCE_S
 from support.wire.client import GrpcConnection, HttpAnswer, call_http

@@ -2,7 +2,7 @@
 
 import re
 
-from nacos_core.features.values.syntaxes import SETTINGS, Site, Trait
+from nacos_core.domain.values.syntaxes import SETTINGS, Site, Trait
 
 _is_token = re.compile(r"(?![\w.-]++[=:](?!//))(?:[^\s${]|\{cipher\})*[^\s,;]").fullmatch
 """A text without parts that an application would tell apart, such as the URL of a webhook."""

@@ -28,9 +28,9 @@ from nacos_core.client.any_server.server import Server, open_server
 from nacos_core.client.errors import PlanRefused, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, NacosCoreError, OutcomeUnknown, SettingsError
-from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.rules import read_message
 from nacos_core.results import applies
 from nacos_core.results.applies import ApplySummary
 from nacos_core.seeds.folder import BLANK_REMEDY, SeedFolder

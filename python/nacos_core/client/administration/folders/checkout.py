@@ -10,8 +10,8 @@ from nacos_core.client.administration.git_ignore import Ignored, shorten
 from nacos_core.client.spelling import option
 from nacos_core.common.names import DEFAULT_GROUP, Key
 from nacos_core.common.windows_names import is_reserved
+from nacos_core.domain.config.archive import METADATA_V2
 from nacos_core.errors import SettingsError
-from nacos_core.features.config.archive import METADATA_V2
 from nacos_core.seeds.folder import SeedFolder, is_file_name, is_notes, locate_common, locate_configs
 from nacos_core.system.platforms import PLATFORM
 

@@ -20,9 +20,9 @@ from nacos_core.client.spelling import option
 from nacos_core.client.values import list_values
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key, namespace_of
 from nacos_core.common.windows_names import is_reserved
+from nacos_core.domain.config import archive, metadata_yaml
+from nacos_core.domain.config.attributes import by_api_name
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.config import archive, metadata_yaml
-from nacos_core.features.config.attributes import by_api_name
 from nacos_core.formats.masking import hiding
 from nacos_core.results.applies import ExportedFolder
 from nacos_core.seeds.folder import SeedFolder, is_file_content, is_file_name, locate_configs, locate_values

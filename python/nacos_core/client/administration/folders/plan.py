@@ -24,11 +24,12 @@ from nacos_core.client.spelling import option
 from nacos_core.client.values import NO_VALUES
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE
+from nacos_core.domain.ai import rules
+from nacos_core.domain.config.attributes import ATTRIBUTES, by_field
+from nacos_core.domain.config.rules import read_values
+from nacos_core.domain.values.references import find_reference
 from nacos_core.errors import SettingsError
-from nacos_core.features.ai import index, prompts, rules
-from nacos_core.features.config.attributes import ATTRIBUTES, by_field
-from nacos_core.features.config.rules import read_values
-from nacos_core.features.config.templates.references import find_reference
+from nacos_core.features.ai import index, prompts
 from nacos_core.formats.content_types import type_of_name, type_of_new_template
 from nacos_core.formats.difference import unified
 from nacos_core.formats.masking import hiding

@@ -6,15 +6,15 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.ai.rules import Reason, Refused
+from nacos_core.domain.naming.model import write_instances
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.ai import cards, lifecycle
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import IS_EXACT, VERSION, Paged, any_of, both, named
 from nacos_core.features.ai.cards import AGENT, CARD, ENDPOINTS_GROUP, SERVICE, URL, AgentEndpoint, Card
 from nacos_core.features.ai.kind import Actor, format_date
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Resource
-from nacos_core.features.naming.model import write_instances
 from nacos_core.server.authorization import Action, check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint

@@ -14,13 +14,13 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.domain.ai.rules import Reason, Refused
+from nacos_core.domain.naming.model import Instance, write_instances
 from nacos_core.errors import NacosCoreError, Overloaded
 from nacos_core.features.ai import lifecycle, servers
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import VERSION, named
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.servers import MCP
-from nacos_core.features.naming.model import Instance, write_instances
 from nacos_core.server.authorization import check_not_read_only
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import DELETE, POST, PUT, endpoint

@@ -3,12 +3,12 @@
 import msgspec
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai import lifecycle, servers
 from nacos_core.features.ai.api.endpoints import Address, find_registered, register, select_service
 from nacos_core.features.ai.api.servers import Server
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.release import read_release
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.servers import MCP, id_of
 from nacos_core.features.ai.state import Resource
 from nacos_core.server.authorization import Action

@@ -4,11 +4,11 @@ from collections.abc import Callable
 
 from msgspec.structs import replace
 
+from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import REQUIRED_VERSION, VERSION, both, named, read_json, read_tags
 from nacos_core.features.ai.kind import Actor, Kind
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Resource, Version
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, POST, PUT, Endpoint, Route, endpoint

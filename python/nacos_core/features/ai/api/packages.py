@@ -8,7 +8,9 @@ from typing import Final
 import trio
 
 from nacos_core.common.names import namespace_of
-from nacos_core.features.ai import archives, lifecycle
+from nacos_core.domain.ai import archives
+from nacos_core.domain.ai.rules import Reason, Refused
+from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.lifecycle import declare_lifecycle
 from nacos_core.features.ai.api.parameters import (
@@ -27,7 +29,6 @@ from nacos_core.features.ai.api.parameters import (
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.package_cards import Card, write_files
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind, normalize_version, read_front_matter
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Resource, Version
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred

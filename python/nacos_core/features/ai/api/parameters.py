@@ -7,10 +7,10 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.kind import Kind
 from nacos_core.features.ai.lifecycle import description_of
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Resource
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred

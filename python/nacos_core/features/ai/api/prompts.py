@@ -6,6 +6,7 @@ from urllib.parse import quote
 import msgspec
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.lifecycle import declare_lifecycle
@@ -25,7 +26,6 @@ from nacos_core.features.ai.api.parameters import (
 )
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.prompts import PROMPT, TEMPLATE, VARIABLES, show_prompt, write_files
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Resource, Version
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred

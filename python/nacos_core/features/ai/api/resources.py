@@ -7,8 +7,10 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.ai import archives
+from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.errors import Denied
-from nacos_core.features.ai import archives, lifecycle
+from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.api.access import Target, check_permission, has_permission
 from nacos_core.features.ai.api.parameters import (
     LABEL,
@@ -26,7 +28,6 @@ from nacos_core.features.ai.api.parameters import (
 )
 from nacos_core.features.ai.kind import Actor, Kind, check_word
 from nacos_core.features.ai.kinds import KINDS
-from nacos_core.features.ai.rules import Reason, Refused
 from nacos_core.features.ai.state import Files, Modes, Resource, Version
 from nacos_core.results.ai import AiContent, AiFile, AiResource, AiSummary, AiVersion, Status
 from nacos_core.server.authorization import action_of

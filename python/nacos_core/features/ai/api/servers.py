@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.ai.rules import Reason, Refused, check_name
 from nacos_core.features.ai import lifecycle, servers
 from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.lifecycle import declare_lifecycle
@@ -22,7 +23,6 @@ from nacos_core.features.ai.api.parameters import (
 from nacos_core.features.ai.documents import RESOURCES, SERVER, TOOLS, read_fields
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.release import Release, read_release, write_files
-from nacos_core.features.ai.rules import Reason, Refused, check_name
 from nacos_core.features.ai.servers import MCP, id_of
 from nacos_core.features.ai.state import Resource, Version
 from nacos_core.features.ai.view import add_nulls

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import ConfigRefused, Denied
 from nacos_core.features.change_log.records import ConfigItem, Record
 from nacos_core.features.change_log.state import ChangeLog
@@ -10,7 +11,6 @@ from nacos_core.features.changes.api.undoing import Undoing, read_index
 from nacos_core.features.changes.model import Item
 from nacos_core.features.changes.undo import Obstacle
 from nacos_core.features.config.apply_summaries import describe_apply
-from nacos_core.features.config.rules import read_message
 from nacos_core.results.applies import ApplyDetails, ApplySummary
 from nacos_core.server.authorization import ANY, REFUSED, author_of, may, may_view
 from nacos_core.server.call import Call

@@ -8,20 +8,20 @@ import msgspec
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.domain.config import rules
+from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.namespaces import check_id
 from nacos_core.errors import CasMismatch, ConfigRefused, NacosCoreError
 from nacos_core.features.change_log.records import Record
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config import rules
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE
 from nacos_core.features.config.apply_summaries import describe_apply
-from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, describe_items
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.folders import ApplyFolder, records_folders
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_change
 from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
-from nacos_core.features.namespaces.rules import check_id
 from nacos_core.results.applies import ApplySummary
 from nacos_core.results.rollouts import StartedChange
 from nacos_core.server.authorization import ANY, check, check_administrator, config_reader

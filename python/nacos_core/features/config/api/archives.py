@@ -4,8 +4,12 @@ import re
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core import _core, limits
+from nacos_core.domain.config import archive
+from nacos_core.domain.config.archive import ArchiveRefused
+from nacos_core.domain.config.metadata_yaml import MetadataIllegal
+from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import ConfigRefused, InvalidParameter, ParameterRefused
-from nacos_core.features.config import archive, copies
+from nacos_core.features.config import copies
 from nacos_core.features.config.api.copies import CopyTarget, NotCopied, check_target, check_write, refuse, write_copies
 from nacos_core.features.config.api.parameters import (
     NAMESPACE_INPUT,
@@ -17,10 +21,7 @@ from nacos_core.features.config.api.parameters import (
 )
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.api.viewing import note_reveal
-from nacos_core.features.config.archive import ArchiveRefused
 from nacos_core.features.config.copies import Policy
-from nacos_core.features.config.metadata_yaml import MetadataIllegal
-from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.templates.tasks.places import TextUnfit
 from nacos_core.results.config import BulkResult, Name
@@ -40,7 +41,7 @@ if TYPE_CHECKING:
 
     from nacos_core._core import ConfigView
     from nacos_core.common.names import Key
-    from nacos_core.features.config.archive import Archive, ArchivedConfig, Found
+    from nacos_core.domain.config.archive import Archive, ArchivedConfig, Found
     from nacos_core.features.config.commands import PublishConfig
 
 _ZIP_SIGNATURE: Final = b"PK"

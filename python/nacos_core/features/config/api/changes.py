@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.partial_writes import explain_stop, is_error
+from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.bulk_writes import apply_bulk
@@ -20,7 +21,6 @@ from nacos_core.features.config.api.parameters import (
 )
 from nacos_core.features.config.api.permitted import find_by_ids
 from nacos_core.features.config.api.requests import admit_publication, build_remove_command
-from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands

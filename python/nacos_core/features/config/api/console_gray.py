@@ -4,9 +4,9 @@ from typing import TYPE_CHECKING
 
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.api.viewing import ViewedConfig, may_read, show
-from nacos_core.features.config.rules import check_key
 from nacos_core.results.config import FormalChange, GrayRelease, GrayVersion
 from nacos_core.server.authorization import ANY, may_view
 from nacos_core.server.call import Call

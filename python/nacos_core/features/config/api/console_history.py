@@ -10,13 +10,13 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.api.history import require_event
 from nacos_core.features.config.api.parameters import check_same_namespace
 from nacos_core.features.config.api.viewing import VIEWED_KEY, ViewedConfig, may_read, show
 from nacos_core.features.config.history import read_events
 from nacos_core.features.config.releases import find_release
-from nacos_core.features.config.rules import check_key
 from nacos_core.results.config import ConfigVersion
 from nacos_core.server.authorization import ANY, check, may_view
 from nacos_core.server.call import Call

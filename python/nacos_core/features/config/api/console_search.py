@@ -10,8 +10,8 @@ import msgspec
 
 from nacos_core import _core, limits
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.parameters import check_same_namespace
-from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, Action, may
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import GET, POST, endpoint

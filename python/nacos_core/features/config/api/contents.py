@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core import _core
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.console_search import containing
 from nacos_core.features.config.api.parameters import check_same_namespace
@@ -19,7 +20,6 @@ from nacos_core.features.config.api.viewing import (
     note_reveal,
     show,
 )
-from nacos_core.features.config.rules import check_key
 from nacos_core.formats.masking import hiding
 from nacos_core.results.config import ConfigVersion
 from nacos_core.server.authorization import ANY

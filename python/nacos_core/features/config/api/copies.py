@@ -7,13 +7,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key, namespace_of
+from nacos_core.domain.config.rules import check_key
+from nacos_core.domain.namespaces import NamespaceAbsent
 from nacos_core.errors import CommandRefused, ConfigRefused, OverQuota, read_refusal
 from nacos_core.features.config import copies
 from nacos_core.features.config.api.bulk_writes import apply_bulk
 from nacos_core.features.config.copies import Policy
 from nacos_core.features.config.error_redaction import hide_usage
-from nacos_core.features.config.rules import check_key
-from nacos_core.features.namespaces.rules import NamespaceAbsent
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.results.changes import BulkKind
 from nacos_core.results.config import BulkResult

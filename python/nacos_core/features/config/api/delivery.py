@@ -8,6 +8,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.changes import GRAY_TERMS
 from nacos_core.features.config.api.parameters import KEY, check_same_namespace
@@ -19,7 +20,6 @@ from nacos_core.features.config.receivers import (
     read_clients,
     read_reports,
 )
-from nacos_core.features.config.rules import check_key
 from nacos_core.results.config import (
     Delivery,
     DeliverySummary,

@@ -4,13 +4,13 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core import _core, limits
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import CommandRefused, NacosCoreError
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
-from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.history import build_rollback
-from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.formats.difference import content_name, unified
 from nacos_core.server import responses

@@ -6,14 +6,15 @@ from typing import Final, Literal
 import msgspec
 import trio
 
+from nacos_core.domain.config import archive
+from nacos_core.domain.config.archive import ArchiveRefused
+from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.errors import CommandRefused, ConfigRefused, InvalidParameter
-from nacos_core.features.config import archive, copies
+from nacos_core.features.config import copies
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
 from nacos_core.features.config.api.viewing import find_known_secrets
-from nacos_core.features.config.archive import ArchiveRefused
 from nacos_core.features.config.commands import PublishConfig, check_fillings
-from nacos_core.features.config.metadata_yaml import MetadataIllegal
 from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.formats.masking import hiding

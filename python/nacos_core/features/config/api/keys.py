@@ -4,9 +4,9 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.viewing import VIEWED_KEY, describe_version, find_known_secrets
-from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.tasks.comparer import Comparer
 from nacos_core.formats.comparison.messages import ComparedKeys, Comparison
 from nacos_core.results.config import ConfigVersion

@@ -10,8 +10,8 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery, Row
+from nacos_core.domain.config.rules import check_key, group_key
 from nacos_core.features.config.api.parameters import CLIENT_TAG, KEY, NAMESPACE_INPUT, TAG, read_namespace
-from nacos_core.features.config.rules import check_key, group_key
 from nacos_core.server.call import DEFERRED, Call, Deferred
 from nacos_core.server.clients.members import ask_members
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, POST, core_endpoint, endpoint

@@ -3,8 +3,8 @@
 from typing import Final
 
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.domain.config.rules import check_key, read_message
 from nacos_core.features.config.limits import CONFIG_IDS_COUNT_MAX
-from nacos_core.features.config.rules import check_key, read_message
 from nacos_core.server.authorization import ANY, action_of, author_of, check
 from nacos_core.server.call import Call
 from nacos_core.server.numbers import read_integer

@@ -6,6 +6,7 @@ The core answers most of these requests itself. Here come those for absent confi
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.rules import check_key, check_new_key
 from nacos_core.features.config.api.parameters import (
     CLIENT_TAG,
     DATA_ID_INPUT,
@@ -14,7 +15,6 @@ from nacos_core.features.config.api.parameters import (
     TAG,
     read_namespace,
 )
-from nacos_core.features.config.rules import check_key, check_new_key
 from nacos_core.server import responses
 from nacos_core.server.authorization import check
 from nacos_core.server.call import DEFERRED, Call, Deferred

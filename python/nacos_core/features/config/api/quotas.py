@@ -3,6 +3,7 @@
 from typing import Final
 
 from nacos_core import limits
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.parameters import (
     NAMESPACE_INPUT,
     OPTIONAL_GROUP_INPUT,
@@ -11,7 +12,6 @@ from nacos_core.features.config.api.parameters import (
 )
 from nacos_core.features.config.commands import SetConfigQuota
 from nacos_core.features.config.quotas import Quotas
-from nacos_core.features.config.rules import check_key
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, POST, endpoint

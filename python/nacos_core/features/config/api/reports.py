@@ -8,11 +8,11 @@ import trio
 
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.printable import to_line
+from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.api.queries import CLIENT_KEY
 from nacos_core.features.config.api.reasons import ReasonFilter
 from nacos_core.features.config.reports import BATCH_COUNT_MAX, REASON_CHARACTERS_MAX, ClientReport, Outcome
-from nacos_core.features.config.rules import check_key
 from nacos_core.features.config.tasks.file_reports import FileService
 from nacos_core.features.config.tasks.reports import ReportService
 from nacos_core.features.naming.file_reports import FileReport, FileState

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.features.config import gray
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, RemoveGray
-from nacos_core.features.config.contents import NO_CONTENT_MD5
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import check
 from nacos_core.server.context import Context

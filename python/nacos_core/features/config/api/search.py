@@ -6,10 +6,10 @@ import msgspec
 
 from nacos_core import _core, limits
 from nacos_core.common.names import Key
+from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.changes import ABSENT
 from nacos_core.features.config.api.parameters import NAMESPACE_INPUT, OneConfig, read_namespace
-from nacos_core.features.config.attributes import ATTRIBUTES
-from nacos_core.features.config.rules import check_key
 from nacos_core.server.authorization import ANY, check
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import CONSOLE, GET, POST, Variant, endpoint

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Final, Literal, cast
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.parameters import DATA_ID_INPUT, GROUP_INPUT, NAMESPACE_INPUT, read_namespace
-from nacos_core.features.config.attributes import ATTRIBUTES
 from nacos_core.features.config.change_sets import revision_of
-from nacos_core.features.config.rules import check_key
 from nacos_core.features.values.state import Values
 from nacos_core.formats.masking import hiding
 from nacos_core.results.config import ConfigVersion

@@ -4,7 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
-from nacos_core.features.config import warnings
+from nacos_core.domain.config import warnings
+from nacos_core.domain.values.references import find_reference
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import (
     ConfigEdit,
@@ -18,7 +19,6 @@ from nacos_core.features.config.commands import (
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.releases import find_unchanged, is_step
 from nacos_core.features.config.tasks.validation import ContentValidator
-from nacos_core.features.config.templates.references import find_reference
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult, explain_unenforced

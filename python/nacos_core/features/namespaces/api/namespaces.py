@@ -3,8 +3,8 @@
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.domain import namespaces as rules
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.namespaces import rules
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.values.state import Values
 from nacos_core.results.namespaces import NamespaceDetail

@@ -7,6 +7,7 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.common.partial_writes import explain_stop, is_error
+from nacos_core.domain.naming.model import DEFAULT_CLUSTER, Instance, write_instances
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming.api.drain import end_drain
 from nacos_core.features.naming.api.instances import build_update, find_registered, read_instances
@@ -25,7 +26,6 @@ from nacos_core.features.naming.api.parameters import (
 from nacos_core.features.naming.changes import InstanceName, MergeMetadata, Pairs, StripMetadata
 from nacos_core.features.naming.commands import ChangeMetadata, DeregisterPersistent
 from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, ChangeInstances
-from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance, write_instances
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, DELETE, POST, PUT, endpoint

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
 from nacos_core.errors import Denied
 from nacos_core.features.naming.api.parameters import (
     GROUP_INPUT,
@@ -15,7 +16,6 @@ from nacos_core.features.naming.api.parameters import (
     number,
     service_key,
 )
-from nacos_core.features.naming.drain_limits import TIMEOUT_SECONDS_DEFAULT, WAIT_SECONDS_MAX
 from nacos_core.features.naming.tasks.drain_address import join, run_each
 from nacos_core.features.naming.tasks.drain_coordinator import Drain
 from nacos_core.features.naming.tasks.drain_member import drains_of

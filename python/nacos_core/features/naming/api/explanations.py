@@ -8,8 +8,8 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.consensus.distro.departures import Reason
 from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.domain.naming.model import DEFAULT_CLUSTER
 from nacos_core.features.naming.api.parameters import CLUSTER, IP, PORT, SERVICE, Hosts
-from nacos_core.features.naming.model import DEFAULT_CLUSTER
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.clients.details import IN_PROCESS, Registration, find_registrations
 from nacos_core.server.endpoint import GET, endpoint

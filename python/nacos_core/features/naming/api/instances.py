@@ -5,6 +5,7 @@ from typing import Literal
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.naming.model import DEFAULT_CLUSTER, Instance
 from nacos_core.features.naming.api.drain import end_drain, is_drained
 from nacos_core.features.naming.api.parameters import (
     CHECK_RUNNING,
@@ -29,7 +30,6 @@ from nacos_core.features.naming.api.parameters import (
 )
 from nacos_core.features.naming.api.services import find_service
 from nacos_core.features.naming.changes import InstanceName, Pairs, SetHealth, UpdateInstance
-from nacos_core.features.naming.model import DEFAULT_CLUSTER, Instance
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, PATCH, PUT, endpoint
 from nacos_core.server.parameters import (

@@ -9,10 +9,10 @@ import msgspec
 import trio
 
 from nacos_core.common.names import Key
+from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming import conditions, history
 from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions
-from nacos_core.features.naming.model import Instance
 from nacos_core.features.naming.tasks.history import ACTIVITIES, EVENTS_OF_SERVICES, SUBSCRIBED_SERVICES
 from nacos_core.replication.versions import VersionState
 from nacos_core.results.naming import State

@@ -5,8 +5,8 @@ from typing import TypeVar
 
 import trio
 
+from nacos_core.domain.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.tasks.drain_coordinator import Drain
 from nacos_core.results.naming import DrainReport
 from nacos_core.server.response_styles import RequestError

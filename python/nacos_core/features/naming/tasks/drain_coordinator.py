@@ -9,8 +9,8 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.domain.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.commands import RegisterPersistent
-from nacos_core.features.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.tasks.drain_files import add_files
 from nacos_core.features.naming.tasks.drain_member import Answer, Question, drains_of, identify
 from nacos_core.results.naming import DrainReport

@@ -9,8 +9,8 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import Row
-from nacos_core.features.naming.drain_limits import NAMED_COUNT_MAX
-from nacos_core.features.naming.model import Instance
+from nacos_core.domain.naming.drain_limits import NAMED_COUNT_MAX
+from nacos_core.domain.naming.model import Instance
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.drain_files import FollowedFile, list_files
 from nacos_core.results.naming import WaitingSubscriber

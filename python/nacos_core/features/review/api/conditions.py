@@ -5,10 +5,10 @@ from typing import TYPE_CHECKING
 
 from nacos_core import limits
 from nacos_core.common.names import KEEP_BASE_HEADER, Key
+from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.errors import CasMismatch
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.config.contents import NO_CONTENT_MD5
 from nacos_core.features.review.api.base_guard import find_bases
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.server.review_terms import wants_review

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import Coded, ConfigRefused, Denied, NacosCoreError, NothingChanges, Overloaded, read_refusal
 from nacos_core.features.accounts.commands import AddToken
 from nacos_core.features.accounts.state import Accounts
@@ -19,7 +20,6 @@ from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.change_sets import ApplyWithValues
 from nacos_core.features.config.commands import ConfigEdit, Refill
-from nacos_core.features.config.rules import read_message
 from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace

@@ -3,8 +3,8 @@
 from typing import Final
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.config.rules import check_key
 from nacos_core.features.namespaces.service import NamespaceService
 from nacos_core.features.review.api.gate import require_user, use_version
 from nacos_core.features.review.commands import Protect, ProtectWithAi, Unprotect, UnprotectAndAnnounce

@@ -5,13 +5,13 @@ from typing import TYPE_CHECKING, Final, get_args
 
 import msgspec
 
+from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import CasMismatch, CommandRefused, ConfigRefused, Denied, NacosCoreError, OverQuota
 from nacos_core.features.accounts.external import LDAP, OIDC
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import RollbackConfig
 from nacos_core.features.config.error_redaction import hide_usage
-from nacos_core.features.config.rules import read_message
 from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.features.review import differences
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user

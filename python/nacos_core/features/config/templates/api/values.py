@@ -8,9 +8,9 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.config import rules
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config import rules
 from nacos_core.features.config.api.applies import apply_checked, prepare_apply
 from nacos_core.features.config.api.parameters import AUTHOR, MESSAGE, NAMESPACE_INPUT, read_namespace
 from nacos_core.features.config.change_sets import ApplyWithValues

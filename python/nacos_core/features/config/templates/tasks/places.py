@@ -11,17 +11,17 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.common.names import FORCE_HEADER, Key
+from nacos_core.domain.values.misfits import check_places
 from nacos_core.errors import Coded, CommandRefused, ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
 from nacos_core.features.config.commands import ConfigEdit, PromoteGray, PublishConfig, find_config_edits
 from nacos_core.features.values.filling import Filler, parse
-from nacos_core.features.values.misfits import check_places
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.formats.content_types import format_of
 from nacos_core.server.background import BUSY
 
 if TYPE_CHECKING:
-    from nacos_core.features.values.misfits import Misfit
+    from nacos_core.domain.values.misfits import Misfit
     from nacos_core.replication.commands import Command
     from nacos_core.server.context import Context
     from nacos_core.server.writes import Request, Write

@@ -27,9 +27,9 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.common.text_files import NotText, decode
-from nacos_core.features.config import metadata_yaml, rules
-from nacos_core.features.config.attributes import Attributes, by_api_name, by_field
-from nacos_core.features.config.metadata_yaml import MetadataIllegal
+from nacos_core.domain.config import metadata_yaml, rules
+from nacos_core.domain.config.attributes import Attributes, by_api_name, by_field
+from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.system import clock
 
 if TYPE_CHECKING:

@@ -11,10 +11,9 @@ from urllib.parse import urlsplit
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.features.ai import launchers
-from nacos_core.features.ai.documents import to_json
-from nacos_core.features.ai.rules import Reason, Refused, spell_version
-from nacos_core.features.ai.shapes import (
+from nacos_core.domain.ai import launchers
+from nacos_core.domain.ai.rules import Reason, Refused, spell_version
+from nacos_core.domain.ai.shapes import (
     Default,
     Entries,
     Object,
@@ -25,6 +24,7 @@ from nacos_core.features.ai.shapes import (
     refuse,
     to_snake_case,
 )
+from nacos_core.features.ai.documents import to_json
 
 SERVER_JSON_VALUES_COUNT_MAX: Final = 20_000
 """Commas and opening brackets, because the time of a conversion depends on the number of values."""

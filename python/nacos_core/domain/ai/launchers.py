@@ -3,7 +3,7 @@
 import re
 from typing import Final, NamedTuple
 
-from nacos_core.features.ai.shapes import Object, refuse
+from nacos_core.domain.ai.shapes import Object, refuse
 
 
 class _Launcher(NamedTuple):

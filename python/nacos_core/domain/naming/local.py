@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from nacos_core.common.names import Key
-from nacos_core.features.naming.model import Instance
+from nacos_core.domain.naming.model import Instance
 
 
 class LocalPublications:

@@ -13,8 +13,8 @@ import zlib
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.domain.ai.private_files import is_of_repository
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.ai.private_files import is_of_repository
 
 if TYPE_CHECKING:
     import zipfile

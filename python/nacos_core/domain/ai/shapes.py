@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any, Final, NamedTuple, TypeAlias
 
-from nacos_core.features.ai.rules import Reason, Refused
+from nacos_core.domain.ai.rules import Reason, Refused
 
 Object: TypeAlias = dict[str, Any]
 Shape: TypeAlias = "type | frozenset[str] | list[Shape] | Mapping[str, Shape] | Entries | Required | Default | Then"

@@ -1,0 +1,1 @@
+"""Configurations: names, attributes, gray releases, archives and reports."""

@@ -1,0 +1,1 @@
+"""The steps and the outside checks of a rollout."""

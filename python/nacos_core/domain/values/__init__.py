@@ -1,0 +1,1 @@
+"""Named values, and their places in templates."""
