@@ -25,8 +25,8 @@ from nacos_core.client.administration.webhooks import WebhookSettings
 from nacos_core.client.diagnosis import Finding
 from nacos_core.client.parts import LazyPart
 from nacos_core.common.own_servers import ClientOptions
+from nacos_core.domain.backups import Description
 from nacos_core.domain.naming.model import ServicePage
-from nacos_core.features.backup.file_format import Description
 from nacos_core.features.locks.state import Lock
 from nacos_core.integrations import asgi, gunicorn, httpx, requests
 from nacos_core.node import embedded

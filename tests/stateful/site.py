@@ -12,9 +12,9 @@ import trio
 
 import nacos_core
 from nacos_core.client.administration.terms import Change
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.accounts import tokens
 from nacos_core.features.config.tasks.validation import SchemaProcess, ValidationResult
-from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.state import Values
 from nacos_core.node.runtime import Runtime
 from nacos_core.testing.clock import wait_until_idle

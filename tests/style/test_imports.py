@@ -19,6 +19,7 @@ LAYERS = (
     "system",
     "options settings",
     "formats",
+    "domain",
     "replication",
     "consensus",
     "server",
@@ -65,9 +66,9 @@ def parts_of(path: Path) -> tuple[str, ...]:
 def is_pure(path: Path) -> bool:
     """Return whether a module holds rules, which must do the same on every member and in every simulated run."""
     match parts_of(path):
-        case ("features", "backup", *_):
+        case ("features", "backup", *_) | ("domain", "backups"):
             return False  # it is about files
-        case ("formats", *_):
+        case ("formats" | "domain", *_):
             return True
         case ("features", _, name, *below):
             return IMPURE_IN_FEATURES.isdisjoint((name, *below))

@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from nacos_core import _core
+from nacos_core.domain.rollouts.checks import Checks
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.access import commands as access
 from nacos_core.features.accounts import commands as accounts
 from nacos_core.features.accounts.passwords import fingerprint
@@ -29,10 +31,8 @@ from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review import commands as review
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts import commands as rollouts
-from nacos_core.features.rollouts.checks import Checks
 from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.state import Baseline, Rollouts, Tally
-from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values
 from nacos_core.features.webhooks import commands as webhooks

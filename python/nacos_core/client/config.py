@@ -26,8 +26,8 @@ from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE
 from nacos_core.common.tags import join_tags
 from nacos_core.domain.config.contents import NO_CONTENT_MD5, read_content
+from nacos_core.domain.config.reports import REASON_CHARACTERS_MAX
 from nacos_core.errors import AlreadyExists, CasMismatch, InvalidParameter, NacosCoreError, SettingsError
-from nacos_core.features.config.reports import REASON_CHARACTERS_MAX
 
 CLIENT_ACCESS_SECONDS: Final = 10.0
 """Interval in which a client with a login renews the watches of its settings. After a change of the password or the

@@ -15,8 +15,8 @@ import msgspec
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
 from nacos_core.client.remedies import PATH_REMEDY
 from nacos_core.client.session import NO_HANDLER, OUTCOME_UNKNOWN, Connected, Response, Session
+from nacos_core.domain.config.reports import ABILITY
 from nacos_core.errors import CasMismatch, OutcomeUnknown
-from nacos_core.features.config import reports
 
 if TYPE_CHECKING:
     import httpx
@@ -49,7 +49,7 @@ class Fallback:
         """Return whether the server lacks the requests that only nacos-core has."""
         if not self._uses_http:
             with self._noting_failure():
-                if await self._session.announces(reports.ABILITY):
+                if await self._session.announces(ABILITY):
                     return False
         return await self._session.is_nacos(over=self)
 
@@ -117,7 +117,7 @@ class FallbackSession(Session):
 
     def find_connection(self, ability: str) -> Connected | None:
         """Return no connection for reports: a command only shows a version, so its failure is no rejection."""
-        return None if ability == reports.ABILITY else super().find_connection(ability)
+        return None if ability == ABILITY else super().find_connection(ability)
 
     async def request(self, type: str, fields: object, response_type: type[Response], **options: Any) -> Response:
         """Send a request over any port."""

@@ -19,10 +19,10 @@ from nacos_core.client.services import ServiceName, ServiceWatches
 from nacos_core.client.session import NO_HANDLER, Connected, GrpcResponse, Requests, Session
 from nacos_core.common.latest_value import LatestValue
 from nacos_core.common.names import DEFAULT_GROUP, Key
+from nacos_core.domain.config.reports import ABILITY
 from nacos_core.domain.naming.local import LocalPublications
 from nacos_core.domain.naming.model import DEFAULT_CLUSTER, Instance, Service, ServicePage
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.features.config.reports import ABILITY
 from nacos_core.system.clock import monotonic_seconds
 
 _logger = logging.getLogger(__name__)

@@ -12,8 +12,8 @@ from nacos_core.client.servers import parse_servers
 from nacos_core.client.session import Session
 from nacos_core.client.tls import tls_for
 from nacos_core.common.own_servers import ClientOptions, OwnServers
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import SettingsError
-from nacos_core.features.accounts.identity import ADMINISTRATOR
 
 
 def open_own(own: OwnServers, options: ClientOptions) -> AbstractAsyncContextManager[Client]:

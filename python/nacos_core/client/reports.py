@@ -11,10 +11,10 @@ from anyio.abc import TaskGroup
 from nacos_core import limits
 from nacos_core.client.errors import ClientError
 from nacos_core.client.session import Connected, GrpcResponse, Session
-from nacos_core.features.config.reports import ABILITY, BATCH_COUNT_MAX, FILES_ABILITY
+from nacos_core.domain.config.reports import ABILITY, BATCH_COUNT_MAX, FILES_ABILITY
 
 if TYPE_CHECKING:
-    from nacos_core.features.naming.file_reports import FileState
+    from nacos_core.domain.naming.file_states import FileState
 
 _FLUSH_SECONDS: Final = 1.0
 """The longest time for which a report delays the program."""

@@ -9,7 +9,7 @@ from nacos_core.client.any_server.model import UNTOLD, Accounts, Item, digest_of
 from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.common.names import READER_ROLE
-from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.migration import accounts
 from nacos_core.migration.ledger import Ledger

@@ -11,7 +11,7 @@ from nacos_core.client.any_server.model import ACCOUNT_KINDS, ALL_KINDS, REGISTR
 from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import ServerRefused
 from nacos_core.common.names import DEFAULT_NAMESPACE
-from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.features.accounts.rules import ADMINISTRATOR_ROLE
 from nacos_core.migration.copying import ConfigCopier
 from nacos_core.migration.inventory import Held, Inspector, list_held

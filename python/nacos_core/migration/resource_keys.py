@@ -5,8 +5,8 @@ import re
 from typing import Final
 
 from nacos_core.client.any_server.model import Key
+from nacos_core.domain.ai.rules import LATEST_GROUP
 from nacos_core.features.ai.cards import service_name
-from nacos_core.features.ai.prompts import LATEST_GROUP
 
 CARDS_GROUP: Final = "agent"
 """The lists of versions until Nacos 3.2."""

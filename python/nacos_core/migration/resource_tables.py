@@ -9,12 +9,12 @@ from typing import Any, Final
 
 import msgspec
 
+from nacos_core.domain.ai.files import Files
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.ai.cards import CARD, SERVICE, URL
 from nacos_core.features.ai.kinds import KINDS
 from nacos_core.features.ai.package_cards import Card, CardFile, file_id
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL
-from nacos_core.features.ai.state import Files
 from nacos_core.migration import resource_keys
 from nacos_core.migration.resource_keys import CARD_GROUP, CARDS_GROUP
 from nacos_core.migration.resources import (

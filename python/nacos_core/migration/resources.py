@@ -13,12 +13,13 @@ from nacos_core.client.any_server.server import Server, run_all
 from nacos_core.client.errors import NotFound, ServerRefused
 from nacos_core.client.resources import RemoteResource, list_resources
 from nacos_core.domain.ai import rules
+from nacos_core.domain.ai.files import RESOURCES, SERVER, TOOLS, Files
+from nacos_core.domain.ai.rules import VERSIONS_GROUP
 from nacos_core.features.ai import documents, prompts
 from nacos_core.features.ai.cards import CARD
-from nacos_core.features.ai.index import VERSIONS_GROUP, versions_data_id
+from nacos_core.features.ai.index import versions_data_id
 from nacos_core.features.ai.package_cards import Card
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind
-from nacos_core.features.ai.state import Files
 from nacos_core.migration import resource_keys
 
 KIND: Final = "AI resources"
@@ -81,7 +82,7 @@ Found: TypeAlias = list[Resource | Remark]
 def mcp_keys(server_id: str, version: str) -> dict[str, Key]:
     """Return the configurations of a version of an MCP server, by the paths of its files."""
     parts = {path: (group, name(server_id, version)) for path, (group, _, name) in documents.PARTS.items()}
-    return {documents.SERVER: (rules.SPECIFICATIONS_GROUP, rules.specification_data_id(server_id, version)), **parts}
+    return {SERVER: (rules.SPECIFICATIONS_GROUP, rules.specification_data_id(server_id, version)), **parts}
 
 
 def read_tags(value: object) -> list[str]:
@@ -229,7 +230,7 @@ class _Nacos:
 
         async def read(version: str) -> Files:
             found = await get(version=version)
-            parts = {documents.SERVER: "server", documents.TOOLS: "tool", documents.RESOURCES: "resource"}
+            parts = {SERVER: "server", TOOLS: "tool", RESOURCES: "resource"}
             given = {path: found.get(f"{part}Specification") for path, part in parts.items()}
             return {path: msgspec.json.encode(each) for path, each in given.items() if each}
 

@@ -8,12 +8,12 @@ from nacos_core._core import ConfigSearch, ConfigView, DataKeys, Hub
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key
 from nacos_core.consensus.raft import snapshots
+from nacos_core.domain.backups import BackupRefused, verify
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.state import Resources
 from nacos_core.features.backup import file_format
 from nacos_core.features.backup.copies import find_paused
-from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.features.backup.kinds import KINDS
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.state import Locks
@@ -37,7 +37,7 @@ class BackupContent:
     """
 
     def __init__(self, file: IO[bytes], keys: DataKeys | None = None) -> None:
-        LoadWatch().require(file_format.verify(file).state_bytes, copies_count=2)  # its bytes, and the stores
+        LoadWatch().require(verify(file).state_bytes, copies_count=2)  # its bytes, and the stores
         file.seek(0)
         self.description, state = file_format.read(file, keys)
         self._created_ms = int(self.description.created.timestamp() * 1000)

@@ -18,10 +18,8 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.domain.releases import RELEASES
 from nacos_core.errors import ApplyFailed, CommandRefused
-
-RELEASES: Final = ("the preview", "0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0")
-"""The first release of each version. Add a release if it has a new command, or applies an old one differently."""
 
 VERSION: Final = len(RELEASES) - 1
 """The version of this program."""

@@ -22,12 +22,12 @@ import msgspec
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE, read_flag
 from nacos_core.common.suggestions import guess_of
+from nacos_core.domain.config import rules
 from nacos_core.domain.config.archive import ArchivedConfig
 from nacos_core.domain.config.contents import read_content
 from nacos_core.domain.namespaces import check_id
 from nacos_core.domain.naming.model import Instance, check_address, write_instances
 from nacos_core.errors import InvalidParameter, SettingsError
-from nacos_core.features.config.service import ConfigCommands
 from nacos_core.formats.content_types import ALL_TYPES, TYPE_ALIASES
 from nacos_core.seeds.values import SeedValue, ValueKey, read_values
 
@@ -184,9 +184,14 @@ def check_config(key: Key, config: ArchivedConfig) -> None:
         raise InvalidParameter("it is blank, and servers refuse blank configurations: add a comment, or delete it")
     if config.type and config.type.lower() not in {*ALL_TYPES, *TYPE_ALIASES, _NO_TYPE}:
         raise InvalidParameter(f"unknown type {config.type!r} (known: {', '.join(sorted(ALL_TYPES))})")
-    attributes = config.attributes()
-    encrypted_data_key = config.encrypted_data_key or ""
-    ConfigCommands().build_publish(*key, config.content, config.type, attributes, encrypted_data_key=encrypted_data_key)
+    namespace, group, data_id = key
+    rules.check_key(namespace, group, data_id)
+    rules.check_key_present(group, data_id)
+    rules.check_new_key(group, data_id)
+    rules.check_content(config.content)
+    config.content.encode()  # raises for a lone surrogate, which UTF-8 cannot hold
+    rules.read_values(config.values)
+    rules.check_attributes(config.attributes() | {"values": None, "encrypted_data_key": config.encrypted_data_key})
 
 
 def read_services(namespace: str, value: object) -> dict[Key, tuple[Instance, ...]]:

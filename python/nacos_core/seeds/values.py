@@ -5,8 +5,8 @@ from typing import Final, NamedTuple, TypeAlias
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.domain.namespaces import check_id
+from nacos_core.domain.values.rules import check_name, check_size
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.values.changes import ValueChange, check_limits, check_name
 
 ValueKey: TypeAlias = tuple[str, str]
 """Namespace and name."""
@@ -44,7 +44,7 @@ def read_values(namespace: str, entries: object, *, allows_secrets: bool) -> dic
             raise InvalidParameter(f"value {name}: {getattr(error, 'detail', '') or error}") from None
         if value.is_secret and value.text is not None and not allows_secrets:
             raise InvalidParameter(f"value {name}: a folder has no secrets. Delete its text, and use `value set`")
-        check_limits(ValueChange(namespace, name, value.text, value.is_secret, value.shared_with, 0))
+        check_size(f"{namespace}/{name}", value.text or "", value.shared_with)
         found[namespace, name] = value
     return found
 

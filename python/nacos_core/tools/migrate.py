@@ -15,8 +15,8 @@ import nacos_core
 from nacos_core.client.errors import AccessDenied, NoSuchRoute
 from nacos_core.client.servers import parse_servers
 from nacos_core.common.names import DEFAULT_NAMESPACE, namespace_of
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import SettingsError
-from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.tools.shared import kinds, remote
 from nacos_core.tools.shared.commands import argument, check_choice, command, flag, option
 from nacos_core.tools.shared.exit_codes import DONE, INTERRUPTED, REFUSED

@@ -24,7 +24,7 @@ from compatibility.process.test_rolling_upgrade import (
 )
 from features.config.process.test_change_messages import ADMIN, KEY, messages, publish
 from features.locks.wire.test_lock_owners import Owner
-from nacos_core.replication import versions
+from nacos_core.domain import releases
 from nacos_core.replication.versions import VERSION
 from nacos_core.tools.cluster import command as cluster_tool
 from support.accounts import ADMINISTRATOR_PASSWORD, Accounts
@@ -96,7 +96,7 @@ def test_way_back_ends_only_with_the_step(
         assert "upgrade all members" in capsys.readouterr().err
     for node in (first, second):
         restart(node, sys.executable)
-    wait_for_version([first, second], versions.RELEASES.index(release))
+    wait_for_version([first, second], releases.RELEASES.index(release))
     assert finish(first) == 1
     assert f"upgrade and start {last.address}" in capsys.readouterr().err
 

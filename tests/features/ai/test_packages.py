@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from nacos_core.domain.ai.packages import Heading, complete_front_matter, normalize_version, read_front_matter
 from nacos_core.domain.ai.rules import Refused
-from nacos_core.features.ai.packages import SKILL, Heading, complete_front_matter, normalize_version, read_front_matter
+from nacos_core.features.ai.packages import SKILL
 from nacos_core.features.ai.state import Resource
 
 PLAIN = "---\nname: pdf\ndescription: Use when: a file\nversion: 1.10\n---\nname: body\n"

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 import msgspec
 import pytest
 
+from nacos_core.domain.backups import BackupRefused, Description, verify
 from nacos_core.features.backup import file_format
-from nacos_core.features.backup.file_format import BackupRefused, Description
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -38,7 +38,7 @@ def reason(path: Path, content: bytes) -> str:
     """Return why this content is refused."""
     path.write_bytes(content)
     reasons = []
-    for read in (file_format.verify, file_format.read):
+    for read in (verify, file_format.read):
         with path.open("rb") as file, pytest.raises(BackupRefused) as refused:
             read(file)
         reasons.append(str(refused.value))

@@ -19,9 +19,9 @@ from nacos_core import cli
 from nacos_core._core import Log
 from nacos_core.consensus.raft import snapshots
 from nacos_core.consensus.raft.snapshots import SNAPSHOT_VERSION, Snapshot
+from nacos_core.domain.backups import MAGIC, BackupRefused, Description
 from nacos_core.errors import NotReady
 from nacos_core.features.backup import file_format, folder, restoration
-from nacos_core.features.backup.file_format import BackupRefused, Description
 from nacos_core.features.backup.restoration import RestorationFailed, restore
 from nacos_core.features.backup.tasks import BACKUPS_OPEN_COUNT_MAX, Backups
 from nacos_core.node.backup_content import BackupContent
@@ -218,9 +218,7 @@ async def test_too_many_backups_at_once_are_refused() -> None:
     async with nacos_core.open_node(port=None) as node, AsyncExitStack() as opened:
         backups = node._context.own(Backups)
         for _ in range(BACKUPS_OPEN_COUNT_MAX):
-            assert b"".join([each async for each in await opened.enter_async_context(backups.open())]).startswith(
-                file_format.MAGIC
-            )
+            assert b"".join([each async for each in await opened.enter_async_context(backups.open())]).startswith(MAGIC)
         with pytest.raises(NotReady, match="try again later"):
             await opened.enter_async_context(backups.open())
         await opened.aclose()

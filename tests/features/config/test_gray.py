@@ -8,19 +8,19 @@ import msgspec
 import pytest
 
 from nacos_core import _core
-from nacos_core.errors import CasMismatch, CommandRefused, GrayAbsent, TooManyGrays
-from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RemoveGray, RollbackConfig
-from nacos_core.features.config.gray import (
+from nacos_core.domain.config.gray_terms import (
     GRAY_NAME_CHARACTERS_MAX,
     GrayNameRefused,
     GrayRefused,
     Terms,
-    build_publish_gray,
     parse_name,
     parse_terms,
     rule_text,
     tag_name,
 )
+from nacos_core.errors import CasMismatch, CommandRefused, GrayAbsent, TooManyGrays
+from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RemoveGray, RollbackConfig
+from nacos_core.features.config.gray import build_publish_gray
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome

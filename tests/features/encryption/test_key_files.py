@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from nacos_core._core import DataKeys
+from nacos_core.domain.backups import BackupRefused, Description
 from nacos_core.errors import SettingsError
 from nacos_core.features.backup import file_format, folder
-from nacos_core.features.backup.file_format import BackupRefused, Description
 from nacos_core.system.data_keys import load_keys, read_secrets
 from nacos_core.tools.encryption import key
 

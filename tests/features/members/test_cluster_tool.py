@@ -12,8 +12,8 @@ import trio
 import nacos_core
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.membership.view import ClusterView
+from nacos_core.domain.releases import RELEASES
 from nacos_core.node import run_node
-from nacos_core.replication.versions import RELEASES
 from nacos_core.settings import Settings
 from nacos_core.tools.cluster import command as tool
 from nacos_core.tools.shared import exit_codes

@@ -7,9 +7,10 @@ import json
 import pytest
 from msgspec.structs import replace
 
+from nacos_core.domain.rollouts.checks import Checks, validate
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.commands import PublishGray
-from nacos_core.features.rollouts.checks import Checks, Reading, read_query, read_status, validate
+from nacos_core.features.rollouts.checks import Reading, read_query, read_status
 from nacos_core.features.rollouts.state import Rollout
 from nacos_core.features.rollouts.survey import Address, Survey
 from nacos_core.features.rollouts.verdicts import PROBED_COUNT_MAX, Readings, Sample, assess, choose_sample

@@ -5,8 +5,9 @@ import random
 import pytest
 from msgspec.structs import replace
 
+from nacos_core.domain.rollouts.checks import Checks
 from nacos_core.features.config.commands import PublishGray
-from nacos_core.features.rollouts.checks import Checks, Reading
+from nacos_core.features.rollouts.checks import Reading
 from nacos_core.features.rollouts.cohorts import find_cohorts
 from nacos_core.features.rollouts.judge import Judge
 from nacos_core.features.rollouts.selection import are_all_single, choose

@@ -10,7 +10,7 @@ from typing import Final, Literal, TypeAlias, Unpack
 
 import msgspec
 
-from nacos_core.client.administration.ai_versions import check_prompt_name, read_version, save_files
+from nacos_core.client.administration.ai_versions import check_prompt_name, list_warnings, read_version, save_files
 from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.remote import Remote, encode
 from nacos_core.client.administration.terms import Change, Terms, submittable
@@ -103,8 +103,6 @@ class AiRegistry:
             name, version: by default those in the files. A prompt has the name of ``path``, and the next version.
             overwrite: replace the present draft.
         """
-        from nacos_core.features.ai.kinds import KINDS
-
         is_named_by_file = kind == "prompt" and not name
         selection, name, version = read_version(kind, Path(path), name, version)
         warnings = (
@@ -120,7 +118,7 @@ class AiRegistry:
             self._open(kind, name, terms, has_message=True).add(selection.files, modes=selection.modes, **options)
         )
 
-        warnings += KINDS[kind].list_warnings(selection.files)
+        warnings += list_warnings(kind, selection.files)
         if (found := await self._find(kind, name)) and found.scope == "PRIVATE" and found.owner:
             namespace = self._remote.namespace
             subject = shlex.join([kind, name, *(["--namespace", namespace] * (namespace != "public"))])

@@ -13,7 +13,7 @@ from nacos_core.errors import InvalidParameter
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
-    from nacos_core.features.ai.state import Files, Modes
+    from nacos_core.domain.ai.files import Files, Modes
 
 _SECRET: Final = "may hold secrets"
 

@@ -12,7 +12,9 @@ from nacos_core.client.administration.notes import respell
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.text_files import from_system, to_system
 from nacos_core.common.windows_names import is_reserved
-from nacos_core.domain.ai import archives
+from nacos_core.domain.ai import archives, server_json
+from nacos_core.domain.ai.files import ENDPOINT, SERVER, Files
+from nacos_core.domain.ai.packages import AgentSpecReader, SkillReader, normalize_version
 from nacos_core.errors import InvalidParameter, SettingsError
 from nacos_core.results.ai import MAIN_FILES, AiFile, Kind
 from nacos_core.system.platforms import PLATFORM
@@ -23,8 +25,6 @@ _USUAL_PROMPT_NAMES: Final = frozenset({"system", "user", "prompt", "template", 
 
 def read_version(kind: Kind, path: Path, name: str | None, version: str | None) -> tuple[Selection, str, str | None]:
     """Return the files at a path, with the name and the version that they have unless these are given."""
-    from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, normalize_version
-
     main = MAIN_FILES[kind]
     selection = Selection(main)
     files = selection.files
@@ -37,7 +37,7 @@ def read_version(kind: Kind, path: Path, name: str | None, version: str | None) 
             files[main] = content
         if main not in files:
             raise InvalidParameter(f"it has no {main}")
-        package = {"skill": SKILL, "agentspec": AGENT_SPEC}.get(kind)
+        package = {"skill": SkillReader(), "agentspec": AgentSpecReader()}.get(kind)
         text_names = [main] if package else list(files)
         for each in text_names:
             files[each] = decode_text(files[each], each).encode()
@@ -50,6 +50,15 @@ def read_version(kind: Kind, path: Path, name: str | None, version: str | None) 
     except (InvalidParameter, *DECODING_ERRORS) as error:
         raise SettingsError(f"{path}: {error}") from None
     return selection, name, version
+
+
+def list_warnings(kind: Kind, files: Files) -> list[str]:
+    """Return the warnings for the publisher of files that a server has accepted."""
+    if kind == "skill":
+        return SkillReader().list_warnings(files)
+    if kind == "mcp":
+        return server_json.list_warnings(files.get(SERVER, b""), has_endpoint=ENDPOINT in files)
+    return []
 
 
 class _Named(msgspec.Struct):

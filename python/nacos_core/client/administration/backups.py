@@ -11,9 +11,8 @@ from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NotFound, NotSupported
 from nacos_core.common.blocking_methods import FoundPart, blocking
+from nacos_core.domain.backups import BackupRefused, Description, verify
 from nacos_core.errors import NacosCoreError, SettingsError
-from nacos_core.features.backup import file_format
-from nacos_core.features.backup.file_format import BackupRefused, Description
 from nacos_core.system.atomic_file import replace_atomically
 from nacos_core.system.data_keys import load_keys
 
@@ -50,7 +49,7 @@ class Backups:
             try:
                 size_bytes = await self._remote.admin.backup(target, progress=progress)
                 target.seek(0)
-                description = file_format.verify(target)
+                description = verify(target)
             except NotFound as error:
                 raise NotSupported(str(error)) from None
             except BackupRefused as error:

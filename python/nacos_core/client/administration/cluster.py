@@ -15,9 +15,9 @@ from nacos_core.client.answers import decode
 from nacos_core.client.errors import NotSupported, ServerRefused
 from nacos_core.client.spelling import option
 from nacos_core.common.blocking_methods import FoundPart, blocking
+from nacos_core.domain.accounts import REVOCATIONS
+from nacos_core.domain.releases import RELEASES
 from nacos_core.errors import OutcomeUnknown, SettingsError
-from nacos_core.features.backup.unmerged_list import REVOCATIONS
-from nacos_core.replication.versions import RELEASES
 from nacos_core.results.cluster import (
     ClusterEncryption,
     ClusterStatus,

@@ -14,9 +14,9 @@ from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking, blocking_items
 from nacos_core.common.items import one_page
 from nacos_core.common.names import DEFAULT_GROUP
+from nacos_core.domain.config.gray_terms import parse_terms
 from nacos_core.domain.config.rules import known_type
 from nacos_core.errors import InvalidParameter, SettingsError
-from nacos_core.features.config.gray import parse_terms
 from nacos_core.results.config import ChangedRelease, GrayVersion
 
 _CONFIG: Final = "/nacos/v3/admin/cs/config"

@@ -12,7 +12,7 @@ from nacos_core.client.errors import NotFound
 from nacos_core.client.values import require_values
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.domain.config.rules import known_type
-from nacos_core.features.rollouts.survey import RELEASE
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.results.applies import ApplyDetails, ApplySummary
 from nacos_core.results.reviews import ReviewRequest
 from nacos_core.results.rollouts import RolloutStatus

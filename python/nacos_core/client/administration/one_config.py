@@ -16,9 +16,9 @@ from nacos_core.client.errors import NotFound, NotSupported, ServerRefused
 from nacos_core.common.items import Page
 from nacos_core.common.names import DEFAULT_NAMESPACE, KEEP_BASE_HEADER
 from nacos_core.domain.config import warnings
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.domain.values.references import find_reference, list_references
 from nacos_core.errors import AlreadyExists, CasMismatch, ConfigRefused, NacosCoreError, SettingsError
-from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.formats.content_types import DEFAULT_TYPE, format_of, type_of_name
 from nacos_core.results.config import AttachedSchema, Delivery, HistoryEvent, ListedEvent, StoredConfig
 

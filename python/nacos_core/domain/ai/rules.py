@@ -10,12 +10,13 @@ from enum import Enum
 from typing import Final
 
 from nacos_core.errors import Coded, InvalidParameter, ParameterRefused
-from nacos_core.features.ai.index import VERSIONS_GROUP as VERSIONS_GROUP
 
 MCP_NAME_CHARACTERS_MAX: Final = 128
 MCP_VERSION_CHARACTERS_MAX: Final = 128
 
 
+VERSIONS_GROUP: Final = "mcp-server-versions"
+"""One configuration per server: the fields that lists show, and all versions."""
 SPECIFICATIONS_GROUP: Final = "mcp-server"
 """One configuration per version."""
 TOOLS_GROUP: Final = "mcp-tools"
@@ -24,6 +25,8 @@ RESOURCES_GROUP: Final = "mcp-resources"
 """One configuration per version with resources."""
 ENDPOINTS_GROUP: Final = "mcp-endpoints"
 """Group of the services for endpoints, unless a server refers to another service."""
+LATEST_GROUP: Final = "nacos-ai-prompt"
+"""Has a copy of the latest version of each prompt that is not private, for clients that watch configurations."""
 
 _is_name = re.compile(r"[a-zA-Z0-9_./-]+").fullmatch
 _is_version = re.compile(r"[a-zA-Z0-9_.:-]+").fullmatch  # versions are part of data ids

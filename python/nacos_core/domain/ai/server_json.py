@@ -24,7 +24,6 @@ from nacos_core.domain.ai.shapes import (
     refuse,
     to_snake_case,
 )
-from nacos_core.features.ai.documents import to_json
 
 SERVER_JSON_VALUES_COUNT_MAX: Final = 20_000
 """Commas and opening brackets, because the time of a conversion depends on the number of values."""
@@ -182,7 +181,7 @@ def list_warnings(specification: bytes, *, has_endpoint: bool) -> list[str]:
         local = convert(specification).specification["localServerConfig"]
     except Refused as error:  # 0.2.0 has stored it without a check
         return [str(error)]
-    names = ", ".join(dict.fromkeys(_find_placeholders(to_json(local).decode())))
+    names = ", ".join(dict.fromkeys(_find_placeholders(msgspec.json.encode(local).decode())))
     return [f"its command needs values for {names}: give each a `value`, or let clients fill them in"] if names else []
 
 

@@ -11,8 +11,8 @@ from typing import Annotated, Final, Literal
 import msgspec
 
 from nacos_core import limits
-from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
 
+CONFIG_TAGS_COUNT_MAX: Final = 5
 IS_TEMPLATE: Final = "true"
 """The attribute ``values`` of a template."""
 

@@ -11,9 +11,8 @@ import msgspec
 
 from nacos_core import limits
 from nacos_core.common.optional_core import find_key_error, read_flag
-from nacos_core.domain.config.attributes import ATTRIBUTES, IS_TEMPLATE
+from nacos_core.domain.config.attributes import ATTRIBUTES, CONFIG_TAGS_COUNT_MAX, IS_TEMPLATE
 from nacos_core.errors import ConfigRefused, ParameterRefused
-from nacos_core.features.config.limits import CONFIG_TAGS_COUNT_MAX
 from nacos_core.formats.content_types import ALL_TYPES, DEFAULT_TYPE, TYPE_ALIASES
 
 if TYPE_CHECKING:

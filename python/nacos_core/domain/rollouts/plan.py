@@ -29,3 +29,7 @@ def parse_plan(steps: str, pause_seconds: int, tolerance_percent: int) -> tuple[
     if not 0 <= tolerance_percent <= TOLERANCE_PERCENT_MAX:
         raise InvalidParameter(f"the tolerance must be 0 to {TOLERANCE_PERCENT_MAX} percent, got {tolerance_percent}")
     return numbers, pause_seconds, tolerance_percent
+
+
+RELEASE: Final = "rollout"
+"""Name of the gray release of a rollout."""

@@ -7,8 +7,8 @@ from functools import cache
 from typing import NamedTuple
 
 from nacos_core import _core
+from nacos_core.domain.values.rules import TEMPLATE_BYTES_MAX
 from nacos_core.domain.values.syntaxes import AFTER_BYTES_COUNT, NONE, Trait, find_suspects, find_traits, read_site
-from nacos_core.features.values.filling import TEMPLATE_BYTES_MAX
 from nacos_core.formats.content_types import ENV_TYPE
 
 _definition = re.compile(rb"^[ \t]*+(?:export )?([\w.-]++) *+= *+[\"']?(\$\{\{[\w ./-]{1,256}+\}\})", re.M)

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from nacos_core.features.accounts.identity import ADMINISTRATOR
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.results.access import HardeningStep
 

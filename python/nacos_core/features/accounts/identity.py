@@ -7,8 +7,6 @@ from typing import Final, TypeAlias
 
 from nacos_core.limits import CREDENTIAL_CHARACTERS_MAX
 
-ADMINISTRATOR: Final = "nacos"
-"""Name of the administrator."""
 _ACCOUNT_PATHS: Final = ("/nacos/v1/auth/", "/nacos/v3/auth/")
 
 

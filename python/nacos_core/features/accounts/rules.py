@@ -6,8 +6,8 @@ from typing import Final
 from nacos_core import limits
 from nacos_core.common.names import ADMINISTRATOR_ROLE as ADMINISTRATOR_ROLE
 from nacos_core.common.names import READER_ROLE
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.limits import ACCOUNT_NAME_CHARACTERS_MAX
 from nacos_core.system.networks import ANY, parse_networks
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from nacos_core import limits
 from nacos_core.common.names import READER_ROLE
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import Overloaded
 from nacos_core.features.accounts import rules
 from nacos_core.features.accounts.access_tokens import create_secret, digest_of
@@ -22,7 +23,6 @@ from nacos_core.features.accounts.commands import (
     SetPassword,
     UnbindRole,
 )
-from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, hash_password
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts

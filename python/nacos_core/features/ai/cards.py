@@ -8,11 +8,12 @@ from urllib.parse import urlsplit
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.domain.naming.model import Instance
 from nacos_core.features.ai import a2a
 from nacos_core.features.ai.kind import Content, Kind
-from nacos_core.features.ai.state import Files, Resource, Version
+from nacos_core.features.ai.state import Resource, Version
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

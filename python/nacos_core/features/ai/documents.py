@@ -9,16 +9,18 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.domain.ai.files import RESOURCES, SERVER, TOOLS
 from nacos_core.domain.ai.rules import (
     RESOURCES_GROUP,
     SPECIFICATIONS_GROUP,
     TOOLS_GROUP,
+    VERSIONS_GROUP,
     Unreadable,
     resources_data_id,
     specification_data_id,
     tools_data_id,
 )
-from nacos_core.features.ai.index import VERSIONS_GROUP, versions_data_id
+from nacos_core.features.ai.index import versions_data_id
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
@@ -29,11 +31,6 @@ Document: TypeAlias = Mapping[str, object]
 to_json = msgspec.json.Encoder().encode
 read_fields = msgspec.json.Decoder(Fields).decode
 
-SERVER: Final = "server.json"
-TOOLS: Final = "tools.json"
-RESOURCES: Final = "resources.json"
-ENDPOINT: Final = "endpoint.json"
-"""The files of a version. The last one is not stored: it becomes a service, and a reference in the first."""
 PARTS: Final = {
     TOOLS: (TOOLS_GROUP, "toolsDescriptionRef", tools_data_id),
     RESOURCES: (RESOURCES_GROUP, "resourceDescriptionRef", resources_data_id),

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from nacos_core.domain.ai.rules import VERSIONS_GROUP
 from nacos_core.features.ai.api import (
     capabilities,
     cards,
@@ -15,7 +16,7 @@ from nacos_core.features.ai.api import (
     uploads,
 )
 from nacos_core.features.ai.commands import COMMANDS
-from nacos_core.features.ai.index import VERSIONS_GROUP, McpIndex
+from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.state import Resources
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.feature import Feature

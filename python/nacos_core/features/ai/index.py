@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
+from nacos_core.domain.ai.rules import VERSIONS_GROUP
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
 
-VERSIONS_GROUP: Final = "mcp-server-versions"
-"""One configuration per server: the fields that lists show, and all versions."""
 _VERSIONS_SUFFIX: Final = "-mcp-versions.json"
 
 Entry: TypeAlias = tuple[str, str]

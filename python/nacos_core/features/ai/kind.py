@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai.commands import ChangeResource
-from nacos_core.features.ai.state import Files, Resource, Resources, Version
+from nacos_core.features.ai.state import Resource, Resources, Version
 from nacos_core.results.ai import Scope
 from nacos_core.system.clock import timestamp
 

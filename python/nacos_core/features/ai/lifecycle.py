@@ -13,10 +13,11 @@ import msgspec
 from msgspec.structs import replace
 
 from nacos_core.domain.ai.archives import is_executable
+from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.errors import Denied
 from nacos_core.features.ai.kind import Actor, Kind, check_word, rank
-from nacos_core.features.ai.state import Files, Modes, Resource, Version
+from nacos_core.features.ai.state import Resource, Version
 from nacos_core.results.ai import Status
 
 AI_VERSIONS_COUNT_MAX: Final = 1000

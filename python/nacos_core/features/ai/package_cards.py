@@ -8,9 +8,10 @@ from typing import Any
 import msgspec
 
 from nacos_core.domain.ai.archives import FILES_COUNT_MAX
+from nacos_core.domain.ai.files import Files
+from nacos_core.domain.ai.packages import complete_front_matter
 from nacos_core.domain.ai.rules import Reason, Refused
-from nacos_core.features.ai.packages import SKILL, PackageKind, complete_front_matter
-from nacos_core.features.ai.state import Files
+from nacos_core.features.ai.packages import SKILL, PackageKind
 
 _extension = re.compile(r"(?<=.)\.([A-Za-z0-9]+)\Z")
 

@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.domain.ai.rules import Reason, Refused
+from nacos_core.domain.ai.files import Files
+from nacos_core.domain.ai.rules import LATEST_GROUP, Reason, Refused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.kind import Actor, Content, Kind
-from nacos_core.features.ai.state import Files, Resource, Version
+from nacos_core.features.ai.state import Resource, Version
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
 
 if TYPE_CHECKING:
@@ -20,8 +21,6 @@ PROMPT_BYTES_MAX: Final = 1024 * 1024
 
 TEMPLATE: Final = "template.txt"
 VARIABLES: Final = "variables.json"
-LATEST_GROUP: Final = "nacos-ai-prompt"
-"""Has a copy of the latest version of each prompt that is not private, for clients that watch configurations."""
 
 _is_version = re.compile(r"[0-9]{1,9}\.[0-9]{1,9}\.[0-9]{1,9}").fullmatch
 _is_data_id = re.compile(r"[A-Za-z0-9_.:-]+").fullmatch

@@ -6,6 +6,7 @@ import msgspec
 
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.domain.ai import server_json
+from nacos_core.domain.ai.files import ENDPOINT, RESOURCES, SERVER, TOOLS, Files
 from nacos_core.domain.ai.rules import (
     ENDPOINTS_GROUP,
     Reason,
@@ -15,11 +16,7 @@ from nacos_core.domain.ai.rules import (
     endpoints_service_name,
 )
 from nacos_core.features.ai.documents import (
-    ENDPOINT,
     PARTS,
-    RESOURCES,
-    SERVER,
-    TOOLS,
     Fields,
     RemoteConfig,
     ServiceRef,
@@ -29,7 +26,6 @@ from nacos_core.features.ai.documents import (
     to_json,
     without_nulls,
 )
-from nacos_core.features.ai.state import Files
 
 MCP_DOCUMENT_BYTES_MAX: Final = 2 * 1024 * 1024
 """Size of the specification of one version, of its tools, and of its resources."""

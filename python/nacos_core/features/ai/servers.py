@@ -19,16 +19,13 @@ from nacos_core import limits
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.domain.ai import rules, server_json
-from nacos_core.domain.ai.rules import SPECIFICATIONS_GROUP, Reason, Refused, specification_data_id
+from nacos_core.domain.ai.files import ENDPOINT, RESOURCES, SERVER, TOOLS, Files
+from nacos_core.domain.ai.rules import SPECIFICATIONS_GROUP, VERSIONS_GROUP, Reason, Refused, specification_data_id
 from nacos_core.features.ai import documents, lifecycle, view
 from nacos_core.features.ai.addresses import Addresses, Other
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.documents import (
-    ENDPOINT,
     PARTS,
-    RESOURCES,
-    SERVER,
-    TOOLS,
     Document,
     ServerRecord,
     ServiceRef,
@@ -38,7 +35,7 @@ from nacos_core.features.ai.documents import (
     read_specification,
     to_json,
 )
-from nacos_core.features.ai.index import VERSIONS_GROUP, McpIndex, versions_data_id
+from nacos_core.features.ai.index import McpIndex, versions_data_id
 from nacos_core.features.ai.kind import Actor, Content, Kind, format_date
 from nacos_core.features.ai.release import (
     HTTP,
@@ -51,7 +48,7 @@ from nacos_core.features.ai.release import (
     read_version,
     write_files,
 )
-from nacos_core.features.ai.state import Files, Resource, Resources, Version
+from nacos_core.features.ai.state import Resource, Resources, Version
 from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
 from nacos_core.results.ai import Status
 

@@ -1,11 +1,12 @@
 """Replicated state of the AI registry. It is outside the configurations, so their API cannot reach it."""
 
 from collections.abc import Iterator
-from typing import Final, TypeAlias
+from typing import Final
 
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.errors import CommandRefused
 from nacos_core.results.ai import Scope, Status
 
@@ -15,11 +16,6 @@ AI_BYTES_MAX: Final = 256 * 1024 * 1024
 """Their total size, with all versions and files."""
 _FILE_BYTES, _VERSION_BYTES = 128, 1024
 """Memory that a file and a version need even if they are empty."""
-
-Files: TypeAlias = dict[str, bytes]
-"""Contents by path."""
-Modes: TypeAlias = dict[str, bool]
-"""Whether a file is executable, by path. Files that are not listed are executable if they begin with ``#!``."""
 
 
 class Version(msgspec.Struct, frozen=True, array_like=True):

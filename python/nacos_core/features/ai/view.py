@@ -8,12 +8,10 @@ import msgspec
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.domain.ai import server_json
+from nacos_core.domain.ai.files import RESOURCES, SERVER, TOOLS, Files
 from nacos_core.domain.ai.rules import Refused
 from nacos_core.domain.naming.model import read_service
 from nacos_core.features.ai.documents import (
-    RESOURCES,
-    SERVER,
-    TOOLS,
     Document,
     Frontend,
     ServerRecord,
@@ -25,7 +23,6 @@ from nacos_core.features.ai.documents import (
     to_json,
 )
 from nacos_core.features.ai.release import STDIO, address_of
-from nacos_core.features.ai.state import Files
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

@@ -1,8 +1,4 @@
-"""File format of backups.
-
-A backup begins with two lines: ``MAGIC`` and a JSON object that describes it. The compressed state follows. The last
-32 bytes are the SHA-256 of everything before them. Later formats keep the two lines and the checksum, so that every
-version can name the format that it does not support.
+"""Packs the state into a backup, and unpacks it. ``domain.backups`` describes the frame around it.
 
 In an encrypted backup, the compressed state is a sequence of encrypted pieces, each after its length. A piece is bound
 to the description and to its number. The checksum needs no key.
@@ -10,62 +6,30 @@ to the description and to its number. The checksum needs no key.
 
 import hashlib
 import io
-import os
 import zlib
 from collections.abc import Iterable, Iterator
-from datetime import datetime
 from typing import IO, TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.common.decoding import DECODING_ERRORS
-from nacos_core.errors import NacosCoreError
+from nacos_core.domain.backups import (
+    BACKUP_PIECE_BYTES,
+    ENCRYPTED_FORMAT,
+    MAGIC,
+    BackupRefused,
+    Description,
+    find_end_of_state,
+    verify,
+)
 from nacos_core.replication.stream import Stream
 
 if TYPE_CHECKING:
     from nacos_core._core import DataKeys
 
-BACKUP_PIECE_BYTES: Final = 1024 * 1024
-"""Bytes that are compressed or checked at once."""
 
-
-MAGIC: Final = b"nacos-core backup\n"
-FORMAT: Final = 1
-ENCRYPTED_FORMAT: Final = 2
 _LENGTH_BYTES: Final = 4
-_LINE_BYTES_MAX: Final = 4096
-_CHECKSUM_BYTES: Final = hashlib.sha256().digest_size
 _COMPRESSION_LEVEL: Final = 1
 """The fastest level: the processor also serves clients."""
-
-
-class BackupRefused(NacosCoreError):
-    """A file is not a complete backup that this version can read. The message says why."""
-
-
-class Description(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """Description of a backup, in its second line."""
-
-    format: int = FORMAT
-    version: str
-    """Version of the server that wrote it."""
-    created: datetime
-    cluster_id: str
-    index: int
-    """Index of the last log entry that the state contains."""
-    term: int
-    """Term of this entry."""
-    is_current: bool
-    """Whether the state contains every write acknowledged before the backup began. Without a leader this is unknown."""
-    state_bytes: int
-    """Size of the state before compression."""
-    key_id: str | msgspec.UnsetType = msgspec.UNSET
-    """Id of the data key, if the backup is encrypted."""
-
-
-class _Format(msgspec.Struct):
-    format: int
-    version: str
 
 
 def pack(description: Description, state: bytes | Stream, keys: "DataKeys | None" = None) -> Iterator[bytes]:
@@ -109,7 +73,7 @@ def _frame(description: Description, pieces: Iterable[bytes], keys: "DataKeys | 
 
 def _read_pieces(file: IO[bytes], description: Description, keys: "DataKeys | None") -> Iterator[bytes]:
     """Yield the compressed state of a file that ``verify`` has checked."""
-    start, end = file.tell(), _end_of_state(file)
+    start, end = file.tell(), find_end_of_state(file)
     if description.key_id is msgspec.UNSET:
         while piece := file.read(max(0, min(end - file.tell(), BACKUP_PIECE_BYTES))):
             yield piece
@@ -133,32 +97,6 @@ def check_key(description: Description, keys: "DataKeys | None") -> None:
         raise BackupRefused(f"it is encrypted with the key {description.key_id}: give --data-key-file with this key")
 
 
-def describe(file: IO[bytes]) -> Description:
-    """Return the description of a backup without checking the rest. Raise BackupRefused if it has none."""
-    if file.read(len(MAGIC)) != MAGIC:
-        raise BackupRefused("it does not begin like a backup of nacos-core")
-    return _describe(file.readline(_LINE_BYTES_MAX))
-
-
-def verify(file: IO[bytes]) -> Description:
-    """Check every byte of a backup, and return its description. The file is then at the beginning of the state.
-
-    Raises:
-        BackupRefused: the file is damaged, incomplete, or not a backup that this version can read.
-    """
-    if file.read(len(MAGIC)) != MAGIC:
-        raise BackupRefused("it does not begin like a backup of nacos-core")
-    checksum = hashlib.sha256(MAGIC)
-    left = _end_of_state(file) - len(MAGIC)
-    while left > 0 and (piece := file.read(min(left, BACKUP_PIECE_BYTES))):
-        checksum.update(piece)
-        left -= len(piece)
-    if left or file.read() != checksum.digest():
-        raise BackupRefused("it is damaged or incomplete: its checksum does not match. Use another backup")
-    file.seek(len(MAGIC))
-    return _describe(file.readline())
-
-
 def read(file: IO[bytes], keys: "DataKeys | None" = None) -> tuple[Description, bytes]:
     """Check a backup, and return its description and its state.
 
@@ -178,20 +116,3 @@ def read(file: IO[bytes], keys: "DataKeys | None" = None) -> tuple[Description, 
     if state.tell() != description.state_bytes or not unpacker.eof or unpacker.unused_data:
         raise BackupRefused(f"its content does not have the {description.state_bytes} bytes that it should have")
     return description, state.getvalue()  # returned without a copy
-
-
-def _end_of_state(file: IO[bytes]) -> int:
-    return os.fstat(file.fileno()).st_size - _CHECKSUM_BYTES
-
-
-def _describe(line: bytes) -> Description:
-    try:
-        found = msgspec.json.decode(line, type=_Format)
-        if found.format not in (FORMAT, ENCRYPTED_FORMAT):
-            raise BackupRefused(
-                f"it has format {found.format} of version {found.version}, and this program reads formats {FORMAT} "
-                f"and {ENCRYPTED_FORMAT}: use that version"
-            )
-        return msgspec.json.decode(line, type=Description)
-    except DECODING_ERRORS as error:
-        raise BackupRefused(f"its description cannot be read: {error}") from None

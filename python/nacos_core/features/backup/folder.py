@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Final
 
 from nacos_core._core import DataKeys
+from nacos_core.domain.backups import BackupRefused, describe
 from nacos_core.features.backup import file_format
-from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.system.atomic_file import replace_atomically, temporary_prefix
 from nacos_core.system.data_keys import StoredKeys
 
@@ -78,7 +78,7 @@ def stored_keys(folder: Path, cluster_id: str) -> StoredKeys:
     for name in [*_names(folder, cluster_id), *(each.name for each in _unfinished(folder, cluster_id))]:
         with suppress(FileNotFoundError), (folder / name).open("rb") as file:
             try:
-                found.append((name, file_format.describe(file).key_id or None))
+                found.append((name, describe(file).key_id or None))
             except BackupRefused:
                 if file.tell():  # another member may have just created it
                     found.append((name, None))

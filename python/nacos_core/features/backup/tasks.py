@@ -11,9 +11,10 @@ import msgspec
 import trio
 
 from nacos_core._core import __version__
+from nacos_core.domain.backups import Description
 from nacos_core.errors import NacosCoreError, NotReady, SettingsError
 from nacos_core.features.backup import folder
-from nacos_core.features.backup.file_format import Description, pack
+from nacos_core.features.backup.file_format import pack
 
 if TYPE_CHECKING:
     from nacos_core.consensus.raft.replica import Replica

@@ -4,9 +4,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.consensus.raft.eras import Takeover
+from nacos_core.domain.accounts import RESTRICTIONS
 from nacos_core.features.access.state import Enforcement
 from nacos_core.features.accounts.state import Accounts
-from nacos_core.features.backup.unmerged_list import RESTRICTIONS, Grant, Grants, Item, KeptChange, Mark
+from nacos_core.features.backup.unmerged_list import Grant, Grants, Item, KeptChange, Mark
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.namespaces.state import Namespaces
 from nacos_core.features.values.state import Values, reference_of

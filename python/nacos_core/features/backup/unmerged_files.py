@@ -12,8 +12,9 @@ from msgspec.structs import replace
 from nacos_core._core import DataKeys, __version__
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.consensus.raft.eras import Takeover
+from nacos_core.domain.backups import Description
 from nacos_core.features.backup import folder
-from nacos_core.features.backup.file_format import Description, pack
+from nacos_core.features.backup.file_format import pack
 from nacos_core.features.backup.unmerged_comparison import digest_config
 from nacos_core.features.backup.unmerged_list import UNREADABLE, Item, KeptChange, Mark, UnmergedList
 from nacos_core.system.storage import Folder, Storage

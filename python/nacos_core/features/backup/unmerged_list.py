@@ -9,6 +9,7 @@ from typing import Final, Literal
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.accounts import REVOCATIONS
 from nacos_core.results.cluster import UnmergedChange
 
 CHANGES_COUNT_MAX: Final = 20_000
@@ -19,12 +20,6 @@ COMPACTED: Final = "no longer had all those entries in its log, so only its back
 DAMAGED: Final = "had a damaged data folder, and has kept only the changes that it could read"
 UNREADABLE: Final = "cannot read its list, so only its backup has the changes"
 RELEASED: Final = "has a list of version 0.4.0, which omits values and some other changes"
-
-RESTRICTIONS: Final = frozenset(("user.disable", "role.limit", "access.enforce", "session.end"))
-"""Revocations that add to the state."""
-REVOCATIONS: Final = RESTRICTIONS | frozenset(
-    ("user.remove", "user.password", "administrator.set", "token.remove", "role.unbind", "permission.remove")
-)
 
 
 class Item(msgspec.Struct, frozen=True, array_like=True, order=True):

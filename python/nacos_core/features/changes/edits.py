@@ -4,11 +4,11 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.config.versions import Version, read_version
 from nacos_core.features.review.edits import Edit, find_edits, find_value_edit, read_value
 from nacos_core.features.rollouts.state import Rollouts
-from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values, reference_of
 

@@ -10,12 +10,12 @@ from msgspec.structs import replace
 
 from nacos_core._core import HISTORY_EVENTS_PER_KEY_MAX
 from nacos_core.common.names import Key
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.change_log.records import ConfigItem, Record
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.changes.items import key_of
 from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.rollouts.state import Rollout, Rollouts
-from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.state import Values, reference_of
 
 if TYPE_CHECKING:

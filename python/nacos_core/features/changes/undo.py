@@ -3,7 +3,9 @@
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
+from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.change_log.records import ConfigItem, InstanceItems
 from nacos_core.features.change_log.state import ChangeLog
@@ -15,7 +17,6 @@ from nacos_core.features.config.releases import find_release
 from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, RestoreInstances, read_edits
 from nacos_core.features.review.bases import list_ended_releases
 from nacos_core.features.rollouts.commands import AbortRollout
-from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.changes import build_reversal
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command
@@ -59,7 +60,7 @@ class Undo:
     def add(self, item: Item) -> None:
         """Add an item of the change."""
         self._count += 1
-        if self._count > change_sets.CHANGES_COUNT_MAX:
+        if self._count > CHANGES_COUNT_MAX:
             return
         self._items.append(item)
         if (event := self._configs.history_event(item.event_id)) is not None:
@@ -82,8 +83,8 @@ class Undo:
             return AbortRollout(change.rollout.key, change.rollout.id, self._user)
         if any(each.type == "resource" for each in self._items):
             raise Obstacle("unsupported", change, "it is a change of the AI registry, so use `nacos-core ai`")
-        if self._count > change_sets.CHANGES_COUNT_MAX:
-            why = f"it has {self._count} configurations, and one step changes at most {change_sets.CHANGES_COUNT_MAX}"
+        if self._count > CHANGES_COUNT_MAX:
+            why = f"it has {self._count} configurations, and one step changes at most {CHANGES_COUNT_MAX}"
             raise Obstacle("too-large", change, why)
         if change.kind != "rollout" and any(each.release for each in self._items):
             return self._restore_release()

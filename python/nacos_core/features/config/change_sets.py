@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem, ValueItem
@@ -47,8 +48,6 @@ if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine
 
 
-CHANGES_COUNT_MAX: Final = 2000
-"""Publications and removals of one set. A member does nothing else meanwhile, and must not miss its heartbeats."""
 CHANGES_BYTES_MAX: Final = 10 * 1024 * 1024
 """Contents and schemas of one set, and also those that it replaces: the history must keep them to take it back.
 It is the size of the largest publication, whose delay the election timeout allows for.

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from nacos_core.domain.config.reports import ABILITY, FILES_ABILITY
 from nacos_core.features.config import commands
 from nacos_core.features.config.api import (
     applies,
@@ -34,7 +35,7 @@ from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder, FolderMarks
 from nacos_core.features.config.history import Setbacks
 from nacos_core.features.config.quotas import Quotas
-from nacos_core.features.config.reports import ABILITY, FILES_ABILITY, ClientReports
+from nacos_core.features.config.reports import ClientReports
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.features.config.tasks.comparer import Comparer
 from nacos_core.features.config.tasks.file_reports import FileService

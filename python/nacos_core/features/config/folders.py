@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.applies import VALUE_GROUP
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, revision_of
 from nacos_core.features.values.state import Values, reference_of
@@ -22,8 +23,6 @@ FOLDERS_VERSION: Final = 3
 """The first cluster version that keeps marks."""
 MARKS_COUNT_MAX: Final = 100_000
 """Beyond it, the oldest mark is forgotten. All members must use the same limit."""
-VALUE_GROUP: Final = ""
-"""Takes the place of the group in the key of a named value. No configuration has this group."""
 
 
 class Mark(msgspec.Struct, frozen=True, array_like=True, gc=False):

@@ -2,6 +2,5 @@
 
 from typing import Final
 
-CONFIG_TAGS_COUNT_MAX: Final = 5
 CONFIG_IDS_COUNT_MAX: Final = 10_000
 """Configurations that one request can select by id."""

@@ -11,13 +11,6 @@ import msgspec
 
 from nacos_core.common.names import Key
 
-ABILITY: Final = "configReports"
-"""Entry in the table of abilities. Clients send no report over gRPC to a server without it."""
-FILES_ABILITY: Final = "fileReports"
-"""The same request may describe a file of ``sync``."""
-BATCH_COUNT_MAX: Final = 100
-"""Reports in one gRPC request."""
-REASON_CHARACTERS_MAX: Final = 200
 KEPT_SECONDS: Final = 600
 """Lifetime of a report over HTTP, and of one over gRPC after the end of its connection."""
 APPLIED_COUNT_MAX: Final = 50_000

@@ -1,11 +1,12 @@
 """Reports of ``nacos-core sync`` on its files (docs/reference/sync-and-run.md). Each member keeps its own in memory."""
 
 from collections.abc import Callable
-from typing import Annotated, Final, Literal, NamedTuple, TypeAlias
+from typing import Final
 
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.naming.file_states import Problem
 from nacos_core.errors import InvalidParameter
 
 RESTART_SECONDS: Final = 60
@@ -15,30 +16,6 @@ FILES_COUNT_MAX: Final = 5_000
 FILES_BYTES_MAX: Final = 16 * 1024 * 1024
 _INPUT_BYTES: Final = 400
 """The memory of one input of a file, without its texts."""
-
-Problem: TypeAlias = Literal["", "unbuilt", "rejected"]
-
-
-class FileInput(NamedTuple):
-    """A configuration or a service that a file is made from."""
-
-    kind: Literal["config", "naming"]
-    group: str
-    name: str
-
-
-class FileState(msgspec.Struct, rename="camel"):
-    """A file, as its client describes it."""
-
-    name: str
-    """Host name and path."""
-    inputs: Annotated[list[tuple[FileInput, list[str]]], msgspec.Meta(max_length=10_000)]
-    """Each with the addresses that the program may have, as ``ip:port`` without brackets."""
-    is_known: bool
-    """False: the program still has the file of an earlier process."""
-    has_all_inputs: bool
-    """False: the template has never run to its end."""
-    problem: Problem
 
 
 class FileReport(msgspec.Struct, kw_only=True):

@@ -2,9 +2,10 @@
 
 from typing import Final
 
+from nacos_core.domain.releases import RELEASES
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.versions import Versions
-from nacos_core.replication.versions import RELEASES, VERSION, VersionState, find_older
+from nacos_core.replication.versions import VERSION, VersionState, find_older
 from nacos_core.results.cluster import Upgrade
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.context import Context

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from nacos_core import limits
 from nacos_core.common.names import Key
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.change_sets import ApplyChanges
@@ -23,7 +24,6 @@ from nacos_core.features.review.edits import Edit, find_edits
 from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollout, Rollouts
-from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.values.state import reference_of
 from nacos_core.replication.commands import Command, Refusal, md5
 

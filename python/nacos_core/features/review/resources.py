@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
+from nacos_core.domain.ai.files import Files
 from nacos_core.features.ai import state as ai
 from nacos_core.features.config.versions import Version
 from nacos_core.features.review.edits import Edit, find_edits
@@ -117,7 +118,7 @@ class ResourceChange:
         """Return whether this is a version of a public MCP server. The edits of its configurations show its files."""
         return not self._read_files(version)
 
-    def _read_files(self, version: ai.Version) -> ai.Files:
+    def _read_files(self, version: ai.Version) -> Files:
         return self._resources.files(self._key, version.name) if version.files is None else version.files
 
     def _read_served(self, resource: ai.Resource | None) -> object:

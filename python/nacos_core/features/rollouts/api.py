@@ -5,7 +5,9 @@ from typing import Final
 
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.gray_terms import Terms
 from nacos_core.domain.config.rules import check_key, read_message
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import gray
 from nacos_core.features.config.error_redaction import hide_usage
@@ -21,7 +23,6 @@ from nacos_core.features.rollouts.commands import (
 from nacos_core.features.rollouts.evidence import Evidence
 from nacos_core.features.rollouts.phrases import split_reason
 from nacos_core.features.rollouts.state import Rollout, Rollouts, Tally
-from nacos_core.features.rollouts.survey import RELEASE
 from nacos_core.features.rollouts.tasks.starting import read_plan
 from nacos_core.results.rollouts import (
     CheckStatus,
@@ -196,7 +197,7 @@ async def start_rollout(call: Call, params: NewRollout) -> Deferred:
         source_ip=call.request.client_ip,
         message=read_message(params.message or read_terms(call.request).get("changeMessage")),
     )
-    release = gray.build_publish_gray(publication, gray.Terms(RELEASE, 0, "percent", "0"))
+    release = gray.build_publish_gray(publication, Terms(RELEASE, 0, "percent", "0"))
     explain = partial(hide_usage, config_reader(context, call.request), release.namespace)
     terms = release, steps, pause_seconds, tolerance_percent
     command = StartCheckedRollout(*terms, checks) if checks.kinds else StartRollout(*terms)

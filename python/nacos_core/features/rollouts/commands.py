@@ -5,13 +5,15 @@ from typing import TYPE_CHECKING, ClassVar, Final, TypeAlias
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.domain.rollouts.checks import NAMES, Checks
+from nacos_core.domain.rollouts.plan import RELEASE
+from nacos_core.domain.values.rules import VALUE_BYTES_MAX
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import CONFIGURATION, PromoteGray, RemoveGray, WithGray
 from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.rollouts import staging
-from nacos_core.features.rollouts.checks import NAMES, Checks
 from nacos_core.features.rollouts.cohorts import COHORTS_VERSION, Cohort
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
 from nacos_core.features.rollouts.staging import AnyApply, Release
@@ -26,8 +28,8 @@ from nacos_core.features.rollouts.state import (
     digest_release,
     find_interference,
 )
-from nacos_core.features.rollouts.survey import RELEASE, Share
-from nacos_core.features.values.changes import VALUE_BYTES_MAX, ValueChange
+from nacos_core.features.rollouts.survey import Share
+from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.webhooks.events import Event, EventType
 from nacos_core.features.webhooks.state import Webhooks
 from nacos_core.replication import footprint

@@ -5,7 +5,7 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.features.rollouts.checks import NAMES, Checks
+from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.features.rollouts.survey import Address
 from nacos_core.results.rollouts import Kind, State
 

@@ -10,12 +10,13 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange, revision_of
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate, Refill
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.releases import STEP, is_step
-from nacos_core.features.rollouts.survey import RELEASE, Share
+from nacos_core.features.rollouts.survey import Share
 from nacos_core.features.values.filling import Filling
 from nacos_core.features.values.state import Values
 

@@ -6,13 +6,14 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.cohorts import Cohort
 from nacos_core.features.rollouts.evidence import Evidence, summarize
 from nacos_core.features.rollouts.staging import Staged
-from nacos_core.features.rollouts.survey import RELEASE, Address, Share
+from nacos_core.features.rollouts.survey import Address, Share
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.replication.commands import encode, md5
 from nacos_core.replication.era_ids import skip_to_era

@@ -10,10 +10,9 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.rollouts.cohorts import Cohort, Listener, Ports, find_cohorts
 
-RELEASE: Final = "rollout"
-"""Name of the gray release of a rollout."""
 POSITIONS_COUNT: Final = 10_000
 """Positions of addresses for percentages (docs/reference/gray.md)."""
 ADDRESS_CHARACTERS_MAX: Final = 64

@@ -5,7 +5,8 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.features.rollouts.checks import NAMES, Checks, Reading
+from nacos_core.domain.rollouts.checks import NAMES, Checks
+from nacos_core.features.rollouts.checks import Reading
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.evidence import Verdict
 from nacos_core.features.rollouts.findings import is_clearly_worse, name_some

@@ -1,12 +1,12 @@
 """Changes of values. They are parts of an apply (``ApplyChanges``), which also fills in the templates again."""
 
-import re
 from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
 import msgspec
 
+from nacos_core.domain.values.rules import check_name, check_size
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.change_log.records import ValueItem
 from nacos_core.features.change_log.state import ChangeLog
@@ -14,12 +14,6 @@ from nacos_core.features.values.state import Value, Values, Version, reference_o
 
 VALUES_COUNT_MAX: Final = 10_000
 """Values of all namespaces."""
-VALUE_BYTES_MAX: Final = 64 * 1024
-NAME_CHARACTERS_MAX: Final = 128
-SHARES_COUNT_MAX: Final = 100
-"""Namespaces that one value is shared with."""
-
-_is_name = re.compile(r"\w[\w.-]*", re.ASCII).fullmatch
 
 
 class ValueChange(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -101,20 +95,10 @@ def _is_back_at(value: Value, revision: int, log: ChangeLog) -> bool:
     return at == revision
 
 
-def check_name(name: str) -> None:
-    """Raise ``ConfigRefused`` for a name that no template could refer to."""
-    if len(name) > NAME_CHARACTERS_MAX or not _is_name(name):
-        rule = f"up to {NAME_CHARACTERS_MAX} letters, digits and _ . -, of which the first is no . or -"
-        raise ConfigRefused(f"{name[:NAME_CHARACTERS_MAX]!r} is not the name of a value: use {rule}")
-
-
 def check_limits(change: ValueChange) -> None:
     """Raise ``ConfigRefused`` for an invalid name, or a change that is too large."""
     check_name(change.name)
-    if (bytes_count := len((change.text or "").encode())) > VALUE_BYTES_MAX:
-        raise ConfigRefused(f"the value {change.reference} has {bytes_count} bytes, and the limit is {VALUE_BYTES_MAX}")
-    if len(change.shared_with) > SHARES_COUNT_MAX:
-        raise ConfigRefused(f"the value {change.reference} can be shared with at most {SHARES_COUNT_MAX} namespaces")
+    check_size(change.reference, change.text or "", change.shared_with)
 
 
 def check_together(values: Values, changes: Sequence[ValueChange]) -> None:

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.common.names import Key
+from nacos_core.domain.values.rules import TEMPLATE_BYTES_MAX
 from nacos_core.errors import CommandRefused
 from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.formats.content_types import format_of
@@ -14,8 +15,6 @@ from nacos_core.formats.content_types import format_of
 if TYPE_CHECKING:
     from nacos_core._core import Template
 
-TEMPLATE_BYTES_MAX: Final = 1024 * 1024
-"""Size of a template. The core limits its finished content."""
 
 _NAMED_COUNT_MAX: Final = 5
 

@@ -4,6 +4,7 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from nacos_core.common.names import DEFAULT_NAMESPACE
+from nacos_core.domain.urls import show_url
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.namespaces.state import Namespaces
@@ -36,7 +37,7 @@ def list_webhooks(call: Call) -> list[ListedWebhook]:
         listed.append(
             ListedWebhook(
                 name,
-                address=rules.show_url(target.url),
+                address=show_url(target.url),
                 format=target.format,
                 events=list(target.types),
                 namespaces=list(target.namespaces),

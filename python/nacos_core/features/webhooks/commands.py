@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING, ClassVar, Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.urls import show_url
 from nacos_core.errors import CommandRefused
 from nacos_core.features.webhooks.events import Event, EventType
-from nacos_core.features.webhooks.rules import show_url
 from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Progress, Target, Webhooks
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 from nacos_core.replication.versions import VersionState

@@ -4,9 +4,9 @@ import re
 from base64 import b64encode
 from collections.abc import Callable
 from typing import Final, get_args
-from urllib.parse import urlsplit
 
 from nacos_core.common.suggestions import guess_of
+from nacos_core.domain.urls import check_url
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.webhooks.events import EventType
 from nacos_core.features.webhooks.state import Format, Target
@@ -15,7 +15,6 @@ TYPES: Final[tuple[str, ...]] = tuple(each for each in get_args(EventType) if ea
 FORMATS: Final[tuple[Format, ...]] = get_args(Format)
 SECRET_PREFIX: Final = "whsec_"
 _SECRET_BYTES: Final = 32
-URL_CHARACTERS_MAX: Final = 2048
 NAMESPACES_COUNT_MAX: Final = 100
 GROUPS_COUNT_MAX: Final = 100
 _ROBOT_SECRET_CHARACTERS_MAX: Final = 256
@@ -84,22 +83,3 @@ def check(target: Target) -> None:
         raise InvalidParameter(f"a robot secret has at most {_ROBOT_SECRET_CHARACTERS_MAX} characters")
     if len(target.namespaces) > NAMESPACES_COUNT_MAX:
         raise InvalidParameter(f"a webhook names at most {NAMESPACES_COUNT_MAX} namespaces")
-
-
-def check_url(url: str) -> None:
-    """Raise ``InvalidParameter`` for a URL that a node cannot call. The message does not repeat it."""
-    if len(url) > URL_CHARACTERS_MAX:
-        raise InvalidParameter(f"the URL has {len(url)} characters; the limit is {URL_CHARACTERS_MAX}")
-    try:
-        parts = urlsplit(url)
-        is_valid = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
-    except ValueError:
-        is_valid = False
-    if not is_valid or not re.fullmatch(r"[!-\[\]-~]+", url):
-        raise InvalidParameter("the URL must be http://HOST/PATH or https://HOST/PATH, in ASCII and without spaces")
-
-
-def show_url(url: str) -> str:
-    """Return scheme, host and port of a URL. The rest is secret: chats put their tokens there."""
-    parts = urlsplit(url)
-    return f"{parts.scheme}://{parts.netloc.rpartition('@')[2]}/…"

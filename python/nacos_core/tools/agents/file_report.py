@@ -5,7 +5,7 @@ from collections.abc import Set
 from pathlib import Path
 
 from nacos_core import Client
-from nacos_core.features.naming.file_reports import FileInput, FileState, Problem
+from nacos_core.domain.naming.file_states import FileInput, FileState, Problem
 from nacos_core.tools.agents.sources import Source
 
 

@@ -6,8 +6,8 @@ from functools import partial
 from typing import NamedTuple, Protocol, TypeVar
 
 from nacos_core import Client, Config, NotFound
+from nacos_core.domain.naming.file_states import FileInput
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.naming.file_reports import FileInput
 
 State = TypeVar("State")
 

@@ -9,8 +9,8 @@ import jinja2
 
 from nacos_core import NotFound
 from nacos_core.client.administration.files import decode_text, read_bytes
+from nacos_core.domain.naming.file_states import FileInput
 from nacos_core.errors import ConfigRefused, NacosCoreError, SettingsError
-from nacos_core.features.naming.file_reports import FileInput
 from nacos_core.tools.agents.backends import Backend, has_address, to_backend
 from nacos_core.tools.agents.sources import Content, Watches
 from nacos_core.tools.shared.printer import Printer

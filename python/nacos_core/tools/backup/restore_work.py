@@ -10,9 +10,9 @@ from typing import IO, TYPE_CHECKING
 
 import msgspec
 
+from nacos_core.domain.backups import BackupRefused
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.backup.copies import explain_pause
-from nacos_core.features.backup.file_format import BackupRefused
 from nacos_core.features.backup.kinds import KINDS
 from nacos_core.features.backup.restoration import check_folder, restore
 from nacos_core.node.backup_content import BackupContent

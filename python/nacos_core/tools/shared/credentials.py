@@ -17,7 +17,7 @@ def complete(username: str | None, password: str | None, *, may_ask: bool) -> tu
     admin_password = os.environ.get(ADMIN_VARIABLE)
     if not (username or password or admin_password):
         return None, None, ""
-    from nacos_core.features.accounts.identity import ADMINISTRATOR
+    from nacos_core.domain.accounts import ADMINISTRATOR
 
     if password:  # scripts and compose files leave unused variables empty
         return username or ADMINISTRATOR, password, ""

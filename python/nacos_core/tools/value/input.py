@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from nacos_core.client.administration.files import decode_text
+from nacos_core.domain.values.rules import VALUE_BYTES_MAX, check_name
 from nacos_core.errors import ConfigRefused, SettingsError
-from nacos_core.features.values.changes import VALUE_BYTES_MAX, check_name
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 import httpx
 import pytest
 
-from nacos_core.features.rollouts.checks import Checks, read_query
+from nacos_core.domain.rollouts.checks import Checks
+from nacos_core.features.rollouts.checks import read_query
 from support.cluster_process import wait_until
 from support.paths import ROOT
 from support.patience import PATIENCE_S

@@ -26,8 +26,8 @@ from nacos_core.client.any_server.server import open_server, run_all
 from nacos_core.client.errors import AccessDenied, NotFound
 from nacos_core.client.spelling import option
 from nacos_core.common.names import Key
+from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.errors import ConfigRefused, OutcomeUnknown, SettingsError
-from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.masking.known_texts import find_known
 from nacos_core.formats.masking.secret_values import find_secrets

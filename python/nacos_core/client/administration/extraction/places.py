@@ -15,9 +15,8 @@ from nacos_core.client.administration.extraction.names import Settings
 from nacos_core.client.any_server.model import Config
 from nacos_core.common.names import Key
 from nacos_core.domain.values.misfits import check_places
+from nacos_core.domain.values.rules import TEMPLATE_BYTES_MAX, VALUE_BYTES_MAX
 from nacos_core.domain.values.syntaxes import URL_QUERY, URL_USER, Site, Trait, find_traits, read_site
-from nacos_core.features.values.changes import VALUE_BYTES_MAX
-from nacos_core.features.values.filling import TEMPLATE_BYTES_MAX
 from nacos_core.formats.content_types import DEFAULT_TYPE, ENV_TYPE, format_of, type_of_new_template
 from nacos_core.formats.masking.hiding import MASK
 from nacos_core.formats.masking.known_texts import find_known

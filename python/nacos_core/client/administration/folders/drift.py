@@ -12,9 +12,8 @@ from nacos_core.client.answers import decode
 from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import NotFound, Unreachable
 from nacos_core.common.names import Key
+from nacos_core.domain.config.applies import CHANGES_COUNT_MAX, VALUE_GROUP
 from nacos_core.errors import OutcomeUnknown
-from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
-from nacos_core.features.config.folders import VALUE_GROUP
 from nacos_core.results.applies import Action, DriftedItem, FoundDrift, ServerChange, Standings, VersionStanding
 
 _CODE_CHARACTERS: Final = 8

@@ -25,11 +25,11 @@ from nacos_core.client.values import NO_VALUES
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.common.optional_core import HAS_CORE
 from nacos_core.domain.ai import rules
+from nacos_core.domain.ai.rules import LATEST_GROUP, VERSIONS_GROUP
 from nacos_core.domain.config.attributes import ATTRIBUTES, by_field
 from nacos_core.domain.config.rules import read_values
 from nacos_core.domain.values.references import find_reference
 from nacos_core.errors import SettingsError
-from nacos_core.features.ai import index, prompts
 from nacos_core.formats.content_types import type_of_name, type_of_new_template
 from nacos_core.formats.difference import unified
 from nacos_core.formats.masking import hiding
@@ -49,7 +49,7 @@ _ITEM_NAMES: Final = {
 }
 _NOT_SHOWN_BY_NACOS_3: Final = ("use", "effect", "schema")
 REGISTRY_GROUPS: Final = frozenset(
-    (index.VERSIONS_GROUP, rules.SPECIFICATIONS_GROUP, rules.TOOLS_GROUP, rules.RESOURCES_GROUP, prompts.LATEST_GROUP)
+    (VERSIONS_GROUP, rules.SPECIFICATIONS_GROUP, rules.TOOLS_GROUP, rules.RESOURCES_GROUP, LATEST_GROUP)
 )
 """The AI registry stores resources here that programs release at any time, so no folder has them all."""
 _MASKED: Final = f"has {hiding.MASK} instead of a secret: it was copied while secrets were hidden"

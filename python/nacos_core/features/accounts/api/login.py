@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from nacos_core._core import PLACEHOLDER_TOKEN
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.features.accounts.api.parameters import apply
-from nacos_core.features.accounts.identity import ADMINISTRATOR, read_login
+from nacos_core.features.accounts.identity import read_login
 from nacos_core.features.accounts.limits import EXTERNAL_TOKEN_TTL_SECONDS, UNCHECKED_TTL_SECONDS
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.server import responses

@@ -4,9 +4,9 @@ from typing import Final
 
 import msgspec
 
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import CommandRefused
 from nacos_core.features.accounts.api.parameters import OPTIONAL_USER, USER, List, apply
-from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.rules import AccountRefused
 from nacos_core.features.accounts.service import AccountService
 from nacos_core.features.accounts.state import ADMINISTRATOR_EXISTS, Accounts

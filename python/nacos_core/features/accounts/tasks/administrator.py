@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from nacos_core import limits
+from nacos_core.domain.accounts import ADMINISTRATOR
 from nacos_core.errors import NotReady, OutcomeUnknown
 from nacos_core.features.accounts.commands import EnableUser, SetAdministrator
-from nacos_core.features.accounts.identity import ADMINISTRATOR
 from nacos_core.features.accounts.passwords import SALT_BYTES, Hash, verify_password
 
 if TYPE_CHECKING:

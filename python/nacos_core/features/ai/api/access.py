@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused, Unreadable
 from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import CasMismatch, Denied, NacosCoreError, Overloaded
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.kind import Actor, Kind
-from nacos_core.features.ai.state import Files, Resource, Version
+from nacos_core.features.ai.state import Resource, Version
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.server.access_notes import note_need
 from nacos_core.server.authorization import ANY, Action, check, config_reader, is_administrator, may

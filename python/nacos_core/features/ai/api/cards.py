@@ -6,6 +6,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.ai.files import Files
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.domain.naming.model import write_instances
 from nacos_core.errors import NacosCoreError
@@ -14,7 +15,7 @@ from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import IS_EXACT, VERSION, Paged, any_of, both, named
 from nacos_core.features.ai.cards import AGENT, CARD, ENDPOINTS_GROUP, SERVICE, URL, AgentEndpoint, Card
 from nacos_core.features.ai.kind import Actor, format_date
-from nacos_core.features.ai.state import Files, Resource
+from nacos_core.features.ai.state import Resource
 from nacos_core.server.authorization import Action, check
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import DELETE, GET, POST, PUT, endpoint

@@ -9,6 +9,8 @@ import trio
 
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.ai import archives
+from nacos_core.domain.ai.files import Files
+from nacos_core.domain.ai.packages import normalize_version, read_front_matter
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.api.access import Target
@@ -28,8 +30,8 @@ from nacos_core.features.ai.api.parameters import (
 )
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.package_cards import Card, write_files
-from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind, normalize_version, read_front_matter
-from nacos_core.features.ai.state import Files, Resource, Version
+from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind
+from nacos_core.features.ai.state import Resource, Version
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import GET, POST, PUT, Endpoint, endpoint

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.ai import archives
+from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.errors import Denied
 from nacos_core.features.ai import lifecycle
@@ -28,7 +29,7 @@ from nacos_core.features.ai.api.parameters import (
 )
 from nacos_core.features.ai.kind import Actor, Kind, check_word
 from nacos_core.features.ai.kinds import KINDS
-from nacos_core.features.ai.state import Files, Modes, Resource, Version
+from nacos_core.features.ai.state import Resource, Version
 from nacos_core.results.ai import AiContent, AiFile, AiResource, AiSummary, AiVersion, Status
 from nacos_core.server.authorization import action_of
 from nacos_core.server.call import Call, Deferred

@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import namespace_of
+from nacos_core.domain.ai.files import RESOURCES, SERVER, TOOLS
 from nacos_core.domain.ai.rules import Reason, Refused, check_name
 from nacos_core.features.ai import lifecycle, servers
 from nacos_core.features.ai.api.access import Target
@@ -20,7 +21,7 @@ from nacos_core.features.ai.api.parameters import (
     search_mode,
     words,
 )
-from nacos_core.features.ai.documents import RESOURCES, SERVER, TOOLS, read_fields
+from nacos_core.features.ai.documents import read_fields
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.release import Release, read_release, write_files
 from nacos_core.features.ai.servers import MCP, id_of

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import trio
 
 from nacos_core.domain.ai import archives, private_files
+from nacos_core.domain.ai.files import Files, Modes
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.ai import lifecycle
@@ -15,7 +16,7 @@ from nacos_core.features.ai.api.access import Target
 from nacos_core.features.ai.api.parameters import MESSAGE, any_of, both
 from nacos_core.features.ai.kind import Actor, rank
 from nacos_core.features.ai.packages import AGENT_SPEC, SKILL, PackageKind, choose_version
-from nacos_core.features.ai.state import Files, Modes, Resource
+from nacos_core.features.ai.state import Resource
 from nacos_core.server import responses
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint

@@ -11,6 +11,7 @@ from nacos_core import limits
 from nacos_core.common.change_ids import explain_doubt, list_readings
 from nacos_core.common.names import DEFAULT_GROUP, Key, namespace_of
 from nacos_core.common.rollout_defaults import RolloutPlan
+from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
 from nacos_core.domain.config.rules import read_message
 from nacos_core.errors import Denied
 from nacos_core.features.change_log.reach import Reach
@@ -21,7 +22,6 @@ from nacos_core.features.changes.edits import pair_edits
 from nacos_core.features.changes.index import Cursor, Index
 from nacos_core.features.changes.model import KINDS, Change, Item
 from nacos_core.features.changes.undo import Obstacle
-from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
 from nacos_core.features.review import differences
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.state import Values

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.partial_writes import explain_stop, is_error
 from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.gray_terms import TAGV2, Terms, parse_tagv2, parse_terms
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config import gray
 from nacos_core.features.config.api.bulk_writes import apply_bulk
@@ -57,18 +58,18 @@ def _read_terms(
     percent: str | None,
     name: str | None,
     priority: str | None,
-) -> gray.Terms | None:
+) -> Terms | None:
     if not (beta_ips or tag or labels or percent or name or priority):
         return None
     own = {"grayLabels": labels, "grayPercent": percent, "grayName": name, "grayPriority": priority}
-    return gray.parse_terms(beta_ips, tag, own.get)
+    return parse_terms(beta_ips, tag, own.get)
 
 
 def _read_attributes(call: Call, *texts: str | None) -> dict[str, str | None]:
     return dict(zip(ATTRIBUTES, texts, strict=True))
 
 
-GRAY_TERMS: Final[gray.Terms | None] = composed(
+GRAY_TERMS: Final[Terms | None] = composed(
     _read_terms,
     Input(
         "betaIps",
@@ -89,12 +90,12 @@ GRAY_TERMS: Final[gray.Terms | None] = composed(
 """Name, priority and rule of a gray release; None without its parameters."""
 
 
-def _read_tagv2(call: Call, *texts: str | None) -> gray.Terms:
+def _read_tagv2(call: Call, *texts: str | None) -> Terms:
     for input, given in zip(_TAGV2_INPUTS, texts, strict=True):
         if input.required and not given:
             raise MissingParameter(input.name)
     name, expression, version, type, priority = (text or "" for text in texts)
-    return gray.parse_tagv2(name, type or gray.TAGV2, version, expression, priority)
+    return parse_tagv2(name, type or TAGV2, version, expression, priority)
 
 
 _TAGV2_INPUTS: Final = (
@@ -111,7 +112,7 @@ class PublishedConfig(Parameters):
     content: str = composed(
         _read_content, Input("content", "Content of the configuration.", required=ALWAYS, is_document=True)
     )
-    gray_terms: gray.Terms | None = GRAY_TERMS
+    gray_terms: Terms | None = GRAY_TERMS
     type: str = text("type", "Type: text, json, xml, yaml, html, properties or toml.")
     cas_md5: str = CAS_MD5
     create_only: bool = flag("createOnly", "Fail with code 410 if the configuration exists.")
@@ -153,7 +154,7 @@ def refuse_publication(context: "Context", request: "HttpRequest", error: NacosC
 
 
 class PublishedTagv2(PublishedConfig):
-    gray_terms: gray.Terms | None = composed(_read_tagv2, *_TAGV2_INPUTS)
+    gray_terms: Terms | None = composed(_read_tagv2, *_TAGV2_INPUTS)
 
 
 @endpoint(

@@ -8,8 +8,8 @@ import msgspec
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.domain.config.gray_terms import TAGV2, Terms, parse_tagv2
 from nacos_core.domain.config.rules import check_key
-from nacos_core.features.config import gray
 from nacos_core.features.config.api.changes import GRAY_TERMS
 from nacos_core.features.config.api.parameters import KEY, check_same_namespace
 from nacos_core.features.config.receivers import (
@@ -40,9 +40,9 @@ DELIVERY_SHOWN_COUNT: Final = 1000
 
 class ShowDelivery(Parameters):
     key: Key = KEY
-    planned: gray.Terms | None = GRAY_TERMS
-    planned_tagv2: gray.Terms | None = composed(
-        lambda call, rule, version: gray.parse_tagv2("new", gray.TAGV2, version or "", rule, "") if rule else None,
+    planned: Terms | None = GRAY_TERMS
+    planned_tagv2: Terms | None = composed(
+        lambda call, rule, version: parse_tagv2("new", TAGV2, version or "", rule, "") if rule else None,
         Input("grayRuleExp", "Rule of the type tagv2."),
         Input("grayVersion", "Version of that rule."),
         default=None,

@@ -8,12 +8,12 @@ import msgspec
 from nacos_core import limits
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import Key, namespace_of
+from nacos_core.domain.config.applies import CHANGES_COUNT_MAX, VALUE_GROUP
 from nacos_core.domain.config.rules import check_key
+from nacos_core.domain.values.rules import check_name
 from nacos_core.features.config.api.parameters import AUTHOR
-from nacos_core.features.config.change_sets import CHANGES_COUNT_MAX
-from nacos_core.features.config.folders import VALUE_GROUP, ConfirmFolder, FolderMarks, Mark, records_folders
+from nacos_core.features.config.folders import ConfirmFolder, FolderMarks, Mark, records_folders
 from nacos_core.features.config.templates.api.value_changes import check_right
-from nacos_core.features.values.changes import check_name
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.results.applies import ServerChange, Standings, VersionStanding
 from nacos_core.server.authorization import Action, check

@@ -3,8 +3,8 @@
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.gray_terms import BETA, parse_name, rule_text
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.config import gray
 from nacos_core.features.config.api.console_gray import find_formal_change
 from nacos_core.features.config.api.parameters import AUTHOR, CAS_MD5, KEY, MESSAGE, ConfigChange, OneConfig
 from nacos_core.features.config.api.permitted import propose_stored
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _BETA_ABSENT: Final = "Config is not in beta."
 _NAME: Final = converted(
     Input("grayName", "Name of the gray release.", required=ALWAYS),
-    lambda key, name: gray.parse_name({key: name}.get),
+    lambda key, name: parse_name({key: name}.get),
     "",
 )
 
@@ -37,7 +37,7 @@ _NAME: Final = converted(
 )
 def get_beta(call: Call, asked: OneConfig) -> dict[str, object]:
     """Return the beta release of a configuration."""
-    found = find_release(call.context.hub.configs, asked.key, gray.BETA)
+    found = find_release(call.context.hub.configs, asked.key, BETA)
     if found is None:
         raise RequestError(404, NOT_FOUND, _BETA_ABSENT)
     return _describe(call, asked.key, found)
@@ -53,7 +53,7 @@ def get_beta_or_null(call: Call, asked: OneConfig) -> RestResult[dict[str, objec
 
     The editor of the Nacos console asks this first, and stays empty after any other response.
     """
-    found = find_release(call.context.hub.configs, asked.key, gray.BETA)
+    found = find_release(call.context.hub.configs, asked.key, BETA)
     if found is None:
         return RestResult(200, "query beta ok", None)
     described = _describe(call, asked.key, found)
@@ -71,7 +71,7 @@ def get_beta_or_null(call: Call, asked: OneConfig) -> RestResult[dict[str, objec
 def remove_beta(call: Call, asked: ConfigChange) -> Deferred:
     """End the beta release of a configuration. This also succeeds if there is none."""
     command = RemoveGray(
-        *asked.key, name=gray.BETA, source_user=asked.author, source_ip=call.request.client_ip, message=asked.message
+        *asked.key, name=BETA, source_user=asked.author, source_ip=call.request.client_ip, message=asked.message
     )
     return call.propose(command, lambda _: rest_result(True, "stop beta ok"))
 
@@ -166,5 +166,5 @@ def promote_gray_release(call: Call, asked: PromotedGrayRelease) -> Deferred:
 
 
 def _describe(call: Call, key: Key, found: "GrayView") -> dict[str, object]:
-    rule = gray.rule_text((found.name, found.priority, found.kind, found.rule))
+    rule = rule_text((found.name, found.priority, found.kind, found.rule))
     return describe(call.version, key, found.config) | {"grayName": found.name, "grayRule": rule}

@@ -6,11 +6,12 @@ from typing import TYPE_CHECKING, Final
 from nacos_core._core import GrpcRequest, find_named_attributes
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.gray_terms import parse_terms
 from nacos_core.domain.config.rules import check_key, read_message
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.config.api.requests import admit_publication, build_remove_command
 from nacos_core.features.config.error_redaction import hide_usage
-from nacos_core.features.config.gray import parse_terms, refuse_own_rules, refuse_unused
+from nacos_core.features.config.gray import refuse_own_rules, refuse_unused
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import author_of, check, config_reader
 from nacos_core.server.grpc_endpoint import GrpcCall, GrpcError, GrpcParameters, grpc_endpoint

@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING, Final
 from nacos_core import _core, limits
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.domain.config.attributes import ATTRIBUTES
+from nacos_core.domain.config.gray_terms import rule_text
 from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import CommandRefused, NacosCoreError
-from nacos_core.features.config import gray
 from nacos_core.features.config.api.parameters import AUTHOR, KEY, MESSAGE, check_same_namespace
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.history import build_rollback
@@ -305,7 +305,7 @@ def _further_attributes(config: "ConfigView", event: "HistoryEvent | None" = Non
         "type": config.type,
         "src_user": config.source_user,
         "gray_name": event and _gray_name(event),
-        "gray_rule": gray.rule_text(event.gray) if event is not None and event.gray is not None else None,
+        "gray_rule": rule_text(event.gray) if event is not None and event.gray is not None else None,
         **{each.event_name: attributes[name] for name, each in ATTRIBUTES.items() if each.event_name},
         "change_message": event and event.message,
     }

@@ -4,9 +4,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.common.names import Key
+from nacos_core.domain.config.reports import REASON_CHARACTERS_MAX
 from nacos_core.features.config.reasons import ReasonMasks
 from nacos_core.features.config.receivers import find_served
-from nacos_core.features.config.reports import REASON_CHARACTERS_MAX
 from nacos_core.features.config.templates.value_uses import list_stored_references
 from nacos_core.features.values.state import Value, Values
 from nacos_core.server.authorization import ANY, may

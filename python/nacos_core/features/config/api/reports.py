@@ -8,14 +8,16 @@ import trio
 
 from nacos_core.common.names import Key, namespace_of
 from nacos_core.common.printable import to_line
+from nacos_core.domain.config.reports import BATCH_COUNT_MAX, REASON_CHARACTERS_MAX
 from nacos_core.domain.config.rules import check_key
+from nacos_core.domain.naming.file_states import FileState
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.config.api.queries import CLIENT_KEY
 from nacos_core.features.config.api.reasons import ReasonFilter
-from nacos_core.features.config.reports import BATCH_COUNT_MAX, REASON_CHARACTERS_MAX, ClientReport, Outcome
+from nacos_core.features.config.reports import ClientReport, Outcome
 from nacos_core.features.config.tasks.file_reports import FileService
 from nacos_core.features.config.tasks.reports import ReportService
-from nacos_core.features.naming.file_reports import FileReport, FileState
+from nacos_core.features.naming.file_reports import FileReport
 from nacos_core.server.authorization import ANY, check, may, passes
 from nacos_core.server.call import Call
 from nacos_core.server.endpoint import POST, endpoint

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
+from nacos_core.domain.config.gray_terms import Terms, tag_name
 from nacos_core.features.config import gray
 from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, RemoveGray
 from nacos_core.features.config.service import ConfigCommands
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def admit_publication(
-    context: Context, request: "HttpRequest | GrpcRequest", command: PublishConfig, terms: gray.Terms | None
+    context: Context, request: "HttpRequest | GrpcRequest", command: PublishConfig, terms: Terms | None
 ) -> PublishConfig | PublishGray:
     """Check the user's right to a publication. Return it, or the gray release that gives its content to some clients.
 
@@ -66,4 +67,4 @@ def build_remove_command(
     check(context, request, "w", "config", own_key)
     if not tag:
         return command
-    return RemoveGray(*own_key, name=gray.tag_name(tag), source_user=user, source_ip=request.client_ip, message=message)
+    return RemoveGray(*own_key, name=tag_name(tag), source_user=user, source_ip=request.client_ip, message=message)

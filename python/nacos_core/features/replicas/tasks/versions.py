@@ -8,6 +8,7 @@ import trio
 
 from nacos_core.consensus.membership.loads import CountClients
 from nacos_core.consensus.sites.placement import SITES_VERSION
+from nacos_core.domain.releases import RELEASES
 from nacos_core.errors import NacosCoreError, NotReady
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.replication import commands, versions
@@ -201,4 +202,4 @@ class Versions:
             with suppress(NotReady):  # ``run`` tries again
                 await self._raft.snapshot()
                 self._saved_needed = needed
-                _logger.info("going back to a version before %s is no longer possible", versions.RELEASES[needed])
+                _logger.info("going back to a version before %s is no longer possible", RELEASES[needed])

@@ -6,8 +6,9 @@ from urllib.parse import urlsplit
 
 import trio
 
+from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.rollouts.checks import NAMES, Checks, Reading, read_query, read_status
+from nacos_core.features.rollouts.checks import Reading, read_query, read_status
 from nacos_core.features.rollouts.verdicts import Readings, Sample
 from nacos_core.results.rollouts import Kind
 from nacos_core.server.context import Context

@@ -9,12 +9,13 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.observations import Row
+from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.config.receivers import read_clients
 from nacos_core.features.config.reports import ClientReport, ClientReports
 from nacos_core.features.naming.file_reports import FileReports
 from nacos_core.features.rollouts.notes import Notes, RoundNotes
 from nacos_core.features.rollouts.state import Rollout, Rollouts
-from nacos_core.features.rollouts.survey import ADDRESS_CHARACTERS_MAX, RELEASE, Report, checksum_of, group_listeners
+from nacos_core.features.rollouts.survey import ADDRESS_CHARACTERS_MAX, Report, checksum_of, group_listeners
 from nacos_core.server.context import Context
 
 _NOTE_SECONDS: Final = 0.5

@@ -4,12 +4,12 @@ from collections.abc import Sequence
 
 from nacos_core.common.names import Key
 from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT, RolloutPlan
+from nacos_core.domain.rollouts.checks import Checks, validate
 from nacos_core.domain.rollouts.plan import parse_plan
 from nacos_core.errors import NothingChanges
 from nacos_core.features.config.change_sets import ApplyChanges
 from nacos_core.features.config.commands import RemoveConfig
 from nacos_core.features.config.versions import predict_publication, read_version
-from nacos_core.features.rollouts.checks import Checks, validate
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.staging import build_releases
 from nacos_core.features.rollouts.tasks.forecast import foresee

@@ -9,6 +9,7 @@ import msgspec
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.common.names import namespace_of
 from nacos_core.domain.config import rules
+from nacos_core.domain.values.rules import check_name
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.api.applies import apply_checked, prepare_apply
@@ -18,7 +19,7 @@ from nacos_core.features.config.releases import find_unchanged
 from nacos_core.features.config.templates.api.value_changes import WantedValue, build_change, check_right, has_right
 from nacos_core.features.config.templates.tasks.places import PlaceGuard, asks_for_force
 from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
-from nacos_core.features.values.changes import ValueChange, check_limits, check_name
+from nacos_core.features.values.changes import ValueChange, check_limits
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.formats.content_types import format_of
