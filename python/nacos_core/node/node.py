@@ -17,11 +17,7 @@ from nacos_core import _core, limits
 from nacos_core._core import LogFull
 from nacos_core.common.own_servers import OwnServers
 from nacos_core.consensus.distro.driver import DistroDriver, make_driver, make_lone_driver
-from nacos_core.consensus.membership.settings import (
-    check_single_node_log,
-    cluster_settings,
-    raft_timing,
-)
+from nacos_core.consensus.membership.settings import check_single_node_log, cluster_settings, raft_timing
 from nacos_core.consensus.membership.view import ClusterView
 from nacos_core.consensus.raft.driver import RaftDriver
 from nacos_core.consensus.raft.replica import Replica
@@ -44,6 +40,7 @@ from nacos_core.replication.log_time import LogClock, LogTime
 from nacos_core.replication.state_machine import StateMachine
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.background import Background
+from nacos_core.server.clients.own import OwnClients
 from nacos_core.server.clients.queries import ClusterQuery
 from nacos_core.server.compatibility import Compatibility
 from nacos_core.server.connections.budgets import log_excesses
@@ -611,6 +608,19 @@ class Node(Visited, WithClient):
 
     def _make_context(self, basis: Basis, background: Background, tracer: Tracer | None) -> Context:
         settings, traffic = self.settings, self._runtime.traffic
+        view = ClusterView(
+            raft=self._raft,
+            address="" if self._listeners is None else self.address,
+            incarnation=self.identity.incarnation,
+            log=self._log,
+            cluster=self._cluster,
+            distro=self._distro,
+            nursery=self._tasks("members"),
+            process_events=self._process_events,
+        )
+        queries = ClusterQuery(view, self._cluster, self._distro.live_members)
+        clients = OwnClients(self._hub, self._pushes, self._samples, self._process_events)
+        clients.answer_members(queries)
         return Context(
             settings=settings if settings.port is None else replace(settings, port=self.http_port),
             version=_core.__version__,
@@ -621,26 +631,10 @@ class Node(Visited, WithClient):
             writes=self._writes,
             confirm=self._raft.read if traffic is None else partial(traffic.confirm, self._raft.read),
             background=background,
-            cluster=ClusterView(
-                raft=self._raft,
-                address="" if self._listeners is None else self.address,
-                incarnation=self.identity.incarnation,
-                log=self._log,
-                cluster=self._cluster,
-                distro=self._distro,
-                nursery=self._tasks("members"),
-                process_events=self._process_events,
-            ),
+            cluster=view,
             distro=self._distro,
-            cluster_query=ClusterQuery(
-                hub=self._hub,
-                pushes=self._pushes,
-                samples=self._samples,
-                cluster=self._cluster,
-                others=self._distro.live_members,
-                nursery=self._tasks("client queries"),
-                process_events=self._process_events,
-            ),
+            cluster_query=queries,
+            clients=clients,
             pushes=self._pushes,
             samples=self._samples.kept,
             is_serving=lambda: self._standing.is_serving,

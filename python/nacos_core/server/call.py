@@ -1,7 +1,7 @@
 """One HTTP request while a handler works on it, and all ways to answer it."""
 
 import logging
-from collections.abc import Awaitable, Callable, Collection
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeVar, TypeVarTuple
 
@@ -22,11 +22,14 @@ from nacos_core.server.streaming import Parts, join_lists, send_in_parts
 
 if TYPE_CHECKING:
     from nacos_core._core import HttpRequest
+    from nacos_core.consensus.membership.answers import Answers
+    from nacos_core.consensus.membership.topics import Topic
     from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Result
     from nacos_core.server.context import Context
 
 T = TypeVar("T")
+Q = TypeVar("Q")
 Arguments = TypeVarTuple("Arguments")
 
 INTERNAL_ERROR: Final = "Internal error, see the log of the server."
@@ -59,11 +62,17 @@ class Call(msgspec.Struct, eq=False):
     draft: Draft | None = None
     """Of the receipt that the request has asked for."""
 
-    def note_answers(self, node_ids: Collection[str]) -> None:
-        """Let the response name the other members, whose parts it lacks."""
-        cluster = self.context.cluster
-        silent = (each.address for each in cluster.members() if each.node_id not in (cluster.node_id, *node_ids))
-        self.missing_members = tuple(sorted({*self.missing_members, *silent}))
+    async def ask_all(self, topic: "Topic[Q, T]", question: Q) -> "Answers[T]":
+        """Ask all members. The response names the silent ones in a header."""
+        return self._note_silent(await self.context.cluster_query.ask_all(topic, question))
+
+    async def ask_others(self, topic: "Topic[Q, T]", question: Q) -> "Answers[T]":
+        """Ask all members except this one. The response names the silent ones in a header."""
+        return self._note_silent(await self.context.cluster_query.ask_others(topic, question))
+
+    def _note_silent(self, answers: "Answers[T]") -> "Answers[T]":
+        self.missing_members = tuple(sorted({*self.missing_members, *answers.silent}))
+        return answers
 
     def answer(self, outcome: object) -> None:
         """Send the return value of a handler."""

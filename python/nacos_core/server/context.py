@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from nacos_core.replication.proposals import Complete, Confirm
     from nacos_core.replication.state_machine import StateMachine
     from nacos_core.server.background import Background
+    from nacos_core.server.clients.own import OwnClients
     from nacos_core.server.clients.queries import ClusterQuery
     from nacos_core.server.push.driver import Pushes
     from nacos_core.server.samples import Sample
@@ -108,6 +109,7 @@ class Context(msgspec.Struct, kw_only=True):
     cluster: "ClusterView"
     distro: "DistroDriver"
     cluster_query: "ClusterQuery"
+    clients: "OwnClients"
     pushes: "Pushes"
     is_serving: Callable[[], bool]
     """Returns whether the node answers the requests of clients."""

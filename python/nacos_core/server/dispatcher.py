@@ -85,7 +85,7 @@ class Dispatcher:
 
     def _acknowledge(self, event: "PushAcknowledged") -> None:
         if event.body:
-            self._context.cluster_query.client_configs.acknowledged(event)
+            self._context.clients.held_configs.acknowledged(event)
         else:
             self._context.pushes.record_response(event)
 

@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import namespace_of
-from nacos_core.consensus.membership.observations import Row
+from nacos_core.consensus.membership.topics import json_topic, json_topic_without_question
 from nacos_core.domain.config.rules import check_key
 from nacos_core.errors import InvalidParameter
 from nacos_core.features.access import hardening
@@ -14,24 +14,25 @@ from nacos_core.features.access.commands import EnforceNamespace, ReleaseNamespa
 from nacos_core.features.access.proposals import propose_roles
 from nacos_core.features.access.sightings import MemberPart, Merge, Sighting
 from nacos_core.features.access.state import Enforcement
-from nacos_core.features.access.tasks import checks_applications
+from nacos_core.features.access.tasks import ReportQuestion, checks_applications
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.results.access import AccessReport, HardeningStep, ProposedRole
 from nacos_core.server.call import Call, Deferred
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.numbers import integer
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 
-REPORT_TOPIC: Final = "access-report"
-OPTIONS_TOPIC: Final = "access-options"
 _PATH: Final = "/nacos/v3/auth/access"
 
 
 class _Options(msgspec.Struct):
     checks_applications: bool
     taken_steps: list[str]
+
+
+REPORT_TOPIC: Final = json_topic("access-report", ReportQuestion, MemberPart)
+OPTIONS_TOPIC: Final = json_topic_without_question("access-options", _Options)
 
 
 class ReportScope(Parameters):
@@ -45,7 +46,8 @@ async def report_refusals(call: Call, asked: ReportScope) -> AccessReport:
     """Return who is refused or would be, from all members, with the roles that would admit them."""
     context = call.context
     since_ms = min(asked.since_ms, context.wall_clock())  # standing subscriptions always count
-    parts, missing = await ask_parts(context, REPORT_TOPIC, (asked.namespace, since_ms), MemberPart)
+    answers = await context.cluster_query.ask_all(REPORT_TOPIC, ReportQuestion(asked.namespace, since_ms))
+    parts, missing = answers.by_address, answers.missing
     merge, roles = Merge(context.hub.access, parts.values()), list[ProposedRole]()
     over_dns = Merge(context.hub.access, ())
 
@@ -95,7 +97,7 @@ class EnforcedNamespace(Parameters):
 async def enforce_namespace(call: Call, asked: EnforcedNamespace) -> Deferred:
     """Demand the login and the permissions of applications in one namespace."""
     check_key(asked.namespace, "", "")
-    parts, _ = await ask_parts(call.context, OPTIONS_TOPIC, None, _Options)
+    parts = (await call.context.cluster_query.ask_all(OPTIONS_TOPIC, None)).by_address
     if unchecked := sorted(address for address, part in parts.items() if not part.checks_applications):
         raise InvalidParameter(f"not all members check applications: start {', '.join(unchecked)} with --auth observe")
     return call.propose(EnforceNamespace(namespace_of(asked.namespace)))
@@ -111,12 +113,12 @@ def release_namespace(call: Call, asked: EnforcedNamespace) -> Deferred:
 @endpoint(GET(f"{_PATH}/hardening"), access="reader", response=list[HardeningStep])
 async def check_hardening(call: Call) -> list[HardeningStep]:
     """Return the steps to harden a site, and whether all members have taken them."""
-    parts, missing = await ask_parts(call.context, OPTIONS_TOPIC, None, _Options)
-    taken = {address: part.taken_steps for address, part in parts.items()}
-    return hardening.list_steps(taken, missing, call.context.state[Accounts])
+    options = await call.context.cluster_query.ask_all(OPTIONS_TOPIC, None)
+    taken = {address: part.taken_steps for address, part in options.by_address.items()}
+    return hardening.list_steps(taken, options.missing, call.context.state[Accounts])
 
 
-async def describe_options(context: Context, question: str) -> list[Row]:
+def describe_options(context: Context, _: None) -> _Options:
     """Return the options of this member, for a request to any member."""
     taken = hardening.list_taken(context.settings, is_alone=len(context.cluster.members()) <= 1)
-    return [(msgspec.json.encode(_Options(checks_applications(context), taken)).decode(),)]
+    return _Options(checks_applications(context), taken)

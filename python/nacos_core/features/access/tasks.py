@@ -2,13 +2,11 @@
 
 import logging
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
-import msgspec
 import trio
 
 from nacos_core.common.printable import to_line
-from nacos_core.consensus.membership.observations import Row
 from nacos_core.features.access.sightings import MemberPart, Selection, Sighting, read_sighting
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.server.context import Context
@@ -30,14 +28,22 @@ _SLICE_CLIENTS_COUNT: Final = 20
 _logger = logging.getLogger(__name__)
 
 
+class ReportQuestion(NamedTuple):
+    """Asks a member for its part in a report."""
+
+    namespace: str
+    """Empty: all."""
+    since_ms: int
+
+
 def checks_applications(context: Context) -> bool:
     """Return whether this member notices who lacks a permission."""
     return context.settings.auth in (True, "observe")
 
 
-async def answer_member(context: Context, started_ms: int, question: str) -> list[Row]:
+async def answer_member(context: Context, started_ms: int, question: ReportQuestion) -> MemberPart:
     """Return the part of this member in a report."""
-    namespace, since_ms = msgspec.json.decode(question, type=tuple[str, int])
+    namespace, since_ms = question
     part, selection = MemberPart(None, [], []), Selection(context.hub.access, context.state[Accounts])
     if checks_applications(context):
         lost_ms = await _select(context, namespace, since_ms, selection)
@@ -46,7 +52,7 @@ async def answer_member(context: Context, started_ms: int, question: str) -> lis
     if not namespace:  # enforcing changes nothing for these
         await context.background.for_each(_list_repeated(context, since_ms), selection.add)
     part.sightings, part.omitted_count = selection.cut()
-    return [(msgspec.json.encode(part).decode(),)]
+    return part
 
 
 async def _select(context: Context, namespace: str, since_ms: int, selection: Selection) -> int:

@@ -15,6 +15,7 @@ import trio
 from nacos_core import limits
 from nacos_core._core import LogError
 from nacos_core.common.names import Key
+from nacos_core.consensus.membership.topics import json_topic
 from nacos_core.consensus.raft.eras import Divergence, Takeover, era_of, find_divergence
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.backup.unmerged_comparison import infer_revocations
@@ -25,13 +26,11 @@ from nacos_core.system.damage import DAMAGED_FOLDER
 from nacos_core.system.troubles import Trouble
 
 if TYPE_CHECKING:
-    from nacos_core.consensus.membership.observations import Row
     from nacos_core.server.feature import Host
     from nacos_core.system.data_keys import StoredKeys
 
 _logger = logging.getLogger(__name__)
 
-TOPIC: Final = "unmerged"
 _LOGGED_COUNT: Final = 100
 """Changes that a removed member names in its log, because it refuses logins."""
 _TROUBLE: Final = Trouble(
@@ -69,6 +68,9 @@ class Part(msgspec.Struct, frozen=True):
     """None: the member runs 0.4.0."""
     damaged: str = ""
     settled: list[Report] = []
+
+
+TOPIC: Final = json_topic("unmerged", Question, Part)
 
 
 class Unmerged:
@@ -170,11 +172,10 @@ class Unmerged:
             return False
         return True
 
-    async def _answer(self, text: str) -> "list[Row]":
-        question = msgspec.json.decode(text, type=Question)
+    async def _answer(self, question: Question) -> Part | None:
         is_behind = self._host.context.cluster.is_outdated or self.era < question.era
         if self._is_searching or (is_behind and not self.is_removed):
-            return []  # it may be about to keep changes
+            return None  # it may be about to keep changes
         async with self._turn:
             kept = self._files.kept or UnmergedList(gaps=())
             if question.key is not None:
@@ -184,8 +185,7 @@ class Unmerged:
             if question.dismisses and self._files.kept is not None:
                 await self._host.run_in_thread(self._files.dismiss)
         await self.settle(set(question.settles))
-        part = msgspec.structs.replace(part, settled=sorted(self._files.settled))
-        return [(msgspec.json.encode(part).decode(),)]
+        return msgspec.structs.replace(part, settled=sorted(self._files.settled))
 
     def _describe(self, kept: UnmergedList) -> Part:
         files, changes = self._files, list(kept.changes)

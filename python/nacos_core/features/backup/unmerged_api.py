@@ -11,7 +11,6 @@ from nacos_core.server import responses
 from nacos_core.server.applications import needs_no_login
 from nacos_core.server.authorization import is_administrator
 from nacos_core.server.call import Call
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.endpoint import DELETE, GET, POST, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.response_styles import RequestError
@@ -70,7 +69,8 @@ async def reveal_unmerged_value(call: Call, asked: UnmergedValue) -> KeptValue:
 async def _ask(call: Call, question: Question) -> tuple[dict[str, Part], list[str]]:
     if call.context.cluster.stands_alone:
         return {}, []
-    return await ask_parts(call.context, TOPIC, question, Part)
+    answers = await call.context.cluster_query.ask_all(TOPIC, question)
+    return answers.by_address, answers.missing
 
 
 async def _collect(call: Call, *, dismisses: bool) -> UnmergedChanges:

@@ -2,26 +2,65 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import ClientQuery, Row
+from nacos_core.consensus.membership.answers import Asker
+from nacos_core.consensus.membership.client_topics import LISTENER_COUNTS, ListenerCount
+from nacos_core.consensus.membership.topics import KEY_TYPE, JsonQuestion, NoWords, OneWord, Table, Topic, json_topic
 from nacos_core.features.config.reports import ClientReport, keep_latest
 from nacos_core.results.config import ListeningClient
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs
 
-REPORTS: Final = "config-reports"
-REPORT_COUNTS: Final = "config-report-counts"
-UNREPORTED: Final = "config-unreported"
-REJECTED_VERSIONS: Final = "config-rejected-versions"
-"""Topics of queries between members. ``tasks/reports.py`` answers them; members of 0.2.0 return no rows."""
 
-Ask: TypeAlias = Callable[[ClientQuery], Awaitable[tuple[list[Row], int]]]
-"""Returns the rows of all members, and the number of members that did not respond."""
+class ReportCount(NamedTuple):
+    """The reports on a configuration at one member."""
+
+    namespace: str
+    group: str
+    data_id: str
+    applied_count: str
+    """Connections that have applied their version."""
+    uncounted: str
+    """JSON of the reports that only the asking member can count: rejections, and those over HTTP."""
+
+
+class UnreportedListener(NamedTuple):
+    """A listener that has the current version, and has sent no report over its connection."""
+
+    namespace: str
+    group: str
+    data_id: str
+    ip: str
+    md5: str
+
+
+class RejectedVersion(NamedTuple):
+    """A version that clients still get, and that some clients of one member have rejected."""
+
+    namespace: str
+    group: str
+    data_id: str
+    md5: str
+    rejections_count: str
+    first_report: str
+    """In JSON."""
+
+
+REPORTS: Final = json_topic("config-reports", KEY_TYPE, list[ClientReport], is_own_early=True)
+REPORT_COUNTS: Final = Topic(OneWord("clients", "config-report-counts"), Table(ReportCount), is_own_early=True)
+"""Asks for a namespace, or for all with an empty text."""
+UNREPORTED: Final = Topic(JsonQuestion("config-unreported", list[Key]), Table(UnreportedListener), is_own_early=True)
+REJECTED_VERSIONS: Final = Topic(
+    NoWords("clients", "config-rejected-versions", ""), Table(RejectedVersion), is_own_early=True
+)
+"""``tasks/reports.py`` answers these four topics. Members of 0.2.0 do not know them."""
+
+
 ForEach: TypeAlias = Callable[[Iterable[Any], Callable[[Any], object]], Awaitable[None]]
 
 
@@ -83,51 +122,60 @@ def _note(client: ListeningClient, report: ClientReport) -> None:
         client.state, client.reason = report.outcome, report.reason
 
 
-async def count_receivers(namespace: str, ask: Ask, for_each: ForEach) -> tuple[dict[Key, Receivers], int]:
+class _Tally:
+    """Adds up the rows of all members, in the order of these methods."""
+
+    def __init__(self) -> None:
+        self.found: defaultdict[Key, Receivers] = defaultdict(Receivers)
+        self.uncounted: defaultdict[Key, list[ClientReport]] = defaultdict(list)
+        self.unmatched: dict[Key, Counter[tuple[str, str]]] = {}
+        """Numbers of reports over HTTP that a version is applied, by address and MD5."""
+
+    def add_listeners(self, row: ListenerCount) -> None:
+        """Add the listeners of a configuration at one member."""
+        receivers = self.found[row.namespace, row.group, row.data_id]
+        receivers.count += int(row.listeners_count)
+        receivers.behind_count += int(row.behind_count)
+
+    def add_reports(self, row: ReportCount) -> None:
+        """Add the reports on a configuration at one member."""
+        key = row.namespace, row.group, row.data_id
+        if applied_count := int(row.applied_count):
+            self.found[key].applied_count += applied_count
+        self.uncounted[key] += read_reports(row.uncounted)
+
+    def count_reports(self, key: Key) -> None:
+        """Count the reports that their members could not count, once for each client."""
+        for report in keep_latest(self.uncounted[key]):
+            if report.outcome == "rejected":
+                self.found[key].rejected_count += 1
+            else:
+                self.unmatched.setdefault(key, Counter())[report.ip, report.md5] += 1
+
+    def match_listener(self, row: UnreportedListener) -> None:
+        """Count a listener as applied if a report over HTTP from its address is left."""
+        key = row.namespace, row.group, row.data_id
+        if self.unmatched[key][row.ip, row.md5]:
+            self.unmatched[key][row.ip, row.md5] -= 1
+            self.found[key].applied_count += 1
+
+
+async def count_receivers(namespace: str, members: Asker, for_each: ForEach) -> tuple[dict[Key, Receivers], int]:
     """Return the numbers of clients by configuration, and the number of members that did not respond.
 
     Args:
         namespace: empty for all.
         for_each: calls a function for each item, in slices.
     """
-    found: defaultdict[Key, Receivers] = defaultdict(Receivers)
-    uncounted: defaultdict[Key, list[ClientReport]] = defaultdict(list)
-    unmatched: dict[Key, Counter[tuple[str, str]]] = {}
-    """Numbers of reports over HTTP that a version is applied, by address and MD5."""
-
-    def add_listeners(row: Row) -> None:
-        found[row[0], row[1], row[2]].count += int(row[3])
-        found[row[0], row[1], row[2]].behind_count += int(row[4])
-
-    def add_reports(row: Row) -> None:
-        if applied_count := int(row[3]):
-            found[row[0], row[1], row[2]].applied_count += applied_count
-        uncounted[row[0], row[1], row[2]] += read_reports(row[4])
-
-    def count_reports(key: Key) -> None:
-        for report in keep_latest(uncounted[key]):
-            if report.outcome == "rejected":
-                found[key].rejected_count += 1
-            else:
-                unmatched.setdefault(key, Counter())[report.ip, report.md5] += 1
-
-    def match_listener(row: Row) -> None:
-        key, place = (row[0], row[1], row[2]), (row[3], row[4])
-        if unmatched[key][place]:
-            unmatched[key][place] -= 1
-            found[key].applied_count += 1
-
-    async def gather(query: ClientQuery, add: Callable[[Row], None]) -> int:
-        rows, silent_count = await ask(query)
-        await for_each(rows, add)
-        return silent_count
-
-    silent_counts = [
-        await gather(ClientQuery("config-listeners", (namespace,)), add_listeners),
-        await gather(ClientQuery("clients", (REPORT_COUNTS, namespace)), add_reports),
-    ]
-    await for_each(uncounted, count_reports)
-    if unmatched:
-        keys = msgspec.json.encode(list(unmatched)).decode()
-        silent_counts.append(await gather(ClientQuery("clients", (UNREPORTED, keys)), match_listener))
-    return dict(found), max(silent_counts)
+    tally = _Tally()
+    listeners = await members.ask_all(LISTENER_COUNTS, namespace)
+    await for_each(listeners.joined(), tally.add_listeners)
+    reports = await members.ask_all(REPORT_COUNTS, namespace)
+    await for_each(reports.joined(), tally.add_reports)
+    await for_each(tally.uncounted, tally.count_reports)
+    silent_count = max(len(listeners.silent), len(reports.silent))
+    if tally.unmatched:
+        unreported = await members.ask_all(UNREPORTED, list(tally.unmatched))
+        await for_each(unreported.joined(), tally.match_listener)
+        silent_count = max(silent_count, len(unreported.silent))
+    return dict(tally.found), silent_count

@@ -4,14 +4,15 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.consensus.membership.observations import ClientQuery, Row
+from nacos_core.consensus.membership.topics import JsonAnswer, NoWords, Topic
 from nacos_core.features.encryption.tasks import Encryption
 from nacos_core.results.cluster import ClusterEncryption, EncryptionStatus, MemberEncryption
 from nacos_core.server.call import Call
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, endpoint
 
-TOPIC: Final = "encryption"
+TOPIC: Final = Topic(NoWords("clients", "encryption", ""), JsonAnswer(EncryptionStatus))
+"""Members without a key file give no answer."""
 _BEHIND: Final = "its key is an old key of another member: give all members the new key file"
 
 
@@ -19,12 +20,9 @@ _BEHIND: Final = "its key is an old key of another member: give all members the 
 async def get_encryption(call: Call) -> ClusterEncryption:
     """Return for each member the ids of its data keys, and how many files still have an old key or none."""
     context = call.context
-    rows = await context.cluster_query.remote_by_member(ClientQuery("clients", (TOPIC, "")))
-    found = {
-        node_id: msgspec.json.decode(each[0][0], type=EncryptionStatus) if each else EncryptionStatus("off")
-        for node_id, each in rows.items()
-    }
-    found[context.cluster.node_id] = await find_status(context)
+    answers = await context.cluster_query.ask_all(TOPIC, None)
+    responding = [node_id for node_id in answers.addresses if not answers.is_silent(node_id)]
+    found = dict.fromkeys(responding, EncryptionStatus("off")) | answers.by_id
     replaced = {key.id for each in found.values() for key in each.keys[1:]}
     for node_id, status in found.items():
         if not status.problem and any(key.id in replaced for key in status.keys[:1]):
@@ -35,11 +33,6 @@ async def get_encryption(call: Call) -> ClusterEncryption:
     ]
     is_complete = all(each.status.state == "encrypted" and not each.status.problem for each in members)
     return ClusterEncryption(is_complete and bool(members), members)
-
-
-async def answer(context: Context, _: str) -> list[Row]:
-    """Return the status of this member for another one. Members without a key file return no rows."""
-    return [(msgspec.json.encode(await find_status(context)).decode(),)]
 
 
 async def find_status(context: Context) -> EncryptionStatus:

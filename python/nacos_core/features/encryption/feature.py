@@ -1,11 +1,10 @@
 """Encryption of the stored data (reference/encryption.md). This feature only changes the keys."""
 
 from collections.abc import Iterator
-from functools import partial
 from typing import Final
 
 from nacos_core.features.encryption import api
-from nacos_core.features.encryption.api import TOPIC, answer
+from nacos_core.features.encryption.api import TOPIC, find_status
 from nacos_core.features.encryption.tasks import Encryption
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
@@ -17,7 +16,7 @@ def _open(host: Host) -> None:
     if host.storage.keyring is None:
         return
     encryption = host.keep(Encryption(host, host.storage.keyring))
-    host.context.cluster_query.answer(TOPIC, partial(answer, host.context))
+    host.context.cluster_query.answer(TOPIC, lambda _: find_status(host.context))
     host.context.standing.sources.append(encryption.troubles)
     host.keep_running("key file", encryption.watch)
 

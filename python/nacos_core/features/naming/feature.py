@@ -33,6 +33,7 @@ from nacos_core.features.naming.api import (
 )
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.conditions import stores_conditions, watch_conditions
+from nacos_core.features.naming.tasks.drain_member import DRAIN
 from nacos_core.features.naming.tasks.health import HealthChecks, dial_tcp
 from nacos_core.features.naming.tasks.heartbeat import run_heartbeats
 from nacos_core.features.naming.tasks.history import HistoryKeeper
@@ -63,7 +64,7 @@ def _open(host: Host) -> None:
     host.handle(_core.InstanceRemoved, partial(registration.note_removal, context))
     context.state[VersionState].when_changed(partial(_set_admission, context))
     _set_admission(context)
-    context.cluster_query.answer("drain", partial(drain.answer_member, context))
+    context.cluster_query.answer(DRAIN, partial(drain.answer_member, context))
     if host.settings.health_check_networks:
         checks = HealthChecks(
             hub=host.hub,

@@ -9,9 +9,6 @@ import msgspec
 from nacos_core.common.names import Key
 from nacos_core.results.naming import Event, join_address
 
-EVENTS: Final = "instance-events"
-DEPARTURES: Final = "instance-departures"
-"""Topics of queries between members. Both answer with a ``Part``."""
 EVENTS_COUNT_MAX: Final = 5000
 """Events in one answer."""
 DEPARTURES_COUNT_MAX: Final = 2000

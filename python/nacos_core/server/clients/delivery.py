@@ -3,35 +3,37 @@
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+import msgspec
 import trio
 
 from nacos_core.common.names import Key
+from nacos_core.consensus.membership.client_topics import ListenerCount
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub
-    from nacos_core.consensus.membership.observations import Row
     from nacos_core.server.push.long_poll import LongPolls
 
 _SCAN_COUNT = 200
 """Configurations scanned before other tasks run."""
 
 
-def list_listeners(hub: "Hub", polls: "LongPolls", key: Key, rule: tuple[str, str]) -> "list[Row]":
-    """Return one row: the listeners of a configuration as a JSON list.
+def list_listeners(hub: "Hub", polls: "LongPolls", key: Key, rule: tuple[str, str] | None) -> msgspec.Raw:
+    """Return the listeners of a configuration as a JSON list.
 
     Args:
         key: namespace, group and data id.
-        rule: kind and text of the rule of a planned gray release, or two empty texts.
+        rule: kind and text of the rule of a planned gray release.
     """
     polling = [*polls.find_requests(*key), *(each[1:] for each in _find_behind(hub, polls, key))]
-    return [(hub.configs.deliveries(*key, rule=rule if rule[0] else None, polls=polling).decode(),)]
+    return msgspec.Raw(hub.configs.deliveries(*key, rule=rule, polls=polling))
 
 
-async def count_listeners(hub: "Hub", polls: "LongPolls", namespace: str, remind: Callable[[Key], None]) -> "list[Row]":
+async def count_listeners(
+    hub: "Hub", polls: "LongPolls", namespace: str, remind: Callable[[Key], None]
+) -> list[ListenerCount]:
     """Return all configurations of a namespace with listeners, or of all if it is empty.
 
-    Columns: namespace, group, data id, number of listeners, number of those without the current version.
-    ``remind`` gets the configurations with such listeners over gRPC.
+    ``remind`` gets the configurations that have listeners over gRPC without the current version.
     """
     counts = {key: [count, 0] for key, count in polls.count_by_key().items()}
     for behind, *_ in _find_behind(hub, polls):
@@ -49,7 +51,7 @@ async def count_listeners(hub: "Hub", polls: "LongPolls", namespace: str, remind
                 remind((key[0], key[1], key[2]))
         await trio.lowlevel.checkpoint()
     return [
-        (*key, str(count), str(outdated_count))
+        ListenerCount(*key, str(count), str(outdated_count))
         for key, (count, outdated_count) in counts.items()
         if namespace in ("", key[0])
     ]

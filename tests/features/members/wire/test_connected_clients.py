@@ -8,9 +8,10 @@ import pytest
 import trio
 
 import nacos_core
-from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.consensus.membership.topics import JsonAnswer, NoWords, Topic
 from nacos_core.limits import GRPC_PORT_OFFSET
 from nacos_core.server.samples import SAMPLE_SECONDS
+from support import stopped
 from support.cluster_process import wait_until
 from support.patience import PATIENCE_S
 from support.wire import phrases
@@ -96,6 +97,15 @@ def test_any_member_lists_the_load_of_all(nacos_cluster, monkeypatch: pytest.Mon
     assert [port for port, each in members.items() if "shop" in str(each["clients"])] == [there]
 
     # Members of 0.1.0 return no rows for a subject that they do not know.
-    unknown = ClientQuery("clients", ("unknown",))
+    unknown = Topic(NoWords("clients", "unknown"), JsonAnswer(list))
     monkeypatch.setattr("nacos_core.features.naming.api.connected.HEAVIEST_CLIENTS", unknown)
     assert [(each["isReporting"], each["clients"]) for each in get(here, "client/load")] == [(False, [])] * 3
+
+
+@pytest.mark.thorough
+def test_list_of_clients_names_a_silent_member() -> None:
+    with stopped.cluster() as cluster:
+        address = cluster[2].address
+        cluster.kill(2)
+        answer = call_http(cluster[0].port, "GET", f"{CONSOLE}/client/list", {})
+        assert answer.headers["x-missing-members"] == address

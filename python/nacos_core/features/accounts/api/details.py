@@ -2,9 +2,7 @@
 
 from typing import Final
 
-import msgspec
-
-from nacos_core.consensus.membership.observations import Row
+from nacos_core.consensus.membership.topics import json_topic_without_question
 from nacos_core.features.accounts import rules
 from nacos_core.features.accounts.api.parameters import ROLE, apply
 from nacos_core.features.accounts.api.users import OneUser
@@ -12,13 +10,12 @@ from nacos_core.features.accounts.commands import DisableUser, EnableUser, Limit
 from nacos_core.features.accounts.state import Accounts
 from nacos_core.results.accounts import AccountDetails
 from nacos_core.server.call import Call
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, POST, PUT, endpoint
 from nacos_core.server.parameters import ALWAYS, Parameters, text
 from nacos_core.server.responses import RestResult
 
-TOPIC: Final = "last-use"
+TOPIC: Final = json_topic_without_question("last-use", dict[str, int])
 
 
 @endpoint(POST("/nacos/v3/auth/user/disable"), access="administrator", response=str)
@@ -48,18 +45,18 @@ async def limit_role(call: Call, asked: LimitedRole) -> RestResult[str]:
 @endpoint(GET("/nacos/v3/auth/details"), access="reader", response=AccountDetails)
 async def get_account_details(call: Call) -> AccountDetails:
     """Return the last use of users and access tokens on any member, the disabled users, and the networks of roles."""
-    parts, missing = await ask_parts(call.context, TOPIC, None, dict[str, int])
-    uses = dict(sorted(each for part in parts.values() for each in part.items()))  # the latest one stays
+    answers = await call.context.cluster_query.ask_all(TOPIC, None)
+    uses = dict(sorted(each for part in answers.by_address.values() for each in part.items()))  # the latest one stays
     accounts = call.context.state[Accounts]
     return AccountDetails(
         {user: uses[user] for user in accounts.users() if user in uses},
         {token.name: uses[token.user] for token in accounts.tokens if token.user in uses},
         sorted(accounts.disabled),
         {role: networks.split(",") for role, networks in accounts.role_networks().items()},
-        missing,
+        answers.missing,
     )
 
 
-async def list_own_uses(context: Context, question: str) -> list[Row]:
+def list_own_uses(context: Context, _: None) -> dict[str, int]:
     """Return the last uses on this member."""
-    return [(msgspec.json.encode(context.hub.access.last_uses(context.wall_clock())).decode(),)]
+    return context.hub.access.last_uses(context.wall_clock())

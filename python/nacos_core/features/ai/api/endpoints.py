@@ -7,13 +7,13 @@ the others pass their requests on. If that member is lost, a heartbeat fails, an
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.consensus.membership.topics import JsonQuestion, Table, Topic
 from nacos_core.domain.ai.rules import Reason, Refused
 from nacos_core.domain.naming.model import Instance, write_instances
 from nacos_core.errors import NacosCoreError, Overloaded
@@ -29,7 +29,6 @@ from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, te
 from nacos_core.server.response_styles import RequestError
 
 if TYPE_CHECKING:
-    from nacos_core.consensus.membership.observations import Row
     from nacos_core.server.context import Context
 
 MCP_HEARTBEAT_SECONDS: Final = 5
@@ -42,7 +41,6 @@ MCP_ENDPOINTS_COUNT_MAX: Final = 100
 """Endpoints of one HTTP client."""
 
 _PATH: Final = "/nacos/v3/client/ai/mcp/endpoints"
-_TOPIC: Final = "mcp-endpoints"
 _LIVENESS: Final = {
     "heartbeatIntervalMillis": MCP_HEARTBEAT_SECONDS * 1000,
     "unhealthyTimeoutMillis": MCP_UNHEALTHY_SECONDS * 1000,
@@ -102,6 +100,15 @@ class _Order(msgspec.Struct):
     address: Address = Address("", 0)
 
 
+class _Outcome(NamedTuple):
+    error: str
+    """Empty: the order was carried out."""
+
+
+TOPIC: Final = Topic(JsonQuestion("mcp-endpoints", _Order), Table(_Outcome), is_own_early=True)
+"""Only the holder of the client answers with a row."""
+
+
 class _Client(msgspec.Struct):
     publisher: int
     heard: float
@@ -117,7 +124,7 @@ class _Clients:
         self._clients: dict[tuple[str, str], _Client] = {}
         self._spare_publishers: list[int] = []
         self._is_watching = False
-        context.cluster_query.answer(_TOPIC, self._answer)
+        context.cluster_query.answer(TOPIC, self._answer)
 
     def admit(self, order: _Order) -> None:
         """Become the holder of a client, and register its first endpoint."""
@@ -130,17 +137,15 @@ class _Clients:
             self._clients[order.client] = _Client(publisher, trio.current_time())
         self._obey(order, self._clients[order.client])
 
-    async def _answer(self, text: str) -> "list[Row]":
-        """Return no row for an unknown client, else one with the text of the error."""
-        order = msgspec.json.decode(text, type=_Order)
+    def _answer(self, order: _Order) -> list[_Outcome]:
         if (client := self._clients.get(order.client)) is None:
             return []
         try:
             self._obey(order, client)
         except NacosCoreError as error:
-            return [(str(error),)]
+            return [_Outcome(str(error))]
         self._context.background.process_events()
-        return [("",)]
+        return [_Outcome("")]
 
     def _obey(self, order: _Order, client: _Client) -> None:
         client.heard = trio.current_time()
@@ -189,11 +194,10 @@ class _Clients:
 
 async def _send(call: Call, order: _Order) -> bool:
     """Pass an order to the holder of its client. Return False if no member holds it."""
-    rows = await call.context.cluster_query.gather(
-        ClientQuery("clients", (_TOPIC, msgspec.json.encode(order).decode()))
-    )
-    if error := next((row[0] for row in rows if row[0]), None):
-        raise Refused(Reason.INVALID, str(error))
+    rows = (await call.context.cluster_query.ask_all(TOPIC, order)).joined()
+    for (error,) in rows:
+        if error:
+            raise Refused(Reason.INVALID, error)
     return bool(rows)
 
 

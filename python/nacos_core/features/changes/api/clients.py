@@ -1,7 +1,6 @@
 """Counts the clients that have a change, from the delivery of the configurations whose content it has caused."""
 
 from collections.abc import Iterator, Sequence
-from functools import partial
 
 from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.features.changes.api.rows import RowBuilder
@@ -13,7 +12,6 @@ from nacos_core.replication.commands import Command
 from nacos_core.results.changes import ChangeClients, ChangeRow
 from nacos_core.server.authorization import may
 from nacos_core.server.call import Call
-from nacos_core.server.clients.members import ask_members
 
 
 async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow, RowBuilder]]) -> None:
@@ -22,7 +20,7 @@ async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow
     rows = [(row, builder) for row, builder in rows if row.state == "done" and row.kind != "instance"]
     if not rows:
         return
-    found, silent_count = await count_receivers("", partial(ask_members, context), context.background.for_each)
+    found, silent_count = await count_receivers("", context.cluster_query, context.background.for_each)
 
     def add(row: ChangeRow, key: Key) -> None:
         total = row.clients = row.clients or ChangeClients(silent_member_count=silent_count)
@@ -50,7 +48,7 @@ async def warn_of_undo(call: Call, command: Command) -> list[str]:
     context, warnings = call.context, list[str]()
     changes = command.changes if isinstance(command, ApplyChanges) else []
     if removed := [each.command.key for each in changes if each.operation == "D"]:
-        found, _ = await count_receivers("", partial(ask_members, context), context.background.for_each)
+        found, _ = await count_receivers("", context.cluster_query, context.background.for_each)
         heard = (key for key in removed if key in found and found[key].count)
         warnings += (f"the undo removes {'/'.join(key)}, which has listeners: {found[key].count}" for key in heard)
     for name in sorted({each.command.namespace for each in changes if each.operation == "I"} - {DEFAULT_NAMESPACE}):

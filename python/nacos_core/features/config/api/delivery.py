@@ -1,25 +1,15 @@
 """Delivery of configurations: which clients listen, which version each has, and what each has done with it."""
 
-from functools import partial
 from typing import Final
-
-import msgspec
 
 from nacos_core import limits
 from nacos_core.common.names import Key, namespace_of
-from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.consensus.membership.client_topics import DELIVERIES, PlannedDelivery
 from nacos_core.domain.config.gray_terms import TAGV2, Terms, parse_tagv2
 from nacos_core.domain.config.rules import check_key
 from nacos_core.features.config.api.changes import GRAY_TERMS
 from nacos_core.features.config.api.parameters import KEY, check_same_namespace
-from nacos_core.features.config.receivers import (
-    REPORTS,
-    count_receivers,
-    find_served,
-    join_reports,
-    read_clients,
-    read_reports,
-)
+from nacos_core.features.config.receivers import REPORTS, count_receivers, find_served, join_reports
 from nacos_core.results.config import (
     Delivery,
     DeliverySummary,
@@ -30,7 +20,6 @@ from nacos_core.results.config import (
 )
 from nacos_core.server.authorization import ANY, may
 from nacos_core.server.call import Call
-from nacos_core.server.clients.members import ask_members
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Input, Parameters, composed, flag, text
 
@@ -58,13 +47,10 @@ async def get_delivery(call: Call, asked: ShowDelivery) -> Delivery:
     planned = asked.planned or asked.planned_tagv2
     rule = (planned.kind, planned.rule) if planned else ("", "")
     context = call.context
-    rows, silent_count = await ask_members(context, ClientQuery("config-listeners", (*asked.key, *rule)))
-    clients = [client for row in rows for client in read_clients(row[0])]
-    query = ClientQuery("clients", (REPORTS, msgspec.json.encode(asked.key).decode()))
-    rows, later_silent_count = await ask_members(context, query)
-    rest = await context.background.run_in_thread(
-        join_reports, clients, (each for row in rows for each in read_reports(row[0]))
-    )
+    listeners = await context.cluster_query.ask_all(DELIVERIES, PlannedDelivery(*asked.key, *rule))
+    clients = listeners.joined()
+    reports = await context.cluster_query.ask_all(REPORTS, asked.key)
+    rest = await context.background.run_in_thread(lambda: join_reports(clients, reports.joined()))
     versions, served = _Versions(call, asked.key), find_served(context.hub.configs, asked.key)
     await context.background.for_each(clients, versions.add)
     rejections = [
@@ -75,7 +61,7 @@ async def get_delivery(call: Call, asked: ShowDelivery) -> Delivery:
         if each.md5 in served
     ]
     held = sorted(versions.held.values(), key=lambda each: -(each.published or 0))
-    return Delivery(versions.exists, clients, held, max(silent_count, later_silent_count), rejections)
+    return Delivery(versions.exists, clients, held, max(len(listeners.silent), len(reports.silent)), rejections)
 
 
 class _Versions:
@@ -150,7 +136,7 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
     if namespace:
         check_key(namespace, "", "")
     context = call.context
-    found, silent_count = await count_receivers(namespace, partial(ask_members, context), context.background.for_each)
+    found, silent_count = await count_receivers(namespace, context.cluster_query, context.background.for_each)
     matches: list[DeliverySummary] = []
 
     def add(key: Key) -> None:

@@ -4,19 +4,22 @@ Clients that poll are known while they wait, others as long as they are connecte
 """
 
 from collections.abc import Callable
-from typing import Final
+from typing import Final, TypeVar
 
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import ClientQuery, Row
+from nacos_core.consensus.membership.client_topics import HELD_CONFIGS, LISTENED_CONFIGS, LISTENERS
+from nacos_core.consensus.membership.observations import Row
+from nacos_core.consensus.membership.topics import Topic
 from nacos_core.domain.config.rules import check_key, group_key
 from nacos_core.features.config.api.parameters import CLIENT_TAG, KEY, NAMESPACE_INPUT, TAG, read_namespace
 from nacos_core.server.call import DEFERRED, Call, Deferred
-from nacos_core.server.clients.members import ask_members
 from nacos_core.server.endpoint import ADMIN, CLIENT, GET, POST, core_endpoint, endpoint
 from nacos_core.server.parameters import ALWAYS, Input, Parameters, composed, lenient_flag, optional_text, text
 from nacos_core.server.response_styles import MissingParameter
+
+Q = TypeVar("Q")
 
 _COLLECTED: Final = 200
 
@@ -48,7 +51,10 @@ def list_listeners(call: Call, asked: ListenersOfConfig) -> Deferred:
     def show(rows: list[Row]) -> object:
         return _status(call, "config", dict(sorted((ip, md5) for ip, md5 in rows)))
 
-    return _gather(call, ClientQuery("config-listeners", asked.key), show, asks_others=asked.asks_others)
+    if asked.asks_others and not call.context.cluster.stands_alone:
+        return _ask_all(call, LISTENERS, asked.key, show)
+    call.answer(show(call.context.clients.list_listeners(asked.key)))
+    return DEFERRED
 
 
 class ConfigsOfClient(Parameters):
@@ -75,15 +81,18 @@ def list_configs_of_client(call: Call, asked: ConfigsOfClient) -> Deferred:
         }
         return _status(call, "ip", held)
 
-    return _gather(call, ClientQuery("config-listened", (asked.ip,)), show, asks_others=asked.asks_others)
-
-
-def _gather(call: Call, query: ClientQuery, show: Callable[[list[Row]], object], *, asks_others: bool) -> Deferred:
-    if asks_others:
-        call.context.cluster_query.all(query, call.when_done(show), call.note_answers)
-    else:
-        call.answer(show(call.context.cluster_query.local(query)))
+    if asked.asks_others and not call.context.cluster.stands_alone:
+        return _ask_all(call, LISTENED_CONFIGS, asked.ip, show)
+    call.answer(show(call.context.clients.list_listened(asked.ip)))
     return DEFERRED
+
+
+def _ask_all(call: Call, topic: Topic[Q, list[Row]], question: Q, show: Callable[[list[Row]], object]) -> Deferred:
+    async def ask() -> object:
+        answers = await call.ask_all(topic, question)
+        return show(answers.joined())
+
+    return call.start(ask, is_waiting=True)
 
 
 def _status(call: Call, kind: str, held: dict[str, str]) -> object:
@@ -94,20 +103,20 @@ def _status(call: Call, kind: str, held: dict[str, str]) -> object:
 
 def _read_query(
     call: Call, ip: str | None, namespace: str | None, group: str | None, data_id: str | None
-) -> ClientQuery:
+) -> tuple[str, ...]:
     if not ip:
         raise MissingParameter("ip")
     key = read_namespace(call, namespace), group or "", data_id or ""
     check_key(*key)
     if not data_id:
-        return ClientQuery("config-held", (ip,))
+        return (ip,)
     if not group:
         raise MissingParameter("groupName")
-    return ClientQuery("config-held", (ip, group_key(data_id, group, key[0])))
+    return ip, group_key(data_id, group, key[0])
 
 
 class HeldConfigs(Parameters):
-    query: ClientQuery = composed(
+    query: tuple[str, ...] = composed(
         _read_query,
         Input("ip", "IP address of the clients.", required=ALWAYS),
         Input("namespaceId", "Namespace id (default: public).", also=("tenant",)),
@@ -119,15 +128,14 @@ class HeldConfigs(Parameters):
 @endpoint(GET("/nacos/v3/admin/cs/metrics/cluster"), access="reader", response=dict[str, str | bool])
 async def list_held_configs(call: Call, asked: HeldConfigs) -> dict[str, str | bool]:
     """Return the configurations that the clients at an IP address hold. `complete`: all members have answered."""
-    rows, silent_count = await ask_members(call.context, asked.query)
-    return {**_by_name(rows), "complete": not silent_count}
+    answers = await call.context.cluster_query.ask_all(HELD_CONFIGS, asked.query)
+    return {**_by_name(answers.joined()), "complete": not answers.silent}
 
 
 @endpoint(GET("/nacos/v3/admin/cs/metrics/ip"), access="reader", response=dict[str, str])
 async def list_held_configs_here(call: Call, asked: HeldConfigs) -> dict[str, str]:
     """Return the configurations that the clients at an IP address hold, on this node."""
-    ip, *keys = asked.query.subject
-    return _by_name(await call.context.cluster_query.client_configs.ask(ip, keys))
+    return _by_name(await call.context.clients.list_held(asked.query))
 
 
 def _by_name(rows: list[Row]) -> dict[str, str]:

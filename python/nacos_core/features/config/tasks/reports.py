@@ -7,9 +7,15 @@ import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import Row
 from nacos_core.features.config import receivers
-from nacos_core.features.config.receivers import find_served, join_reports, read_clients
+from nacos_core.features.config.receivers import (
+    RejectedVersion,
+    ReportCount,
+    UnreportedListener,
+    find_served,
+    join_reports,
+    read_clients,
+)
 from nacos_core.features.config.reports import ClientReport, ClientReports
 from nacos_core.results.config import ListeningClient
 from nacos_core.server.feature import Host
@@ -25,7 +31,7 @@ class ReportService:
         self._reports = host.keep(ClientReports())
         self._is_expiring = False
         queries = host.context.cluster_query
-        queries.answer(receivers.REPORTS, self._list)
+        queries.answer(receivers.REPORTS, self._reports.find)
         queries.answer(receivers.REPORT_COUNTS, self._count)
         queries.answer(receivers.UNREPORTED, self._list_unreported)
         queries.answer(receivers.REJECTED_VERSIONS, self._list_rejected_versions)
@@ -58,43 +64,35 @@ class ReportService:
             reports.list_clients(), lambda each: reports.expire(each[0], each[1], connected, now_ms)
         )
 
-    async def _list(self, key: str) -> list[Row]:
-        """Return one row: the reports on the configuration with this key, both in JSON."""
-        return [(msgspec.json.encode(self._reports.find(msgspec.json.decode(key, type=Key))).decode(),)]
-
-    async def _count(self, namespace: str) -> list[Row]:
-        """Return a row for each configuration with reports in a namespace, or in all if it is empty.
-
-        Columns: the key, the number of connections that have applied their version, and the reports on served versions
-        that only the asking member can count: rejections, and those over HTTP.
-        """
-        rows: list[Row] = []
+    async def _count(self, namespace: str) -> list[ReportCount]:
+        """Return a row for each configuration with reports in a namespace, or in all if it is empty."""
+        rows: list[ReportCount] = []
 
         def add(key: Key) -> None:
             served = find_served(self._context.hub.configs, key)
             reports = [each for each in self._reports.find(key) if each.md5 in served]
             rest = [each for each in reports if each.outcome == "rejected" or not each.is_connection]
             applied_count = sum(each.state == "applied" for each in self._find_listeners(key))
-            rows.append((*key, str(applied_count), msgspec.json.encode(rest).decode()))
+            rows.append(ReportCount(*key, str(applied_count), msgspec.json.encode(rest).decode()))
 
         await self._context.background.for_each([key for key in self._reports.keys if namespace in ("", key[0])], add)
         return rows
 
-    async def _list_unreported(self, keys: str) -> list[Row]:
-        """Return key, address and MD5 of the current listeners of these configurations that have sent no report."""
-        rows: list[Row] = []
+    async def _list_unreported(self, keys: list[Key]) -> list[UnreportedListener]:
+        """Return the current listeners of these configurations that have sent no report."""
+        rows: list[UnreportedListener] = []
 
         def add(key: Key) -> None:
-            listeners = self._find_listeners(key)
-            rows.extend((*key, each.client_ip, each.md5) for each in listeners if each.state == "received")
+            for each in self._find_listeners(key):
+                if each.state == "received":
+                    rows.append(UnreportedListener(*key, each.client_ip, each.md5))
 
-        await self._context.background.for_each(msgspec.json.decode(keys, type=list[Key]), add)
+        await self._context.background.for_each(keys, add)
         return rows
 
-    async def _list_rejected_versions(self, _: str) -> list[Row]:
-        """Return key and MD5 of each rejected version, the number of rejections, and the first of them in JSON."""
+    def _list_rejected_versions(self, _: None) -> list[RejectedVersion]:
         return [
-            (*key, md5, str(len(reports)), msgspec.json.encode(reports[0]).decode())
+            RejectedVersion(*key, md5, str(len(reports)), msgspec.json.encode(reports[0]).decode())
             for (key, md5), reports in self.find_rejected().items()
         ]
 

@@ -5,12 +5,11 @@ from collections.abc import Callable
 from itertools import islice
 from typing import TYPE_CHECKING
 
-import trio
-
 from nacos_core import limits
 from nacos_core._core import __version__
 from nacos_core.consensus.membership.loads import DONE, ClientCount, CountClients, MemberReport, RedirectClients
-from nacos_core.errors import NacosCoreError, NotReady
+from nacos_core.errors import NotReady
+from nacos_core.server.clients.queries import ask_each
 from nacos_core.system.resources import resident_bytes, system_load
 
 if TYPE_CHECKING:
@@ -59,19 +58,8 @@ class Loads:
     async def everywhere(self) -> dict[str, ClientCount]:
         """Return the counts by member id, without members that do not serve clients or do not respond in time."""
         counts = {self._node_id: self._count_local()}
-        cluster = self._cluster
-        if cluster is None:
-            return counts
-
-        async def ask(node_id: str) -> None:
-            try:
-                counts[node_id] = await cluster.ask(node_id, CountClients(), limits.OBSERVE_SECONDS)
-            except NacosCoreError as error:
-                _logger.debug("cannot get the number of clients: %s: node=%s", error, node_id)
-
-        async with trio.open_nursery() as nursery:
-            for node_id in self._others():
-                nursery.start_soon(ask, node_id)
+        if self._cluster is not None:
+            counts |= await ask_each(self._cluster, self._others(), CountClients(), limits.OBSERVE_SECONDS)
         return dict(sorted(counts.items()))
 
     async def redirect_clients(self, node_id: str, takers: dict[str, int]) -> None:

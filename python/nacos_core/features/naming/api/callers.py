@@ -2,34 +2,18 @@
 
 from collections.abc import Iterable
 from itertools import zip_longest
-from typing import Final, TypeAlias
-
-import msgspec
+from typing import Final
 
 from nacos_core.features.naming.api.history import OneService, routes
 from nacos_core.features.naming.api.parameters import may_read_services
 from nacos_core.features.naming.tasks.conditions import assess_services
-from nacos_core.features.naming.tasks.history import NEIGHBOURS
-from nacos_core.results.naming import CallerKind as Kind
+from nacos_core.features.naming.topics import NEIGHBOURS, NeighbourRow
 from nacos_core.results.naming import Callers, Neighbour
 from nacos_core.server.call import Call, Deferred
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.endpoint import endpoint
 
 NEIGHBOURS_COUNT_MAX: Final = 1000
 """Callers in one answer, and services that are called."""
-
-_Row: TypeAlias = tuple[tuple[Kind, str, str, str], int, int]
-"""Kind, namespace, group and name; connections that are subscribed now; the time of the last sighting."""
-
-
-class _Part(msgspec.Struct, rename="camel"):
-    callers: list[_Row]
-    callees: list[_Row]
-    last_read_time: int
-    complete_since: int
-    udp_ports: list[int] = []
-    """For the addresses beside this part. Members of 0.4.0 send none."""
 
 
 @endpoint(routes("callers"), access="permission", response=Callers)
@@ -40,11 +24,11 @@ def list_callers(call: Call, asked: OneService) -> Deferred:
         return each.kind != "service" or may_read_services(call, each.namespace_id, each.group_name, each.name)
 
     async def find() -> Callers:
-        answers, missing = await ask_parts(call.context, NEIGHBOURS, asked.service, tuple[_Part, list[str]])
-        parts, now_ms = [part for part, _ in answers.values()], call.context.wall_clock()
+        answers = await call.context.cluster_query.ask_all(NEIGHBOURS, asked.service)
+        parts, now_ms = [part for part, _ in answers.by_address.values()], call.context.wall_clock()
         # A client of 1.x polls any member, and is then a subscriber of each.
-        receivers = {each for part, ips in answers.values() for each in zip_longest(ips, part.udp_ports)}
-        by_udp: list[_Row] = [(("address", "", "", ip), 1, now_ms) for ip, _ in receivers]
+        receivers = {each for part, ips in answers.by_address.values() for each in zip_longest(ips, part.udp_ports)}
+        by_udp: list[NeighbourRow] = [(("address", "", "", ip), 1, now_ms) for ip, _ in receivers]
         all_callers = _add_up([*by_udp, *(row for part in parts for row in part.callers)])
         callers = list(filter(is_readable, all_callers))
         callees = list(filter(is_readable, _add_up(row for part in parts for row in part.callees)))
@@ -62,13 +46,13 @@ def list_callers(call: Call, asked: OneService) -> Deferred:
             hidden_count=len(all_callers) - len(callers),
             last_read_time=max(part.last_read_time for part in parts) or None,
             complete_since=max(part.complete_since for part in parts),
-            missing_members=missing,
+            missing_members=answers.missing,
         )
 
     return call.start(find)
 
 
-def _add_up(rows: Iterable[_Row]) -> list[Neighbour]:
+def _add_up(rows: Iterable[NeighbourRow]) -> list[Neighbour]:
     found: dict[tuple[str, ...], Neighbour] = {}
     for identity, subscribers_count, last_seen_ms in rows:
         kind, namespace, group, name = identity

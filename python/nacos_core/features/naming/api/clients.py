@@ -9,7 +9,14 @@ from typing import TypeVar
 
 import msgspec
 
-from nacos_core.consensus.membership.observations import ClientQuery, Kind, Row
+from nacos_core.consensus.membership.client_topics import (
+    CLIENT_IDS,
+    CLIENT_PUBLICATIONS,
+    CLIENT_SUBSCRIPTIONS,
+    CLIENT_SUMMARY,
+)
+from nacos_core.consensus.membership.observations import Row
+from nacos_core.consensus.membership.topics import Topic
 from nacos_core.features.naming.api.parameters import PORT
 from nacos_core.server.call import Call, Deferred
 from nacos_core.server.endpoint import ADMIN, GET, endpoint
@@ -75,7 +82,7 @@ _read_client = msgspec.json.Decoder(_Client).decode
 )
 async def list_clients(call: Call) -> Deferred:
     """Return the ids of all clients."""
-    rows = await call.context.cluster_query.remote(ClientQuery("clients", ()), call.note_answers)
+    rows = (await call.ask_others(CLIENT_IDS, None)).joined()
 
     async def parts() -> Parts:
         place: int | None = 0
@@ -101,7 +108,8 @@ class OneClient(Parameters):
 )
 def get_client(call: Call, asked: OneClient) -> object:
     """Return a client."""
-    return _find(call, "client", asked.client_id, lambda client, _: msgspec.Raw(client.encode()))
+    own = call.context.clients.summarize(asked.client_id)
+    return _find(call, CLIENT_SUMMARY, asked.client_id, own, lambda client, _: msgspec.Raw(client.encode()))
 
 
 @endpoint(
@@ -119,7 +127,8 @@ def list_published(call: Call, asked: OneClient) -> list[ClientService] | Deferr
             for namespace, group, name, ip, port, cluster in rows
         ]
 
-    return _find(call, "published", asked.client_id, show)
+    own = call.context.clients.list_publications(asked.client_id)
+    return _find(call, CLIENT_PUBLICATIONS, asked.client_id, own, show)
 
 
 @endpoint(GET("/nacos/v2/ns/client/publish/list", audience=ADMIN), access="reader", statuses=(404,))
@@ -137,7 +146,8 @@ def list_published_v2(call: Call, asked: OneClient) -> object:
             for namespace, group, name, ip, port, cluster in rows
         ]
 
-    return _find(call, "published", asked.client_id, show)
+    own = call.context.clients.list_publications(asked.client_id)
+    return _find(call, CLIENT_PUBLICATIONS, asked.client_id, own, show)
 
 
 @endpoint(
@@ -155,7 +165,8 @@ def list_subscribed(call: Call, asked: OneClient) -> list[ClientService] | Defer
         info = SubscriberInfo(asked.client_id, client.app_name, client.version, address)
         return [ClientService(namespace, group, name, subscriber_info=info) for namespace, group, name, _ in rows]
 
-    return _find(call, "subscribed", asked.client_id, show)
+    own = call.context.clients.list_subscriptions(asked.client_id)
+    return _find(call, CLIENT_SUBSCRIPTIONS, asked.client_id, own, show)
 
 
 @endpoint(GET("/nacos/v2/ns/client/subscribe/list", audience=ADMIN), access="reader", statuses=(404,))
@@ -171,7 +182,8 @@ def list_subscribed_v2(call: Call, asked: OneClient) -> object:
             for namespace, group, name, _ in rows
         ]
 
-    return _find(call, "subscribed", asked.client_id, show)
+    own = call.context.clients.list_subscriptions(asked.client_id)
+    return _find(call, CLIENT_SUBSCRIPTIONS, asked.client_id, own, show)
 
 
 class ClientAddress(Parameters):
@@ -193,10 +205,10 @@ def get_responsible_server(call: Call, asked: ClientAddress) -> ResponsibleServe
     return ResponsibleServer(addresses.get(node_id, ""))
 
 
-def _find(call: Call, kind: Kind, client_id: str, show: Callable[[str, list[Row]], T]) -> T | Deferred:
-    """Answer with ``show(client as JSON, its rows)``. Ask the other members if this node does not know the client."""
-    query = ClientQuery(kind, (client_id,))
-    local = call.context.cluster_query.local(query)
+def _find(
+    call: Call, topic: Topic[str, list[Row]], client_id: str, own: list[Row], show: Callable[[str, list[Row]], T]
+) -> T | Deferred:
+    """Answer with ``show(client as JSON, its rows)``. Ask the other members if ``own`` has no rows."""
 
     def show_rows(rows: list[Row]) -> T:
         if not rows:
@@ -205,8 +217,8 @@ def _find(call: Call, kind: Kind, client_id: str, show: Callable[[str, list[Row]
         return show(client, rest)
 
     async def ask_others() -> T:
-        return show_rows(await call.context.cluster_query.remote(query, call.note_answers))
+        return show_rows((await call.ask_others(topic, client_id)).joined())
 
-    if local or "#" in client_id:
-        return show_rows(local)
+    if own or "#" in client_id:
+        return show_rows(own)
     return call.start(ask_others)

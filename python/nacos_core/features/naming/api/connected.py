@@ -4,11 +4,12 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.consensus.membership.client_topics import CLIENT_DETAILS, CONNECTED_CLIENTS
 from nacos_core.features.naming.api.clients import OneClient
 from nacos_core.features.naming.api.parameters import PAGE_NO, PAGE_SIZE
 from nacos_core.server.call import Call
-from nacos_core.server.clients.queries import ALL_CLIENTS, HEAVIEST_CLIENTS
+from nacos_core.server.clients.details import describe_client
+from nacos_core.server.clients.own import HEAVIEST_CLIENTS
 from nacos_core.server.endpoint import GET, endpoint
 from nacos_core.server.parameters import Parameters, flag, text
 from nacos_core.server.response_styles import RequestError
@@ -69,8 +70,7 @@ async def find_clients(call: Call, asked: FindClients) -> FoundClients:
     """Return a page of the clients that are connected to any member."""
     if asked.order and asked.order not in _ORDERS:
         raise RequestError(400, VALIDATION, f"unknown order {asked.order!r}: use one of {', '.join(_ORDERS)}")
-    query = call.context.cluster_query
-    rows = {call.context.cluster.node_id: await query.own(ALL_CLIENTS)} | await query.remote_by_member(ALL_CLIENTS)
+    rows = (await call.ask_all(CONNECTED_CLIENTS, None)).by_id
     part, found = asked.part.lower(), list[ConnectedClient]()
 
     def add(of: "tuple[str, Row]") -> None:
@@ -102,10 +102,7 @@ class MemberLoad(msgspec.Struct, rename="camel"):
 @endpoint(GET("/nacos/v3/console/ns/client/load"), access="reader", response=list[MemberLoad])
 async def list_heaviest_clients(call: Call) -> list[MemberLoad]:
     """Return for each member the client addresses with the most requests or bytes in its last 10 seconds."""
-    query = call.context.cluster_query
-    rows = await query.remote_by_member(HEAVIEST_CLIENTS)
-    rows[call.context.cluster.node_id] = query.local(HEAVIEST_CLIENTS)
-    reported = {node_id: msgspec.json.decode(of[0][0], type=list[AddressLoad]) for node_id, of in rows.items() if of}
+    reported = (await call.context.cluster_query.ask_all(HEAVIEST_CLIENTS, None)).by_id
     return [
         MemberLoad(address, node_id in reported, reported.get(node_id, []))
         for node_id, address in _addresses(call).items()
@@ -146,10 +143,9 @@ class ClientDetails(msgspec.Struct, rename="camel"):
 @endpoint(GET("/nacos/v3/console/ns/client"), access="reader", response=ClientDetails, statuses=(404,))
 async def get_client_details(call: Call, asked: OneClient) -> ClientDetails:
     """Return a client with its instances, subscriptions and configurations, whichever member it is connected to."""
-    query = ClientQuery("clients", ("details", asked.client_id))
-    found = {call.context.cluster.node_id: call.context.cluster_query.local(query)}
+    found = {call.context.cluster.node_id: describe_client(call.context.hub, asked.client_id)}
     if not any(found.values()) or "#" in asked.client_id:
-        found |= await call.context.cluster_query.remote_by_member(query, call.note_answers)
+        found |= (await call.ask_others(CLIENT_DETAILS, asked.client_id)).by_id
     # All members know the clients that send beats, but only one of them receives these.
     known = [(_client(_addresses(call).get(node_id, ""), rows[0]), rows[1:]) for node_id, rows in found.items() if rows]
     if not known:

@@ -1,6 +1,6 @@
 """Endpoints that drain an instance before its process stops."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -18,20 +18,16 @@ from nacos_core.features.naming.api.parameters import (
 )
 from nacos_core.features.naming.tasks.drain_address import join, run_each
 from nacos_core.features.naming.tasks.drain_coordinator import Drain
-from nacos_core.features.naming.tasks.drain_member import drains_of
-from nacos_core.features.naming.tasks.history import SERVICES_AT
+from nacos_core.features.naming.tasks.drain_member import Answer, Question, drains_of
+from nacos_core.features.naming.topics import SERVICES_AT, Address
 from nacos_core.results.naming import DrainReport
 from nacos_core.server.authorization import ANY, REFUSED, passes
 from nacos_core.server.call import Call, Deferred
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import DELETE, POST, endpoint
 from nacos_core.server.parameters import OTHER_NAMESPACE_NAMES, Input, Parameters, composed
 from nacos_core.server.response_styles import MissingParameter, RequestError
 from nacos_core.server.responses import CONFLICT, JSON, NOT_FOUND, VALIDATION, Reply, failure
-
-if TYPE_CHECKING:
-    from nacos_core.consensus.membership.observations import Row
 
 _PATHS: Final = ("/nacos/v3/admin/ns/instance/drain", "/nacos/v3/client/ns/instance/drain")
 _NAMED_COUNT: Final = 50
@@ -111,7 +107,7 @@ async def end_drain(call: Call, service: Key, ip: str, port: int) -> None:
         await Drain(call, service, ip, port).undo()
 
 
-async def answer_member(context: Context, question: str) -> "list[Row]":
+def answer_member(context: Context, question: Question) -> Answer:
     """Answer the member that coordinates a drain."""
     return drains_of(context).answer(question)
 
@@ -121,8 +117,8 @@ async def _prepare_all(call: Call, asked: DrainedAddress) -> list[Drain]:
     _check_sender(call, asked.ip)
     if asked.scope[2]:
         return [Drain(call, asked.scope, asked.ip, asked.port)]
-    parts, _ = await ask_parts(call.context, SERVICES_AT, (asked.ip, asked.port), list[Key])
-    wanted = sorted({key for part in parts.values() for key in part if _is_within(key, asked.scope)})
+    answers = await call.context.cluster_query.ask_all(SERVICES_AT, Address(asked.ip, asked.port))
+    wanted = sorted({key for key in answers.joined() if _is_within(key, asked.scope)})
     if not (services := [key for key in wanted if passes(call.context, call.request, "w", "naming", key)]):
         check_services(call, asked.scope[0] or ANY, asked.scope[1] or ANY)  # others must not learn whether it exists
         place = f" of {'/'.join(filter(None, asked.scope))}" if any(asked.scope) else ""

@@ -7,7 +7,7 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.distro.departures import Reason
-from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.consensus.membership.client_topics import REGISTRATIONS, InstancePlace
 from nacos_core.domain.naming.model import DEFAULT_CLUSTER
 from nacos_core.features.naming.api.parameters import CLUSTER, IP, PORT, SERVICE, Hosts
 from nacos_core.server.call import Call, Deferred
@@ -85,17 +85,17 @@ def explain_instance(call: Call, asked: ExplainedInstance) -> list[InstanceRegis
     """Return who registered an instance, and why and until when it is listed. The newest registration is the first."""
     place = (asked.ip, asked.port, asked.cluster or DEFAULT_CLUSTER)
     found = find_registrations(call.context.hub, asked.service, place)
-    query = ClientQuery("publishers", (*asked.service, asked.ip, str(asked.port), place[2]))
+    instance = InstancePlace(*asked.service, asked.ip, str(asked.port), place[2])
     own_id = call.context.cluster.node_id
 
     def show(others: "dict[str, list[Row]]") -> list[InstanceRegistration]:
-        details = others | {own_id: call.context.cluster_query.local(query)}
+        details = others | {own_id: call.context.clients.list_registrations(instance)}
         known = {(node_id, row[0]): row for node_id, rows in details.items() for row in rows}
         shown = [_explain(call, each, known) for each in found]
         return sorted(shown, key=lambda each: each.registered_time or 0, reverse=True)
 
     async def ask_others() -> list[InstanceRegistration]:
-        return show(await call.context.cluster_query.remote_by_member(query, call.note_answers))
+        return show((await call.ask_others(REGISTRATIONS, instance)).by_id)
 
     if any(each.record is not None and each.record.node_id != own_id for each in found):
         return call.start(ask_others)

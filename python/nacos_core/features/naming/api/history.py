@@ -8,12 +8,11 @@ from nacos_core.common.names import Key
 from nacos_core.features.naming import history
 from nacos_core.features.naming.api.instances import read_instances
 from nacos_core.features.naming.api.parameters import SERVICE
-from nacos_core.features.naming.history import EventsQuestion, Part, Recorded
-from nacos_core.features.naming.tasks.history import SERVICE_CONFIGS
+from nacos_core.features.naming.history import EventsQuestion, Recorded
+from nacos_core.features.naming.topics import EVENTS, SERVICE_CONFIGS, ConfigsQuestion
 from nacos_core.results.naming import History
 from nacos_core.server.authorization import may_view
 from nacos_core.server.call import Call, Deferred
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
 from nacos_core.server.endpoint import GET, Route, endpoint
 from nacos_core.server.numbers import integer
@@ -44,7 +43,8 @@ def list_events(call: Call, asked: AskedHistory) -> Deferred:
     question = EventsQuestion(asked.service, asked.ip or None, asked.port or None, asked.since_ms, asked.limit)
 
     async def find() -> History:
-        parts, missing = await ask_parts(call.context, history.EVENTS, question, Part)
+        answers = await call.context.cluster_query.ask_all(EVENTS, question)
+        parts, missing = answers.by_address, answers.missing
         events = history.merge(parts)
         _name_members(call.context, events)
         omitted_count = sum(part.total_count - len(part.events) for part in parts.values())
@@ -90,11 +90,11 @@ def list_configs(call: Call, asked: OneService) -> Deferred:
     context = call.context
 
     async def find() -> ServiceConfigs:
-        past, _ = await ask_parts(context, history.EVENTS, EventsQuestion(asked.service), Part)
+        past = (await context.cluster_query.ask_all(EVENTS, EventsQuestion(asked.service))).by_address
         ips = {each.ip for each in read_instances(context.hub.naming.all_instances(*asked.service))}
         ips |= {ip for part in past.values() for each in part.events for ip in (each.ip, each.client_ip) if ip}
-        parts, missing = await ask_parts(context, SERVICE_CONFIGS, (asked.service, sorted(ips)), list[Key])
-        keys = sorted(key for key in set().union(*parts.values()) if may_view(context, call.request, key))
-        return ServiceConfigs([ConfigName(*key) for key in keys[:SHOWN_COUNT_MAX]], len(keys), missing)
+        answers = await context.cluster_query.ask_all(SERVICE_CONFIGS, ConfigsQuestion(asked.service, sorted(ips)))
+        keys = sorted(key for key in set(answers.joined()) if may_view(context, call.request, key))
+        return ServiceConfigs([ConfigName(*key) for key in keys[:SHOWN_COUNT_MAX]], len(keys), answers.missing)
 
     return call.start(find)

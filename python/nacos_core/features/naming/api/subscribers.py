@@ -5,20 +5,19 @@ All nodes know the publishers of a service. Each node knows only its own subscri
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable
-from itertools import chain
 from typing import Final, TypeVar
 
 import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import ClientQuery, Row
+from nacos_core.consensus.membership.client_topics import PUBLISHERS, SUBSCRIBERS
+from nacos_core.consensus.membership.observations import Row
 from nacos_core.features.naming.api.clients import PublisherInfo, SubscriberInfo
 from nacos_core.features.naming.api.parameters import PAGE_NO, PAGE_SIZE, SERVICE, may_read_services, whole_number
-from nacos_core.features.naming.tasks.history import SUBSCRIBER_SERVICES
+from nacos_core.features.naming.topics import SUBSCRIBER_SERVICES
 from nacos_core.server.call import DEFERRED, Call, Deferred
-from nacos_core.server.clients.members import ask_parts
-from nacos_core.server.clients.queries import APPLICATION_UNKNOWN, UDP_CLIENT_END
+from nacos_core.server.clients.own import APPLICATION_UNKNOWN, UDP_CLIENT_END
 from nacos_core.server.endpoint import ADMIN, GET, endpoint
 from nacos_core.server.parameters import Parameters, flag, text
 from nacos_core.server.response_styles import RequestError
@@ -73,7 +72,7 @@ def list_local_subscribers(call: Call, asked: ClientsOfService) -> list[Subscrib
     """Return the clients of this node that subscribe to a service."""
     return [
         SubscriberInfo(client_id, application, agent, f"{ip}:{port}")
-        for client_id, ip, port, agent, application, _ in _local_subscribers(call, asked.service)
+        for client_id, ip, port, agent, application, _ in call.context.clients.list_subscribers(asked.service)
         if asked.includes(ip, port)
     ]
 
@@ -83,7 +82,7 @@ def list_local_subscribers_v2(call: Call, asked: ClientsOfService) -> list[dict[
     """Return the clients of this node that subscribe to a service."""
     return [
         {"clientId": client_id, "ip": ip, "port": int(port)}
-        for client_id, ip, port, *_ in _local_subscribers(call, asked.service)
+        for client_id, ip, port, *_ in call.context.clients.list_subscribers(asked.service)
         if asked.includes(ip, port)
     ]
 
@@ -161,23 +160,21 @@ def _merge(rows: list[Row]) -> list[tuple[str, str, int, str, str, str]]:
 
 
 def _gather(call: Call, asked: Subscribers, show: Callable[[list[Row]], object]) -> Deferred:
-    query = ClientQuery("subscribers", asked.service)
-
     async def ask_all() -> object:
         rows: list[Row] = []
 
         async def list_rows() -> None:
-            rows.extend(await call.context.cluster_query.gather(query, call.note_answers))
+            rows.extend((await call.ask_all(SUBSCRIBERS, asked.service)).joined())
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(list_rows)
-            parts, _ = await ask_parts(call.context, SUBSCRIBER_SERVICES, asked.service, list[tuple[str, Key]])
-        return show(_name_by_service(call, rows, chain(*parts.values())))
+            services = await call.context.cluster_query.ask_all(SUBSCRIBER_SERVICES, asked.service)
+        return show(_name_by_service(call, rows, services.joined()))
 
     if asked.asks_others:
         return call.start(ask_all)
     named = call.context.hub.history.registering_subscribers(asked.service)
-    call.answer(show(_name_by_service(call, call.context.cluster_query.local(query), named)))
+    call.answer(show(_name_by_service(call, call.context.clients.list_subscribers(asked.service), named)))
     return DEFERRED
 
 
@@ -191,7 +188,6 @@ def _name_by_service(call: Call, rows: list[Row], services: Iterable[tuple[str, 
 
 def _find_publishers(call: Call, asked: ClientsOfService, show: Callable[[list[PublisherInfo]], T]) -> T | Deferred:
     """Answer with ``show(publishers)``. Only their own nodes know the ids of connections, so the others are asked."""
-    query = ClientQuery("publishers", asked.service)
     rows = [
         PublisherInfo(*row)
         for row in call.context.hub.naming.publishers(*asked.service)
@@ -200,7 +196,7 @@ def _find_publishers(call: Call, asked: ClientsOfService, show: Callable[[list[P
 
     async def ask_others() -> T:
         ids: defaultdict[Row, list[str]] = defaultdict(list)
-        for client_id, *place in await call.context.cluster_query.remote(query, call.note_answers):
+        for client_id, *place in (await call.ask_others(PUBLISHERS, asked.service)).joined():
             ids[tuple(place)].append(client_id)
         for row in rows:
             known = ids[row.ip, str(row.port), row.cluster_name] if "@" in row.client_id else []
@@ -211,7 +207,3 @@ def _find_publishers(call: Call, asked: ClientsOfService, show: Callable[[list[P
     if any("@" in row.client_id for row in rows):
         return call.start(ask_others)
     return show(rows)
-
-
-def _local_subscribers(call: Call, service: Key) -> list[Row]:
-    return call.context.cluster_query.local(ClientQuery("subscribers", service))

@@ -9,19 +9,20 @@ import msgspec
 import trio
 
 from nacos_core.common.names import Key
+from nacos_core.consensus.membership.topics import Topic
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming import conditions, history
 from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions
-from nacos_core.features.naming.tasks.history import ACTIVITIES, EVENTS_OF_SERVICES, SUBSCRIBED_SERVICES
+from nacos_core.features.naming.topics import ACTIVITIES, EVENTS_OF_SERVICES, SUBSCRIBED_SERVICES
 from nacos_core.replication.versions import VersionState
 from nacos_core.results.naming import State
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Host
 from nacos_core.server.scans import find_idle_services
 
-T = TypeVar("T")
+Q = TypeVar("Q")
+A = TypeVar("A")
 
 LOOK_SECONDS: Final = 5.0
 _PAUSE_FACTOR: Final = 20
@@ -56,7 +57,7 @@ class Assessment:
         """Ask the members, and fill ``found``."""
         context, facts, now_ms = self._context, self.facts, self._context.wall_clock()
         since_ms = max(0, now_ms - conditions.RECENT_MS)
-        for part in (await self._ask(ACTIVITIES, since_ms, list[tuple[Key, int, dict[str, int]]])).values():
+        for part in (await self._ask(ACTIVITIES, since_ms)).values():
             await context.background.for_each(part, lambda each: self._add_activity(*each))
         idle = await find_idle_services(context)
         failed = {key for key, each in facts.items() if each.has_new_failure(self.stored.get(key, Condition()))}
@@ -68,7 +69,7 @@ class Assessment:
         await context.background.for_each(keys, self._count_instances)
         await self._add_events([key for key in keys if key not in failed and self._has_regained(key)])
         if unserved := [key for key in keys if not facts[key].serving_count]:
-            for key in set[Key]().union(*(await self._ask(SUBSCRIBED_SERVICES, unserved, list[Key])).values()):
+            for key in set[Key]().union(*(await self._ask(SUBSCRIBED_SERVICES, unserved)).values()):
                 facts[key].has_subscribers = True
 
         def assess(key: Key) -> None:
@@ -77,10 +78,10 @@ class Assessment:
 
         await context.background.for_each(keys, assess)
 
-    async def _ask(self, topic: str, question: object, kind: type[T]) -> dict[str, T]:
-        parts, missing = await ask_parts(self._context, topic, question, kind)
-        self.missing_members = sorted({*self.missing_members, *missing})
-        return parts
+    async def _ask(self, topic: Topic[Q, A], question: Q) -> dict[str, A]:
+        answers = await self._context.cluster_query.ask_all(topic, question)
+        self.missing_members = sorted({*self.missing_members, *answers.missing})
+        return answers.by_address
 
     def _add_activity(self, key: Key, last_event_ms: int, departures_ms: dict[str, int]) -> None:
         facts = self.facts[key]
@@ -90,7 +91,7 @@ class Assessment:
 
     async def _add_events(self, keys: list[Key]) -> None:
         while keys:  # each member answers for as many services as fit into a message
-            answers = await self._ask(EVENTS_OF_SERVICES, keys, list[history.Part])
+            answers = await self._ask(EVENTS_OF_SERVICES, keys)
             count = min(map(len, answers.values()))
             for number, key in enumerate(keys[:count]):
                 facts = self.facts[key]

@@ -8,11 +8,10 @@ import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.domain.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.features.naming.commands import RegisterPersistent
 from nacos_core.features.naming.tasks.drain_files import add_files
-from nacos_core.features.naming.tasks.drain_member import Answer, Question, drains_of, identify
+from nacos_core.features.naming.tasks.drain_member import DRAIN, Answer, Question, drains_of, identify
 from nacos_core.results.naming import DrainReport
 from nacos_core.server.authorization import author_of
 from nacos_core.server.call import Call
@@ -140,19 +139,19 @@ class Drain:
             if instance is not None:
                 await context.writes.apply(RegisterPersistent(*question.service, instance), self._call.request)
                 question.round += 1
-        query = ClientQuery("clients", ("drain", msgspec.json.encode(question).decode()))
-        rows = {context.cluster.node_id: await context.cluster_query.own(query)}
-        rows |= await context.cluster_query.remote_by_member(query)
-        self._answers, self._missing, self._vacated = {}, {}, []
-        members = {context.cluster.node_id: ""} | {each.node_id: each.address for each in context.cluster.members()}
-        for node_id, address in members.items():
-            if rows.get(node_id):
-                self._answers[address] = msgspec.json.decode(rows[node_id][0][0], type=Answer)
-            elif node_id not in rows and context.cluster.is_vacated(node_id):
+        answers = await context.cluster_query.ask_all(DRAIN, question)
+        self._answers, self._missing, self._vacated = answers.by_address, {}, []
+        for node_id, address in answers.addresses.items():
+            if node_id in answers.by_id:
+                continue
+            if not answers.is_silent(node_id):
+                self._missing[address] = "has an older version"
+            elif context.cluster.is_vacated(node_id):
                 self._vacated.append(address)
             else:
-                self._missing[address] = "has an older version" if node_id in rows else "does not answer"
-        question.round += any(each.has_changed for each in self._answers.values())
+                self._missing[address] = "does not answer"
+        if any(each.has_changed for each in self._answers.values()):
+            question.round += 1
 
     def _summarize(self) -> DrainReport:
         """Return the state of the drain after the last answers."""

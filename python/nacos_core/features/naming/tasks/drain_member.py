@@ -8,13 +8,13 @@ import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import Row
+from nacos_core.consensus.membership.topics import json_topic
 from nacos_core.domain.naming.drain_limits import NAMED_COUNT_MAX
 from nacos_core.domain.naming.model import Instance
 from nacos_core.features.naming.switches import ClusterSwitches
 from nacos_core.features.naming.tasks.drain_files import FollowedFile, list_files
 from nacos_core.results.naming import WaitingSubscriber
-from nacos_core.server.clients.queries import APPLICATION_UNKNOWN
+from nacos_core.server.clients.own import APPLICATION_UNKNOWN
 from nacos_core.server.context import Context
 
 _MISSED_POLLS_COUNT: Final = 3
@@ -64,6 +64,9 @@ class Answer(msgspec.Struct):
     lead_ms: int = 0
     """See ``LogClock.others_lead_ms``."""
     files: list[FollowedFile] = []
+
+
+DRAIN: Final = json_topic("drain", Question, Answer, is_own_early=True)
 
 
 class _Reads(msgspec.Struct, rename="camel"):
@@ -200,9 +203,9 @@ class Drains:
         self.coordinated: dict[str, Question] = {}
         """The running drains that this member coordinates. One that is undone is removed, and so ends."""
 
-    def answer(self, text: str) -> list[Row]:
-        """Carry out an encoded ``Question``, and return the encoded ``Answer``."""
-        context, asked = self._context, msgspec.json.decode(text, type=Question)
+    def answer(self, asked: Question) -> Answer:
+        """Carry out a question, and return the state of its drain on this member."""
+        context = self._context
         naming, place = context.hub.naming, (asked.service, asked.address)
         has_changed = False
         if asked.action != "watch":
@@ -221,7 +224,7 @@ class Drains:
         else:
             answer.obstacle = "follows too many drains"
         context.background.process_events()
-        return [(msgspec.json.encode(answer).decode(),)]
+        return answer
 
     def _begin(self, asked: Question, clusters: list[str]) -> _Survey | None:
         survey = _Survey(self._context, asked.service, clusters)

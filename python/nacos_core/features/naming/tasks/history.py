@@ -2,21 +2,18 @@
 
 import logging
 import os
-from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Final, TypeVar
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import Row
-from nacos_core.features.naming import history
+from nacos_core.features.naming import history, topics
 from nacos_core.system.journal import Journal
 
 if TYPE_CHECKING:
     from nacos_core.server.feature import Host
-
-T = TypeVar("T")
 
 HISTORY_FILE: Final = "instance-history.log"
 HISTORY_SAVE_SECONDS: Final = 1.0
@@ -29,14 +26,6 @@ _SIGHTED_CLIENTS_COUNT: Final = 50
 """Clients per second in such a round."""
 _MINUTE_SECONDS: Final = 60.0
 
-ACTIVITIES: Final = "service-activities"
-EVENTS_OF_SERVICES: Final = "service-events"
-SERVICES_AT: Final = "services-at"
-NEIGHBOURS: Final = "neighbours"
-SERVICE_CONFIGS: Final = "service-configs"
-SUBSCRIBED_SERVICES: Final = "subscribed-services"
-SUBSCRIBER_SERVICES: Final = "subscriber-services"
-"""Topics of queries between members."""
 _POLLING_IPS_COUNT_MAX: Final = 20
 _EVENTS_BYTES: Final = 512 * 1024
 """An answer of this size takes no further service."""
@@ -116,45 +105,39 @@ class HistoryKeeper(Journal):
         self._logged_count = self._unlogged_count = 0
 
     def _answer_members(self) -> None:
-        own = self._history
-        self._answer(history.EVENTS, history.EventsQuestion, lambda of: own.events(*msgspec.structs.astuple(of)))
-        self._answer(
-            history.DEPARTURES,
-            history.DeparturesQuestion,
-            lambda of: own.departures(of.since_ms, history.DEPARTURES_COUNT_MAX, only_idle=of.only_idle),
-        )
-        self._answer(ACTIVITIES, int, own.activities)
-        self._answer(EVENTS_OF_SERVICES, list[Key], self._list_events)
-        self._answer(SERVICES_AT, tuple[str, int], self._host.hub.naming.services_at)
-        self._answer(NEIGHBOURS, tuple[str, str, str], self._find_neighbours)
-        self._answer(SERVICE_CONFIGS, tuple[Key, set[str]], lambda of: self._find_configs(*of))
-        self._answer(SUBSCRIBED_SERVICES, list[Key], lambda keys: [each for each in keys if own.has_subscribers(each)])
-        self._answer(SUBSCRIBER_SERVICES, tuple[str, str, str], own.registering_subscribers)
+        own, answer = self._history, self._host.context.cluster_query.answer
+        answer(topics.EVENTS, lambda question: msgspec.Raw(own.events(*msgspec.structs.astuple(question))))
+        answer(topics.DEPARTURES, self._list_departures)
+        answer(topics.ACTIVITIES, lambda since_ms: msgspec.Raw(own.activities(since_ms)))
+        answer(topics.EVENTS_OF_SERVICES, self._list_events)
+        answer(topics.SERVICES_AT, self._host.hub.naming.services_at)
+        answer(topics.NEIGHBOURS, self._find_neighbours)
+        answer(topics.SERVICE_CONFIGS, self._find_configs)
+        answer(topics.SUBSCRIBED_SERVICES, lambda services: list(filter(own.has_subscribers, services)))
+        answer(topics.SUBSCRIBER_SERVICES, own.registering_subscribers)
 
-    def _answer(self, topic: str, kind: type[T], find: Callable[[T], object]) -> None:
-        """Answer a topic of ``ask_parts``. ``find`` returns JSON, or a value for it."""
+    def _list_departures(self, asked: history.DeparturesQuestion) -> msgspec.Raw:
+        found = self._history.departures(asked.since_ms, history.DEPARTURES_COUNT_MAX, only_idle=asked.only_idle)
+        return msgspec.Raw(found)
 
-        async def answer(question: str) -> list[Row]:
-            found = find(msgspec.json.decode(question, type=kind))
-            return [(found if isinstance(found, str) else msgspec.json.encode(found).decode(),)]
-
-        self._host.context.cluster_query.answer(topic, answer)
-
-    def _list_events(self, services: list[Key]) -> list[msgspec.Raw]:
+    def _list_events(self, services: list[Key]) -> msgspec.Raw:
         parts, bytes_count = [], 0
         for each in services:
             parts.append(msgspec.Raw(self._history.events(each, None, None, 0, history.EVENTS_COUNT_MAX)))
-            if (bytes_count := bytes_count + len(parts[-1])) > _EVENTS_BYTES:
+            bytes_count += len(parts[-1])
+            if bytes_count > _EVENTS_BYTES:
                 break
-        return parts
+        return msgspec.Raw(msgspec.json.encode(parts))
 
-    def _find_neighbours(self, service: Key) -> tuple[dict[str, object], list[str]]:
+    def _find_neighbours(self, service: Key) -> topics.NeighboursAnswer:
         """Return the answer of the core, and the addresses of the subscribers that are notified by UDP."""
         by_udp = [each.address for each in self._host.context.pushes.udp_subscribers(service)]
-        found = msgspec.json.decode(self._history.neighbours(service, self._host.wall_clock()))
-        return found | {"udpPorts": [port for _, port in by_udp]}, [ip for ip, _ in by_udp]
+        found = msgspec.json.decode(self._history.neighbours(service, self._host.wall_clock()), type=topics.Neighbours)
+        found.udp_ports = [port for _, port in by_udp]
+        return topics.NeighboursAnswer(found, [ip for ip, _ in by_udp])
 
-    def _find_configs(self, service: Key, ips: set[str]) -> list[Row]:
+    def _find_configs(self, question: topics.ConfigsQuestion) -> list[Key]:
+        service, ips = question
         polls = self._host.context.pushes.long_polls
         polled = [row[:3] for ip in sorted(ips)[:_POLLING_IPS_COUNT_MAX] for row in polls.find_keys(ip)]
-        return [*self._history.configs_of_service(service, ips), *polled]
+        return [*self._history.configs_of_service(service, set(ips)), *polled]

@@ -6,7 +6,7 @@ from typing import Final
 import msgspec
 import trio
 
-from nacos_core.consensus.membership.observations import ClientQuery
+from nacos_core.consensus.membership.topics import KEY_TYPE, JsonAnswer, JsonQuestion, Topic
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.rollouts.cohorts import COHORTS_VERSION
@@ -24,7 +24,8 @@ from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
 from nacos_core.server.feature import Host
 
-_TOPIC: Final = "rollout"
+# Simulations compare the bytes of messages, so sets are sorted.
+TOPIC: Final = Topic(JsonQuestion("rollout", KEY_TYPE), JsonAnswer(Report, order="deterministic"))
 SURVEY_SECONDS: Final = 1.0
 """Pause between surveys."""
 _SECONDS_PER_CLIENT: Final = 1 / 20_000
@@ -52,7 +53,7 @@ class RolloutDriver:
 
     async def run(self) -> None:
         """Report the clients of this node, and as the leader decide, until no rollout is active."""
-        self._context.cluster_query.answer(_TOPIC, self._reporter.report)
+        self._context.cluster_query.answer(TOPIC, self._reporter.report)
         await self._context.cluster.wait_resumed()
         async with trio.open_nursery() as self._nursery:
             self._nursery.start_soon(self._reporter.run)
@@ -152,16 +153,15 @@ class RolloutDriver:
             context.auditor.note(None, f"rollout.{action}", name_of(rollout.key), text)
 
     async def _survey(self, rollout: Rollout, instances: Instances) -> Survey:
-        cluster, text = self._context.cluster, msgspec.json.encode(rollout.key).decode()
-        answers = await self._context.cluster_query.remote_by_member(ClientQuery("clients", (_TOPIC, text)))
-        answers[cluster.node_id] = await self._reporter.report(text)
+        cluster = self._context.cluster
+        answers = await self._context.cluster_query.ask_all(TOPIC, rollout.key)
         members = {each.node_id: each.address for each in cluster.members()}
         down = {each for each in members if cluster.state_of(each) != "UP"}
         vacated, keys = frozenset(filter(cluster.is_vacated, down)), self._rollouts.find_keys(rollout)
         has_cohorts = self._context.state[VersionState].allows(COHORTS_VERSION, cluster.founding_version)
 
         def build() -> Survey:
-            found = {each: msgspec.json.decode(rows[0][0], type=Report) for each, rows in answers.items() if rows}
+            found = answers.by_id  # decoded here, in the thread
             reports = {each: found[each] for each in sorted(found) if found[each].round == rollout.round}
             survey = msgspec.structs.replace(combine(reports, members, down, instances.counts), vacated=vacated)
             return survey.with_cohorts(keys, reports, instances.ports) if has_cohorts else survey

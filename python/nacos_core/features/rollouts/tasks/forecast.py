@@ -5,7 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import Row
+from nacos_core.consensus.membership.topics import JsonAnswer, JsonQuestion, Topic
 from nacos_core.features.rollouts.cohorts import COHORTS_VERSION, Cohort, drop_covered, name_all
 from nacos_core.features.rollouts.selection import choose
 from nacos_core.features.rollouts.survey import Report, Share, combine
@@ -13,16 +13,14 @@ from nacos_core.features.rollouts.tasks.instances import scan_instances
 from nacos_core.features.rollouts.tasks.reports import Reporter
 from nacos_core.replication.versions import FINISH_COMMAND, VersionState
 from nacos_core.server.authorization import may_view
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.context import Context, Request
 
-TOPIC: Final = "rollout-forecast"
+TOPIC: Final = Topic(JsonQuestion("rollout-forecast", list[Key]), JsonAnswer(Report, order="deterministic"))
 
 
-async def answer_member(context: Context, question: str) -> list[Row]:
-    """Return the clients of this node for a list of configurations in JSON."""
-    report = await Reporter(context).list_clients(msgspec.json.decode(question, type=list[Key]))
-    return [(msgspec.json.encode(report, order="deterministic").decode(),)]
+async def answer_member(context: Context, keys: list[Key]) -> Report:
+    """Return the clients of this node for some configurations."""
+    return await Reporter(context).list_clients(keys)
 
 
 async def foresee(context: Context, request: Request, keys: list[Key], removed: list[Key], percent: int) -> list[str]:
@@ -31,7 +29,7 @@ async def foresee(context: Context, request: Request, keys: list[Key], removed: 
         return []
     if not context.state[VersionState].allows(COHORTS_VERSION, context.cluster.founding_version):
         return [f"until `{FINISH_COMMAND}`, the steps count all clients together, so a service may have no canary"]
-    reports, _ = await ask_parts(context, TOPIC, [*keys, *removed], Report)
+    reports = (await context.cluster_query.ask_all(TOPIC, [*keys, *removed])).by_address
     instances = await scan_instances(context)
 
     def find() -> dict[str, list[Cohort]]:

@@ -4,11 +4,9 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
-import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import Row
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.config.receivers import read_clients
 from nacos_core.features.config.reports import ClientReport, ClientReports
@@ -52,23 +50,23 @@ class Reporter:
         for rollout, found in zip(rollouts.values(), readers, strict=True):
             self._notes.note_readers(rollout, found)
 
-    async def report(self, text: str) -> list[Row]:
-        """Return the clients of this node for the configuration with this key in JSON."""
-        context, key = self._context, msgspec.json.decode(text, type=Key)
+    async def report(self, key: Key) -> Report | None:
+        """Return the clients of this node for the rollout of a configuration, or None if it cannot report them."""
+        context = self._context
         rollout = self._rollouts.active.get(key)
         if rollout is None or not context.is_serving():
-            return []
+            return None
         notes, keys = self._notes.find(rollout), self._rollouts.find_keys(rollout)
         report = await self.list_clients(keys, rollout.round, sorted(notes.broken_polls))
         if any(each.current_count < each.listeners_count for each in report.addresses):
-            await context.background.for_each(keys, context.cluster_query.remind_listeners)
+            await context.background.for_each(keys, context.clients.remind_listeners)
         self._update_notes()
         await self._add_readers(report, rollout, notes)
         for each in keys:
             await self._add_outcomes(report, rollout, each)
         self._notes.note_running(now := trio.current_time())  # a pause may have begun during this report
         report.was_disturbed, report.is_unsettled = notes.was_disturbed, self._notes.is_unsettled(now)
-        return [(msgspec.json.encode(report, order="deterministic").decode(),)]  # simulations compare the bytes
+        return report
 
     async def list_clients(self, keys: list[Key], round: int = 0, broken_polls: Sequence[str] = ()) -> Report:
         """Return the listeners of the configurations of a rollout, which need not have begun."""

@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -16,6 +16,7 @@ from nacos_core.consensus.raft.state import Role
 from nacos_core.consensus.sites import placement
 from nacos_core.errors import MembershipRefused, NacosCoreError, NotReady, OutcomeUnknown
 from nacos_core.features.sites.rules import Position, choose_successor
+from nacos_core.server.clients.queries import ask_each
 
 if TYPE_CHECKING:
     from nacos_core.consensus.membership.driver import ClusterDriver
@@ -133,16 +134,8 @@ class Promotions:
 
     async def _survey(self) -> dict[str, Position]:
         """Return the positions of this member and of all that answer, by their ids."""
-        positions = {}
-
-        async def ask(node_id: str) -> None:
-            with suppress(NacosCoreError):
-                positions[node_id] = await self._cluster.ask(node_id, AskPosition(), SURVEY_SECONDS)
-
-        async with trio.open_nursery() as nursery:
-            for node_id in self._replica.machine.peers:
-                if not self._cluster.era_guard.ignores(node_id):
-                    nursery.start_soon(ask, node_id)
+        peers = [each for each in self._replica.machine.peers if not self._cluster.era_guard.ignores(each)]
+        positions: dict[str, Position] = await ask_each(self._cluster, peers, AskPosition(), SURVEY_SECONDS)
         return positions | {self._replica.node_id: self._find_position()}
 
     async def _check_at_leader(self, site: str) -> None:

@@ -7,9 +7,8 @@ import msgspec
 import trio
 
 from nacos_core.common.names import Key
-from nacos_core.consensus.membership.observations import ClientQuery
 from nacos_core.errors import NacosCoreError
-from nacos_core.features.config.receivers import REJECTED_VERSIONS, find_served
+from nacos_core.features.config.receivers import REJECTED_VERSIONS, RejectedVersion, find_served
 from nacos_core.features.config.reports import KEPT_SECONDS, ClientReport
 from nacos_core.features.webhooks.commands import Announce
 from nacos_core.features.webhooks.events import Event
@@ -61,13 +60,13 @@ async def _find_rejected(host: "Host") -> dict[_Version, tuple[int, ClientReport
     """Return the rejected versions on all members, each with its number of rejections and one of them."""
     found: dict[_Version, tuple[int, ClientReport]] = {}
 
-    def add(row: tuple[str, ...]) -> None:
-        if version := _find_version(host.hub.configs, (row[0], row[1], row[2]), row[3]):
-            count, report = found.get(version) or (0, msgspec.json.decode(row[5], type=ClientReport))
-            found[version] = count + int(row[4]), report
+    def add(row: RejectedVersion) -> None:
+        if version := _find_version(host.hub.configs, (row.namespace, row.group, row.data_id), row.md5):
+            count, report = found.get(version) or (0, msgspec.json.decode(row.first_report, type=ClientReport))
+            found[version] = count + int(row.rejections_count), report
 
-    rows = await host.context.cluster_query.gather(ClientQuery("clients", (REJECTED_VERSIONS, "")))
-    await host.context.background.for_each(rows, add)
+    answers = await host.context.cluster_query.ask_all(REJECTED_VERSIONS, None)
+    await host.context.background.for_each(answers.joined(), add)
     return found
 
 

@@ -10,10 +10,10 @@ from nacos_core import _core
 from nacos_core.common.names import Key
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming import history
+from nacos_core.features.naming.topics import DEPARTURES
 from nacos_core.features.webhooks.commands import Announce, ReportServices
 from nacos_core.features.webhooks.events import Event
 from nacos_core.features.webhooks.state import DOWN_SERVICES_COUNT_MAX, Webhooks
-from nacos_core.server.clients.members import ask_parts
 from nacos_core.server.scans import find_idle_services
 
 if TYPE_CHECKING:
@@ -62,7 +62,8 @@ async def _find_reasons(host: "Host", down: list[Key]) -> tuple[str, ...]:
     if not down:
         return ()
     question = history.DeparturesQuestion(host.wall_clock() - _REASONS_MS, only_idle=True)
-    parts, missing = await ask_parts(host.context, history.DEPARTURES, question, history.Part)
+    answers = await host.context.cluster_query.ask_all(DEPARTURES, question)
+    parts, missing = answers.by_address, answers.missing
     by_service = history.group_by_service(history.merge(parts))
     is_cut = any(part.total_count > len(part.events) for part in parts.values())
     return tuple(history.summarize(by_service.get(key, []), missing, is_cut=is_cut) for key in down)
