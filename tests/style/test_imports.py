@@ -33,6 +33,9 @@ LAYERS = (
     "cli moved container pytest_plugin __init__ __main__",
 )
 """A folder imports only itself, those in its line, and those of earlier lines."""
+SERVER_SIDE = {"settings", "replication", "consensus", "server", "features", "node"}
+CLIENT_SIDE = {"seeds", "client", "integrations"}
+"""The two sides stand beside each other, on the folders below ``replication``."""
 OUTSIDE_PLATFORMS = [path for path in sorted(SOURCE.rglob("*.py")) if path.parent != SOURCE / "system/platforms"]
 IMPURE_IN_FEATURES = {"api", "tasks", "feature"}
 FORBIDDEN = {"trio", "socket", "time", "random", "secrets", "os", "threading", "asyncio", "pathlib", "datetime"}
@@ -90,6 +93,38 @@ def all_imports() -> list[tuple[Path, Path]]:
 def test_folders_import_only_those_below() -> None:
     layer = {name: number for number, line in enumerate(LAYERS) for name in ("_core", *line.split())[bool(number) :]}
     assert [pair for pair in all_imports() if layer[parts_of(pair[1])[0]] > layer[parts_of(pair[0])[0]]] == []
+
+
+def list_crossings(users: set[str], used: set[str]) -> set[tuple[str, str]]:
+    """Return the imports of modules in the folders ``used`` by modules in the folders ``users``."""
+    pairs = [(parts_of(path), parts_of(needed)) for path, needed in all_imports()]
+    return {(".".join(one), ".".join(other)) for one, other in pairs if one[0] in users and other[0] in used}
+
+
+def test_client_imports_nothing_of_the_server() -> None:
+    assert list_crossings(CLIENT_SIDE, SERVER_SIDE) == set()
+
+
+def test_server_imports_the_client_only_for_the_own_client_of_a_node() -> None:
+    assert list_crossings(SERVER_SIDE - {"node"}, CLIENT_SIDE) == set()
+    assert {used for _, used in list_crossings({"node"}, CLIENT_SIDE)} <= {"client", "client.blocking", "client.own"}
+
+
+def test_whole_client_loads_nothing_of_the_server() -> None:
+    """The other tests do not see ``import_module``, nor the names that a package loads at their first use."""
+    paths = [path for folder in sorted(CLIENT_SIDE) for path in (SOURCE / folder).rglob("*.py")]
+    modules = [".".join(("nacos_core", *parts_of(path))).removesuffix(".__init__") for path in paths]
+    program = (
+        "import importlib, sys\n"
+        "for name in sys.argv[1:]: importlib.import_module(name)\n"
+        "from nacos_core.client import *\n"
+        "from nacos_core import BlockingClient, Change, Instance, Service, Steps, connect\n"
+        "print(*sys.modules)"
+    )
+    loaded = subprocess.check_output([sys.executable, "-c", program, *modules], text=True).split()
+    folders = {name.split(".")[1] for name in loaded if name.startswith("nacos_core.")}
+    assert folders >= CLIENT_SIDE
+    assert folders & SERVER_SIDE == set()
 
 
 def test_features_import_only_rules_of_other_features_without_cycles() -> None:
