@@ -1,18 +1,31 @@
-"""Programs of this package that run in processes of their own.
+"""Starts the programs of this package that run in processes of their own.
 
-Such a process may start months after its node, when another version is installed. So the node reads the sources at
-its start, and the process imports them from the first line of its input.
+A program is a module with a function ``main``. Its process may start months after its node, when another version is
+installed. So the node reads the sources at its start, and the process imports them from the first line of its input.
+
+The client starts programs too, also where trio is not installed.
 """
 
+import re
+import subprocess
 import sys
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
+from nacos_core.system.platforms import PLATFORM
+
+if TYPE_CHECKING:
+    import trio
+
+    from nacos_core.system.services import OpenProcess
+
 _PACKAGE: Final = Path(__file__).parents[1]
-_LOADER: Final = """
+_PLATFORMS: Final = "nacos_core.system.platforms"
+_LOADER: Final = f"""
 import importlib.util, json, sys
 main, sources = json.loads(sys.stdin.buffer.readline())
 
@@ -29,8 +42,31 @@ class Loader:
         exec(compile(sources.get(module.__name__, ""), module.__name__, "exec"), vars(module))
 
 sys.meta_path.insert(0, Loader())
-exec(compile(sources[main], main, "exec"))
+program = importlib.import_module(main)
+if sys.argv[1:]:
+    importlib.import_module("{_PLATFORMS}").PLATFORM.confine(int(sys.argv[2]))
+    program.main(float(sys.argv[1]))
+else:
+    program.main()
 """
+
+# Parsing the sources would delay the start of every node. A test compares these patterns with the parser.
+_FOR_TYPES: Final = re.compile(r"\nif TYPE_CHECKING:\n(?:    .*\n|\n)*")
+_IMPORT: Final = re.compile(r"from (nacos_core[\w.]*) import (\([^)]*\)|.*)")
+_IMPORTED_NAME: Final = re.compile(r"(?:^|[(,])\s*(\w+)")
+
+
+class Limits(NamedTuple):
+    """The limits of a program whose cost a user chooses. Its ``main`` gets ``cpu_seconds``."""
+
+    cpu_seconds: float
+    """For each piece of work. The program starts the timer, because only it knows where a piece begins."""
+    memory_bytes: int
+    """The address space."""
+
+
+class NoInterpreter(OSError):
+    """No program can be started. See ``has_interpreter``."""
 
 
 def has_interpreter() -> bool:
@@ -38,18 +74,101 @@ def has_interpreter() -> bool:
     return bool(sys.executable) and not getattr(sys, "frozen", False)
 
 
-def build_command(*arguments: str) -> list[str]:
-    """Return the command line of a process whose input begins with the result of ``read_program``."""
-    return [sys.executable, "-P", "-c", _LOADER, *arguments]
+class HelperProgram:
+    """A program as it was installed at its first use in this process. Each way to start it may raise ``OSError``.
+
+    Args:
+        module: its full name. The program can import the modules that ``find_sources`` returns.
+        title: names it in errors, such as "the comparison".
+    """
+
+    def __init__(self, module: str, title: str) -> None:
+        self._title = title
+        self.first_line = _encode_sources(module)
+        """The input of a process must begin with this."""
+
+    async def start(self, open_process: "OpenProcess", limits: Limits) -> "trio.Process":
+        """Start a process for many requests. The caller sends ``first_line`` with the first one."""
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
+        return await open_process(self._build_command(limits), **pipes, **PLATFORM.apart_from_terminal)
+
+    async def run(self, request: bytes, limits: Limits | None = None) -> subprocess.CompletedProcess[bytes]:
+        """Run the program to its end, for a node. Cancellation kills it."""
+        import trio
+
+        return await trio.run_process(
+            self._build_command(limits),
+            stdin=self.first_line + request,
+            capture_stdout=True,
+            capture_stderr=True,
+            check=False,
+            deliver_cancel=_kill,
+            **PLATFORM.apart_from_terminal,
+        )
+
+    def run_blocking(self, requests: bytes, limits: Limits) -> subprocess.CompletedProcess[bytes]:
+        """Run the program to its end, for a command. It stays at the terminal, so Ctrl-C ends both."""
+        return subprocess.run(self._build_command(limits), input=self.first_line + requests, capture_output=True)
+
+    def _build_command(self, limits: Limits | None) -> list[str]:
+        if not has_interpreter():
+            raise NoInterpreter(f"there is no Python interpreter to start {self._title}")
+        arguments = [] if limits is None else [f"{limits.cpu_seconds:g}", str(limits.memory_bytes)]
+        return [sys.executable, "-P", "-c", _LOADER, *arguments]
+
+
+async def _kill(process: "trio.Process") -> None:
+    process.kill()
 
 
 @cache
-def read_program(main: str, *needed: str) -> bytes:
-    """Return a program as one line. The arguments are patterns of files in this package; it can import no others."""
-    paths = [path for pattern in (main, *needed) for path in _PACKAGE.glob(pattern)]
-    sources = {_name_module(path): path.read_text(encoding="utf-8") for path in paths}
-    return msgspec.json.encode((_name_module(_PACKAGE / main), sources)) + b"\n"
+def _encode_sources(module: str) -> bytes:
+    return msgspec.json.encode((module, find_sources(module))) + b"\n"
 
 
-def _name_module(path: Path) -> str:
-    return ".".join(path.relative_to(_PACKAGE.parent).with_suffix("").parts).removesuffix(".__init__")
+def find_sources(module: str) -> dict[str, str]:
+    """Return the sources of a module and of all that it imports from this package, also in functions, by their names.
+
+    The ``__init__.py`` of a package counts only if a name is imported from it. Otherwise the package is empty.
+    """
+    sources: dict[str, str] = {}
+    waiting = [module, _PLATFORMS]
+    while waiting:
+        name = waiting.pop()
+        if name in sources:
+            continue
+        source = _read_source(name)
+        if source is not None:
+            sources[name] = source
+            waiting += _list_imports(source)
+    return sources
+
+
+def _list_imports(source: str) -> Iterator[str]:
+    """Yield the modules of this package that a source imports when it runs."""
+    for parent, listed in _IMPORT.findall(_FOR_TYPES.sub("\n", source)):
+        if not _is_package(parent):
+            yield parent
+            continue
+        for name in _IMPORTED_NAME.findall(listed):
+            # The file system may ignore case, and then has the module ``trial`` for the class ``Trial``.
+            is_module = name.islower() and _find_path(f"{parent}.{name}").exists()
+            yield f"{parent}.{name}" if is_module else parent
+
+
+@cache
+def _is_package(module: str) -> bool:
+    return _PACKAGE.parent.joinpath(*module.split(".")).is_dir()
+
+
+def _find_path(module: str) -> Path:
+    path = _PACKAGE.parent.joinpath(*module.split("."))
+    return path / "__init__.py" if _is_package(module) else path.with_suffix(".py")
+
+
+def _read_source(module: str) -> str | None:
+    """Return the source of a module, or None if it has none, as in a frozen application."""
+    try:
+        return _find_path(module).read_text(encoding="utf-8")
+    except (FileNotFoundError, NotADirectoryError):
+        return None

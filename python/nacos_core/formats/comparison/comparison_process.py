@@ -25,13 +25,8 @@ def _compare(asked: Comparison) -> ComparedKeys:
     return ComparedKeys([pair.describe(each) for each in keys], promoted, "")
 
 
-def main(cpu_seconds: float, memory_bytes: int) -> None:
+def main(cpu_seconds: float) -> None:
     """Read the request from stdin, and write the response to stdout."""
-    PLATFORM.confine(memory_bytes)
     PLATFORM.set_work_timer(cpu_seconds)
     asked = msgspec.msgpack.decode(sys.stdin.buffer.read(), type=Comparison)
     sys.stdout.buffer.write(msgspec.msgpack.encode(_compare(asked)))
-
-
-if __name__ == "__main__":
-    main(float(sys.argv[1]), int(sys.argv[2]))

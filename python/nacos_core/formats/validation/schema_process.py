@@ -2,7 +2,7 @@
 
 It checks contents against their type and a JSON Schema. No library limits the cost of that: recursive schemas can take
 exponential time, and deep nesting can overflow the stack. Here the kernel limits processor time and memory, and ends
-only this process. ``schemas.py`` is the node's side and starts a new process if needed.
+only this process. The node then starts a new one (``features/config/tasks/validation.py``).
 
 Messages on stdin and stdout are msgpack with a length prefix of four bytes. A request has type, schema and content.
 With an empty type only the schema is checked, with an empty schema only the type. A response has a verdict
@@ -19,13 +19,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import msgspec
 
-from nacos_core.formats.parse_errors import (
-    TOO_DEEP,
-    Malformed,
-    check_toml_keys,
-    describe_place,
-    explain_toml,
-)
+from nacos_core.formats.parse_errors import TOO_DEEP, Malformed, check_toml_keys, describe_place, explain_toml
 from nacos_core.formats.properties import find_malformed_escape
 from nacos_core.system.platforms import PLATFORM
 
@@ -285,9 +279,8 @@ def _read(stream: BinaryIO) -> bytes | None:
     return stream.read(int.from_bytes(head, "big")) if len(head) == _LENGTH_BYTES else None
 
 
-def main(cpu_seconds: float, memory_bytes: int) -> None:
+def main(cpu_seconds: float) -> None:
     """Answer requests until stdin is closed. The kernel ends the process if a check exceeds ``cpu_seconds``."""
-    PLATFORM.confine(memory_bytes)
     requests, answers = sys.stdin.buffer, sys.stdout.buffer
     while (request := _read(requests)) is not None:
         PLATFORM.set_work_timer(cpu_seconds)
@@ -295,7 +288,3 @@ def main(cpu_seconds: float, memory_bytes: int) -> None:
         PLATFORM.set_work_timer(0)
         answers.write(len(answer).to_bytes(_LENGTH_BYTES, "big") + answer)
         answers.flush()
-
-
-if __name__ == "__main__":
-    main(float(sys.argv[1]), int(sys.argv[2]))

@@ -1,11 +1,11 @@
-"""Starts and talks to the program ``schema_process.py``, for a node and for ``config plan``."""
+"""The messages and limits of the program ``schema_process.py``, for a node and for ``config plan``."""
 
 from typing import Final
 
 import msgspec
 
 from nacos_core.formats.validation.schema import Subject, ValidationResult
-from nacos_core.system import helper_programs
+from nacos_core.system.helper_programs import HelperProgram, Limits
 from nacos_core.system.platforms import PLATFORM
 
 SCHEMA_CPU_SECONDS: Final = 1.0
@@ -13,26 +13,18 @@ SCHEMA_CPU_SECONDS: Final = 1.0
 SCHEMA_MEMORY_BYTES: Final = 512 * 1024 * 1024
 """Address space of the validation process, or a third of the node's memory if that is less. It is in its container."""
 LENGTH_BYTES: Final = 4
-NO_INTERPRETER: Final = "there is no Python interpreter to start the validation process"
 
 read_answer = msgspec.msgpack.Decoder(tuple[ValidationResult, str]).decode
 
 
-def build_command(memory_bytes: int = SCHEMA_MEMORY_BYTES) -> list[str]:
-    """Return the command line of the process. Its input is the result of ``read_program``, and then the requests."""
-    return helper_programs.build_command(f"{SCHEMA_CPU_SECONDS:g}", f"{memory_bytes}")
-
-
-def read_program() -> bytes:
+def load_program() -> HelperProgram:
     """Return the program, as it was installed at the first call."""
-    return helper_programs.read_program(
-        "formats/validation/schema_process.py",
-        "formats/parse_errors.py",
-        "formats/yaml_*.py",
-        "formats/validation/yaml_rules.py",
-        "formats/properties.py",
-        "system/platforms/*.py",
-    )
+    return HelperProgram("nacos_core.formats.validation.schema_process", "the validation process")
+
+
+def choose_limits(memory_bytes: int = SCHEMA_MEMORY_BYTES) -> Limits:
+    """Return the limits of the process."""
+    return Limits(SCHEMA_CPU_SECONDS, memory_bytes)
 
 
 def write_request(subject: Subject) -> bytes:

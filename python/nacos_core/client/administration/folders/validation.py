@@ -1,6 +1,5 @@
 """Validates the contents of a plan with the program that a node uses, so a costly content cannot stop the command."""
 
-import subprocess
 from collections.abc import Sequence
 from io import BytesIO
 
@@ -9,7 +8,7 @@ import anyio
 from nacos_core.formats.validation import schema_protocol as protocol
 from nacos_core.formats.validation.schema import TYPES, Subject, ValidationResult
 from nacos_core.formats.validation.schema_process import find_verdict
-from nacos_core.system import helper_programs
+from nacos_core.system.helper_programs import NoInterpreter
 
 
 async def find_invalid(subjects: Sequence[Subject]) -> list[tuple[Subject, ValidationResult, str]]:
@@ -38,13 +37,12 @@ async def find_syntax_error(type: str, content: str) -> str:
 
 async def _check(subjects: Sequence[Subject]) -> list[tuple[ValidationResult, str]]:
     """Return the results of one process, up to the subject at which it has ended."""
-    if not helper_programs.has_interpreter():
-        return [(ValidationResult.UNKNOWN, protocol.NO_INTERPRETER)] * len(subjects)
-    command = protocol.build_command()
-    requests = protocol.read_program() + b"".join(map(protocol.write_request, subjects))
+    program, requests = protocol.load_program(), b"".join(map(protocol.write_request, subjects))
     # Unlike ``anyio.run_process``, this keeps the output of a process that ends before it has read all requests.
     try:
-        done = await anyio.to_thread.run_sync(lambda: subprocess.run(command, input=requests, capture_output=True))
+        done = await anyio.to_thread.run_sync(program.run_blocking, requests, protocol.choose_limits())
+    except NoInterpreter as error:
+        return [(ValidationResult.UNKNOWN, str(error))] * len(subjects)
     except OSError as error:
         return [(ValidationResult.UNKNOWN, str(error))]
     results, answers = [], BytesIO(done.stdout)

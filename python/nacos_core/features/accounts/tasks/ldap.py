@@ -6,7 +6,6 @@ send the password with every request.
 
 import logging
 import ssl
-import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 from urllib.parse import urlsplit
@@ -21,8 +20,7 @@ from nacos_core.features.accounts.attempts import CheckedPasswords
 from nacos_core.features.accounts.external import LDAP, roles_for, user_name
 from nacos_core.features.accounts.tasks.ldap_process import Answer, Question
 from nacos_core.settings import is_loopback
-from nacos_core.system import helper_programs
-from nacos_core.system.platforms import PLATFORM
+from nacos_core.system.helper_programs import HelperProgram, has_interpreter
 
 if TYPE_CHECKING:
     from nacos_core.features.accounts.identity import Password
@@ -69,7 +67,7 @@ class Directory:
             import ldap  # noqa: F401 - so that a missing library is reported at the start
         except ImportError:
             raise SettingsError("--ldap-url needs nacos-core[ldap]") from None
-        if not sys.executable or getattr(sys, "frozen", False):
+        if not has_interpreter():
             raise SettingsError("--ldap-url needs a Python interpreter, which checks each login in a process")
         if settings.ldap_ca_file is not None:
             try:
@@ -77,7 +75,7 @@ class Directory:
             except OSError as error:
                 raise SettingsError(f"--ldap-ca-file {settings.ldap_ca_file}: {error}") from None
         self._settings = settings
-        self._program = helper_programs.read_program("features/accounts/tasks/ldap_process.py")
+        self._program = HelperProgram("nacos_core.features.accounts.tasks.ldap_process", "the check of a login")
         self._nursery = nursery
         self._process_events = process_events
         self._digests: Final = CheckedPasswords(random_bytes(limits.KEY_BYTES_MIN))
@@ -137,18 +135,10 @@ class Directory:
         return (user_name(LDAP, answer.name), roles) if roles else None
 
 
-async def _ask_process(program: bytes, question: Question) -> Answer:
+async def _ask_process(program: HelperProgram, question: Question) -> Answer:
     """Check a login in a new process. Cancellation ends the process, and its connections with it."""
     try:
-        ended = await trio.run_process(
-            helper_programs.build_command(),
-            stdin=program + msgspec.json.encode(question),
-            capture_stdout=True,
-            capture_stderr=True,
-            check=False,
-            deliver_cancel=_kill,
-            **PLATFORM.apart_from_terminal,
-        )
+        ended = await program.run(msgspec.json.encode(question))
     except OSError as error:
         return Answer(problem=f"cannot start a process: {error}")
     try:
@@ -156,10 +146,6 @@ async def _ask_process(program: bytes, question: Question) -> Answer:
     except DECODING_ERRORS:
         last_line = ended.stderr.decode(errors="replace").strip().rpartition("\n")[2]
         return Answer(problem=f"its process ended with status {ended.returncode}: {last_line}")
-
-
-async def _kill(process: trio.Process) -> None:
-    process.kill()
 
 
 def _build_question(settings: "Settings", login: "Password") -> Question:

@@ -130,7 +130,3 @@ def main() -> None:
     # Ends the process even if the node was killed, and even inside a library.
     faulthandler.dump_traceback_later(asked.total_seconds, exit=True)
     sys.stdout.buffer.write(msgspec.json.encode(_check_login(asked)))
-
-
-if __name__ == "__main__":
-    main()

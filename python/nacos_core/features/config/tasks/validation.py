@@ -10,7 +10,6 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from importlib.util import find_spec
-from subprocess import DEVNULL, PIPE
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -25,15 +24,8 @@ from nacos_core.features.config.subjects import plan_check
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values
 from nacos_core.formats.validation import schema_protocol as protocol
-from nacos_core.formats.validation.schema import (
-    DOCUMENT_TYPES,
-    Subject,
-    ValidationResult,
-    build_refusal,
-)
+from nacos_core.formats.validation.schema import DOCUMENT_TYPES, Subject, ValidationResult, build_refusal
 from nacos_core.options import Strictness
-from nacos_core.system import helper_programs
-from nacos_core.system.platforms import PLATFORM
 from nacos_core.system.resources import memory_bytes_max
 
 if TYPE_CHECKING:
@@ -73,7 +65,7 @@ class SchemaProcess:
 
     def __init__(self, open_process: "OpenProcess") -> None:
         self._open_process = open_process
-        self._program = protocol.read_program()
+        self._program = protocol.load_program()
         self._process: trio.Process | None = None
 
     async def check(self, subject: Subject) -> tuple[ValidationResult, str]:
@@ -98,8 +90,9 @@ class SchemaProcess:
 
     async def _ask(self, request: bytes) -> bytes:
         if self._process is None:
-            self._process = await self._start()
-            request = self._program + request
+            limits = protocol.choose_limits(choose_memory_bytes())
+            self._process = await self._program.start(self._open_process, limits)
+            request = self._program.first_line + request
         is_answered = False
         try:
             with trio.move_on_after(SCHEMA_ANSWER_SECONDS):
@@ -110,14 +103,6 @@ class SchemaProcess:
         finally:
             if not is_answered:
                 await self.close()
-
-    async def _start(self) -> trio.Process:
-        if not helper_programs.has_interpreter():
-            raise _NoAnswer(protocol.NO_INTERPRETER)
-        command = protocol.build_command(choose_memory_bytes())
-        return await self._open_process(
-            command, stdin=PIPE, stdout=PIPE, stderr=DEVNULL, **PLATFORM.apart_from_terminal
-        )
 
 
 def choose_memory_bytes() -> int:

@@ -1,0 +1,60 @@
+"""The launcher of the programs that run in processes of their own."""
+
+import ast
+import re
+import sys
+from pathlib import Path
+
+import pytest
+import trio
+
+import nacos_core
+from nacos_core.system.helper_programs import HelperProgram, Limits, NoInterpreter, find_sources
+
+SOURCE = Path(nacos_core.__file__).parent
+TEXTS = {path: path.read_text(encoding="utf-8") for path in SOURCE.rglob("*.py")}
+PROGRAMS = sorted(name for text in TEXTS.values() for name in re.findall(r'HelperProgram\(\s*"([\w.]+)"', text))
+
+
+def parse_imports(node: ast.AST) -> set[str]:
+    """Return the modules of the package that are imported at run time."""
+    if isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING":
+        return set().union(*map(parse_imports, node.orelse))
+    if isinstance(node, ast.Import):
+        return {each.name for each in node.names if each.name.startswith("nacos_core")}
+    if isinstance(node, ast.ImportFrom) and node.module.startswith("nacos_core"):
+        folder = SOURCE.parent.joinpath(*node.module.split("."))
+        modules = {path.stem for path in folder.glob("*")}
+        return {f"{node.module}.{each.name}" if each.name in modules else node.module for each in node.names}
+    return set().union(*map(parse_imports, ast.iter_child_nodes(node)))
+
+
+def test_all_programs_are_found():
+    assert len(PROGRAMS) == 3
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_sources_are_exactly_the_imports(program):
+    sources = find_sources(program)
+    imported = set().union(*(parse_imports(ast.parse(each)) for each in sources.values()))
+    assert sources.keys() == imported | {program, "nacos_core.system.platforms"}
+    assert "nacos_core" not in sources, "the top of the package would bring the server with it"
+
+
+def test_frozen_application_does_not_start_itself(monkeypatch):
+    monkeypatch.setattr(sys, "frozen", True, raising=False)
+    program = HelperProgram("nacos_core.without_source", "the test")
+    with pytest.raises(NoInterpreter, match="no Python interpreter to start the test"):
+        program.run_blocking(b"", Limits(1, 2**30))
+
+
+def test_only_the_launcher_starts_the_interpreter():
+    """The guard of ``sync`` is no such program: it gets no input, and must start without any library."""
+    users = {path.name for path, text in TEXTS.items() if "sys.executable" in text}
+    assert users == {"helper_programs.py", "guarded_file.py"}
+
+
+def test_program_without_limits_runs_its_main():
+    program = HelperProgram("nacos_core.features.accounts.tasks.ldap_process", "the test")
+    ended = trio.run(program.run, b"{}")
+    assert b"missing required field `user`" in ended.stderr
