@@ -17,7 +17,9 @@ from nacos_core.features.config.commands import PublishConfig, PublishGray, Remo
 from nacos_core.features.locks.commands import ReleaseLock
 from nacos_core.features.naming.commands import ChangeMetadata, RegisterPersistent
 from nacos_core.features.naming.nearest import SetNearest
-from nacos_core.features.rollouts.commands import BeginRound
+from nacos_core.features.rollouts.commands import BeginRound, DecideWithEvidence, NoteRollout
+from nacos_core.features.rollouts.evidence import Evidence, Verdict
+from nacos_core.features.rollouts.reasons import say
 from nacos_core.features.rollouts.state import Baseline, Tally
 from nacos_core.features.webhooks.commands import AddTarget, Announce
 from nacos_core.features.webhooks.events import Event
@@ -113,6 +115,12 @@ NEWER_FIELDS: dict[str, list[Command]] = {
     "the `--groups` of a [webhook](webhooks.md)": [AddTarget(Target("a", "", "standard", ""), ("G",))],
     "canaries for each service in a [rollout](rollouts.md); until then all clients count together": [
         BeginRound(_KEY, 1, 1, Tally(), Tally(), step=1, threshold=1, baseline=Baseline(), exceptions=(2,))
+    ],
+    "the codes of the reasons of a rollout; until then only their English text is stored": [
+        NoteRollout(_KEY, 1, 1, Tally(), Tally(), say("unclear")),
+        DecideWithEvidence(
+            NoteRollout(_KEY, 1, 1, Tally(), Tally()), Evidence(verdicts=(Verdict("url", "bad", say("fails")),))
+        ),
     ],
 }
 """The same for fields, with examples. Each definition of ``needed_version`` is here."""

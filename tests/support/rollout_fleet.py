@@ -18,7 +18,7 @@ import trio.testing
 from nacos_core.client.grpc_engine import GrpcEngine
 from nacos_core.client.grpc_messages import Message
 from support.distro_nodes import NAMES, Nodes, play
-from support.rollout_reasons import check_translated
+from support.rollout_reasons import check_answer
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -198,8 +198,8 @@ class Fleet:
 
     async def status(self) -> dict:
         found = (await self.do("GET", "cs/rollout/list"))[0]
-        for text in (found["reason"], *(it["reason"] for it in found["evidence"]["checks"])):
-            check_translated(text)
+        for each in (found, *found["evidence"]["checks"]):
+            check_answer(each)
         return found
 
     async def until(self, step: int = 99) -> dict:

@@ -4,7 +4,10 @@ import re
 from functools import cache
 from pathlib import Path
 
-from nacos_core.features.rollouts.phrases import split_reason
+import msgspec
+
+from nacos_core.features.change_log.reasons import StoredReason
+from nacos_core.features.rollouts.stored_reasons import list_parts
 
 TABLE = Path(__file__).parents[2] / "console" / "src" / "views" / "rollouts" / "reasons.ts"
 
@@ -15,7 +18,15 @@ def read_translations() -> dict[str, str]:
     return dict(re.findall(r'^  "?([a-z-]+)"?: "(.+)",$', TABLE.read_text(), re.MULTILINE))
 
 
-def check_translated(reason: str) -> None:
+def check_translated(reason: StoredReason) -> None:
     """Fail if an English word remains in the Chinese form of a reason."""
-    text = "".join(read_translations()[each.code].format(**each.arguments) for each in split_reason(reason))
+    parts = list_parts(reason)
+    text = "".join(read_translations()[each.code].format(**each.arguments) for each in parts)
     assert not re.search(r"\b[a-z]{2,}\b", re.sub(r"`.*?`", "", text), re.ASCII), f"a part has no code: {text}"
+    assert parts == list_parts(str(reason)), "the codes differ from those of the same text in an earlier release"
+
+
+def check_answer(answer: dict) -> None:
+    """Check the reason in an answer of the API, and that its codes are those of its text."""
+    check_translated(answer["reason"])
+    assert answer["reasonParts"] == msgspec.to_builtins(list_parts(answer["reason"]))

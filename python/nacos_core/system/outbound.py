@@ -18,9 +18,31 @@ BODY_BYTES_MAX: Final = 64 * 1024
 """A longer body of a response is cut."""
 _CONNECT_SECONDS: Final = 5.0
 
+CAUSES: Final = {
+    "no-networks": "{option} lists no network: give every member the networks of the receivers",
+    "unknown-host": "the host {host} is not found",
+    "forbidden-host": "{option} does not allow {host} ({detail})",
+    "connection-refused": "no connection: it is refused",
+    "connection-timeout": "no connection: it is not accepted in time",
+    "unreachable": "no connection: the address cannot be reached",
+    "tls": "no connection: TLS has failed: {detail}",
+    "timeout": "it does not answer within {seconds} s",
+    "request-failed": "the request has failed: {detail}",
+}
+"""The message for each cause of ``NotReached``."""
+
 
 class NotReached(Exception):
-    """A request has no response. The message contains neither the path of the URL nor its credentials."""
+    """A request has no response. The message contains neither the path of the URL nor its credentials.
+
+    Attributes:
+        cause: one of ``CAUSES``.
+        arguments: the variable parts of its message.
+    """
+
+    def __init__(self, cause: str, **arguments: str) -> None:
+        super().__init__(CAUSES[cause].format(**arguments))
+        self.cause, self.arguments = cause, arguments
 
 
 class NoAnswer(NotReached):
@@ -46,17 +68,17 @@ async def resolve(allowed: Allowed, host: str) -> list[Address]:
     """Return the allowed addresses of a host. Raise ``NotReached`` if there is none."""
     networks = parse_networks(allowed.networks_text)
     if not networks:  # do not even resolve the name
-        raise NotReached(f"{allowed.option} lists no network: give every member the networks of the receivers")
+        raise NotReached("no-networks", option=allowed.option)
     try:
         with trio.fail_after(_CONNECT_SECONDS):
             found = await trio.socket.getaddrinfo(host, None, type=trio.socket.SOCK_STREAM)
     except (OSError, UnicodeError, trio.TooSlowError):
-        raise NotReached(f"the host {host} is not found") from None
+        raise NotReached("unknown-host", host=host) from None
     checked = {str(address[0]): networks.find(str(address[0])) for *_, address in found}
     if addresses := [each for each in checked.values() if not isinstance(each, NotAllowed)]:
         return addresses
     reasons = "; ".join(f"{ip}: {each.reason}" for ip, each in checked.items() if isinstance(each, NotAllowed))
-    raise NotReached(f"{allowed.option} does not allow {host} ({reasons})")
+    raise NotReached("forbidden-host", option=allowed.option, host=host, detail=reasons)
 
 
 class Caller:
@@ -102,11 +124,11 @@ class Caller:
             with trio.fail_after(seconds):
                 return await self._call(method, httpx.URL(url), dict(headers), body, trace)
         except trio.TooSlowError:
-            raise failure(f"it does not answer within {seconds:g} s") from None
+            raise failure("timeout", seconds=f"{seconds:g}") from None
         except (httpx.ConnectError, httpx.ConnectTimeout, ssl.SSLError) as error:
-            raise NotReached(f"no connection: {_explain(error)}") from None
+            raise _explain(error) from None
         except (httpx.HTTPError, httpx.InvalidURL, UnicodeError) as error:
-            raise NotReached(f"the request has failed: {type(error).__name__}") from None
+            raise NotReached("request-failed", detail=type(error).__name__) from None
 
     async def _call(
         self, method: str, url: "httpx.URL", headers: dict[str, str], body: bytes, trace: object
@@ -141,14 +163,14 @@ async def _read(response: "httpx.Response") -> Response:
     return Response(response.status_code, body, response.headers)
 
 
-def _explain(error: BaseException) -> str:
+def _explain(error: BaseException) -> NotReached:
     """Return the reason that the system gives for a failed connection."""
     cause: BaseException | None = error
-    reason = "it is not accepted in time"
+    reason = "connection-timeout"
     while cause is not None:
         if isinstance(cause, ssl.SSLError):
-            return f"TLS has failed: {getattr(cause, 'verify_message', None) or cause.reason}"
+            return NotReached("tls", detail=str(getattr(cause, "verify_message", None) or cause.reason))
         if isinstance(cause, OSError):
-            reason = "it is refused" if isinstance(cause, ConnectionRefusedError) else "the address cannot be reached"
+            reason = "connection-refused" if isinstance(cause, ConnectionRefusedError) else "unreachable"
         cause = cause.exceptions[0] if isinstance(cause, BaseExceptionGroup) else cause.__cause__ or cause.__context__
-    return reason
+    return NotReached(reason)

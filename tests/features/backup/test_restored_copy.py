@@ -41,7 +41,9 @@ async def read_reason_of_rollout(node: Node) -> str:
     answer = await trio.to_thread.run_sync(call_http, node.http_port, "GET", "/nacos/v3/admin/cs/rollout/list")
     change = await trio.to_thread.run_sync(call_http, node.http_port, "GET", "/nacos/v3/admin/change?id=rollout-1")
     reason = answer.json["data"][0]["reason"]
-    assert ("cluster resume" in change.json["data"]["change"]["reason"]) == ("cluster resume" in reason)
+    row = change.json["data"]["change"]
+    assert ("cluster resume" in row["reason"]) == ("cluster resume" in reason)
+    assert ("restored" in [each["code"] for each in row["reasonParts"]]) == ("cluster resume" in reason)
     return reason
 
 

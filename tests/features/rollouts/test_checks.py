@@ -107,7 +107,7 @@ def test_failing_instance_counts_only_if_it_was_good(good_before: list[str], sta
 
 
 GOOD, BAD = Reading("good"), read_status(503)
-HANGING, UNREACHED = Reading("unknown", "", "hanging"), Reading("unknown", "", "unreached")
+HANGING, UNREACHED = Reading("unknown", silence="hanging"), Reading("unknown", silence="unreached")
 
 
 @pytest.mark.parametrize(

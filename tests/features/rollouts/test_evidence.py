@@ -169,10 +169,10 @@ def answer(monkeypatch: pytest.MonkeyPatch) -> Callable[[Callable[[str], int]], 
             await trio.sleep(0.1)
             if (status := find_status(urlsplit(url).hostname)) == HANGS:
                 await trio.sleep(ANSWER_SECONDS)
-                raise NoAnswer("it does not answer within 5 s")
+                raise NoAnswer("timeout", seconds="5")
             if status:
                 return Response(status, b"", {})
-            raise NotReached("no connection: it is refused")
+            raise NotReached("connection-refused")
 
         monkeypatch.setattr(Caller, "call", call)
 

@@ -33,7 +33,7 @@ def judge(rollout: Rollout, found: Survey) -> str:
         decision = judging.decide(rollout, found, seconds * 1000)
     if isinstance(decision, BeginRound):
         return "next" if decision.step > rollout.step else "again"
-    return decision.ending if isinstance(decision, EndRollout) else decision.reason
+    return decision.ending if isinstance(decision, EndRollout) else str(decision.reason)
 
 
 @pytest.mark.parametrize(
@@ -78,7 +78,7 @@ def test_silent_member_is_awaited_and_then_needs_a_person() -> None:
     rollout, judging = begin(20), Judge()
     found = Survey({}, {}, {"n1": "host:8848"})
     reasons = [judging.decide(rollout, found, seconds * 1000) for seconds in (60, 89, 90)]
-    assert [each and each.reason[:36] for each in reasons] == [None, None, "the member host:8848 does not answer"]
+    assert [each and str(each.reason)[:36] for each in reasons] == [None, None, "the member host:8848 does not answer"]
 
 
 def test_large_groups_are_sampled_evenly() -> None:

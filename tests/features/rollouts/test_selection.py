@@ -75,12 +75,12 @@ def test_large_service_does_not_hide_the_failure_of_a_small_one():
     rollout = go_on(NEW, Judge().decide(NEW, found, 0))
     (canary,) = select(rollout.share, found, (200, 201))
     ended = decide(rollout, survey({"large": range(200), "small": (401 - canary,)}))
-    assert (ended.ending, ended.reason.partition("this concerns ")[2]) == ("taken-back", "small")
+    assert (ended.ending, str(ended.reason).partition("this concerns ")[2]) == ("taken-back", "small")
 
     sample = choose_sample(rollout, found, {ip: [ip] for ip in found.addresses}, ())
     read = {each: Reading("bad" if each == str(canary) else "good") for each in (*sample.selected, *sample.others)}
     (verdict,) = assess(rollout, Checks("/health"), Readings(0, sample, read), set(read))
-    assert (verdict.state, verdict.text.partition("this concerns ")[2]) == ("bad", "small")
+    assert (verdict.state, str(verdict.reason).partition("this concerns ")[2]) == ("bad", "small")
 
 
 @pytest.mark.parametrize("earlier", [{}, {"small": (200, 201)}], ids=["new", "deployed"])

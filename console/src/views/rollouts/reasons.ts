@@ -53,6 +53,7 @@ const PHRASES: Readonly<Record<string, string>> = {
   others: "其余 {total} 个中有 {count} 个异常",
   rejected: "{count} 个地址拒绝了新版本",
   "not-listening": "{count} 个地址读取了新版本但未监听",
+  "sync-undecided": "`sync` 既未应用也未拒绝新版本",
   crashing: "{count} 个地址上的客户端在读取新版本后反复退出",
   "check-bad-before": "有检查在变更前就未通过，无法据此评判新版本",
   "check-unwatched": "检查正常，但被观察的客户端均未获得新版本",

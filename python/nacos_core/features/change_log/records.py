@@ -5,6 +5,7 @@ from typing import Final
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.features.change_log.reasons import StoredReason
 from nacos_core.results.changes import Kind, State
 
 RECORDS_VERSION: Final = 4
@@ -15,6 +16,7 @@ OPEN_STATES: Final = ("draft", "open", "scheduled", "running", "paused", "waitin
 _RECORD_BYTES: Final = 300
 _ITEM_BYTES: Final = 150
 _RANGE_BYTES: Final = 20
+_PHRASE_BYTES: Final = 300
 
 
 class ConfigItem(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -63,7 +65,7 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     """That counter after its latest part."""
     state: State = "done"
     reviewer: str = ""
-    reason: str = ""
+    reason: StoredReason = ""
     """The comment of the reviewer, or why the rollout has its state."""
     is_override: bool = False
     undoes: str = ""
@@ -104,7 +106,8 @@ class Record(msgspec.Struct, frozen=True, array_like=True):
     def bytes_count(self) -> int:
         """An estimate of its size that takes constant time."""
         items_bytes = _ITEM_BYTES * (len(self.configs) + len(self.values) + len(self.filled))
-        other_bytes = len(self.message) + len(self.reason) + (len(self.instances.edits) if self.instances else 0)
+        reason_bytes = len(self.reason) if isinstance(self.reason, str) else _PHRASE_BYTES * len(self.reason.phrases)
+        other_bytes = len(self.message) + reason_bytes + (len(self.instances.edits) if self.instances else 0)
         return _RECORD_BYTES + items_bytes + _RANGE_BYTES * len(self.ranges) + other_bytes
 
     @property

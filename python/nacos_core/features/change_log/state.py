@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.features.change_log import released
+from nacos_core.features.change_log.reasons import StoredReason
 from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem, InstanceItems, Record, ValueItem
 from nacos_core.replication.era_ids import skip_to_era
 from nacos_core.replication.retention import LASTING_VERSION
@@ -36,7 +37,7 @@ class Fields(TypedDict, total=False):
     message: str
     state: State
     reviewer: str
-    reason: str
+    reason: StoredReason
     is_override: bool
     undoes: str
     ranges: tuple[tuple[int, int], ...]

@@ -8,11 +8,12 @@ from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.domain.config.gray_terms import Terms
 from nacos_core.domain.config.rules import check_key, read_message
 from nacos_core.domain.rollouts.plan import RELEASE
+from nacos_core.features.change_log.reasons import StoredReason
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import gray
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.service import ConfigCommands
-from nacos_core.features.rollouts.cohorts import drop_covered, hide_names, name_all
+from nacos_core.features.rollouts.cohorts import drop_covered, name_all
 from nacos_core.features.rollouts.commands import (
     AbortRollout,
     ContinueRollout,
@@ -21,8 +22,9 @@ from nacos_core.features.rollouts.commands import (
     StartRollout,
 )
 from nacos_core.features.rollouts.evidence import Evidence
-from nacos_core.features.rollouts.phrases import split_reason
+from nacos_core.features.rollouts.reasons import say
 from nacos_core.features.rollouts.state import Rollout, Rollouts, Tally
+from nacos_core.features.rollouts.stored_reasons import hide_names, list_parts
 from nacos_core.features.rollouts.tasks.starting import read_plan
 from nacos_core.results.rollouts import (
     CheckStatus,
@@ -50,11 +52,19 @@ from nacos_core.server.response_styles import MissingParameter
 from nacos_core.server.review_terms import read_terms
 
 
-def _describe_check(rollout: Rollout, evidence: Evidence, kind: Kind) -> CheckStatus:
-    verdict, target = evidence.find_verdict(kind), evidence.checks.show(kind)
-    if verdict.state == "good" and not rollout.selected.count:
-        return CheckStatus(kind, target, "unknown", "it is good, but no watched client has the new version")
-    return CheckStatus(kind, target, verdict.state, verdict.text)
+def _show_reason(call: Call, rollout: Rollout, reason: StoredReason) -> StoredReason:
+    """Return a reason as the user may see it."""
+    if reason and not all(may_view(call.context, call.request, key) for key in _find_keys(call, rollout)):
+        return hide_names(reason)
+    return reason
+
+
+def _describe_check(call: Call, rollout: Rollout, evidence: Evidence, kind: Kind) -> CheckStatus:
+    verdict = evidence.find_verdict(kind)
+    state, reason = verdict.state, _show_reason(call, rollout, verdict.reason)
+    if state == "good" and not rollout.selected.count:
+        state, reason = "unknown", say("check-unwatched")
+    return CheckStatus(kind, evidence.checks.show(kind), state, str(reason), list_parts(reason))
 
 
 def _find_keys(call: Call, rollout: Rollout) -> list[Key]:
@@ -81,7 +91,7 @@ def _describe_evidence(call: Call, rollout: Rollout, now_ms: int) -> RolloutEvid
         unheard_count=len(evidence.unheard),
         allowed_count=evidence.allowed_count,
         seconds=rollouts.count_watched_seconds(rollout, now_ms),
-        checks=[_describe_check(rollout, evidence, kind) for kind in evidence.checks.kinds],
+        checks=[_describe_check(call, rollout, evidence, kind) for kind in evidence.checks.kinds],
     )
 
 
@@ -103,13 +113,15 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
     has_due_time = rollout.step and not rollout.ended_ms and not is_halted
     namespace, group, data_id = rollout.key
     record = call.context.state[ChangeLog].find(rollout.name)
-    status = RolloutStatus(
+    reason = _show_reason(call, rollout, rollout.explain_halt() if is_halted else rollout.reason)
+    return RolloutStatus(
         id=rollout.id,
         namespace_id=namespace,
         group_name=group,
         data_id=data_id,
         state=rollout.phase,
-        reason=rollout.explain_halt() if is_halted else rollout.reason,
+        reason=str(reason),
+        reason_parts=list_parts(reason),
         steps=rollout.steps,
         step=rollout.step,
         pause_seconds=rollout.pause_seconds,
@@ -126,14 +138,6 @@ def _describe(call: Call, rollout: Rollout) -> RolloutStatus:
         configs_count=len(record.configs) + len(record.filled) if record else 1,
         values_count=len(record.values) if record else 0,
     )
-    if not all(may_view(call.context, call.request, key) for key in _find_keys(call, rollout)):
-        status.reason = hide_names(status.reason)
-        for each in status.evidence.checks:
-            each.reason = hide_names(each.reason)
-    status.reason_parts = split_reason(status.reason)
-    for each in status.evidence.checks:
-        each.reason_parts = split_reason(each.reason)
-    return status
 
 
 def _show(call: Call, id: object) -> RolloutStatus:

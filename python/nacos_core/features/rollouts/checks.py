@@ -4,7 +4,9 @@ from typing import Final, Literal
 
 import msgspec
 
-from nacos_core.results.rollouts import State
+from nacos_core.features.change_log.reasons import NO_REASON, Reason
+from nacos_core.features.rollouts.reasons import say
+from nacos_core.results.rollouts import Kind, State
 
 _HINT: Final = "PromQL info:"
 """Start of a warning that concerns only the style of a query. Prometheus 3 lists these apart."""
@@ -14,17 +16,24 @@ class Reading(msgspec.Struct, frozen=True):
     """The result of one request. Only an answer that says so is bad; all other failures are unknown."""
 
     state: State
-    detail: str = ""
+    detail: Reason = NO_REASON
     """Why it is not good. It contains no text of the answer."""
     silence: Literal["hanging", "unreached"] | None = None
     """Why there is no answer. ``hanging``: the connection was accepted, so the network is not the cause."""
+
+
+def name_check(kind: Kind) -> Reason:
+    """Return the name of a check as the subject of a reason."""
+    return {"health": say("health-path"), "prometheus": say("prometheus"), "url": say("url")}[kind]
 
 
 def read_status(status: int) -> Reading:
     """Judge the answer of a health path or a URL."""
     if status // 100 == 2:
         return Reading("good")
-    detail = f"it answers with status {status}" + (", and redirects are not followed" if status // 100 == 3 else "")
+    detail = say("status", status=status)
+    if status // 100 == 3:
+        detail += say("redirect")
     return Reading("bad" if status // 100 == 5 else "unknown", detail)
 
 
@@ -52,20 +61,20 @@ class _QueryAnswer(msgspec.Struct, rename="camel"):
 def read_query(status: int, body: bytes) -> Reading:
     """Judge the answer of Prometheus. Only 1 is good: a query in the style of an alert returns other numbers."""
     if status in (400, 422):
-        return Reading("unknown", "Prometheus refuses the query")
+        return Reading("unknown", say("query-refused"))
     if status != 200:
-        return Reading("unknown", read_status(status).detail or f"it answers with status {status}")
+        return Reading("unknown", read_status(status).detail or say("status", status=status))
     try:
         answer = msgspec.json.decode(body, type=_QueryAnswer)
         data = answer.data
         samples = [data.result] if isinstance(data, _Scalar) else [each.value for each in data.result]
         values = {float(text) for _, text in samples}
     except (ValueError, RecursionError):
-        return Reading("unknown", "the answer is too long, or no result of an instant query")
+        return Reading("unknown", say("query-answer"))
     if answer.is_partial or not all(each.startswith(_HINT) for each in answer.warnings or ()):
-        return Reading("unknown", "the answer is partial: run the query to see its warnings")
+        return Reading("unknown", say("query-partial"))
     if not values:
-        return Reading("unknown", "the result is empty")
+        return Reading("unknown", say("query-empty"))
     if not values <= {0, 1}:
-        return Reading("unknown", "the result is neither 0 nor 1: compare with `bool`")
-    return Reading("bad", "the result is 0") if 0 in values else Reading("good")
+        return Reading("unknown", say("query-not-boolean"))
+    return Reading("bad", say("query-zero")) if 0 in values else Reading("good")

@@ -9,10 +9,11 @@ from msgspec.structs import replace
 
 from nacos_core.common.names import Key
 from nacos_core.common.printable import to_line
+from nacos_core.features.change_log.reasons import Reason
+from nacos_core.features.rollouts.reasons import say
 
 COHORTS_VERSION: Final = 5
 """The first cluster version that stores cohorts. Before it, all listeners of a rollout count together."""
-_CONCERNS: Final = "; this concerns "
 _NAMED_COUNT: Final = 5
 
 Listener: TypeAlias = tuple[str, str]
@@ -95,15 +96,20 @@ def drop_covered(cohorts: Sequence[Cohort]) -> Iterator[Cohort]:
 
 def name_all(cohorts: Iterable[Cohort]) -> str:
     """Return the first few names, those of services first."""
-    names = list(dict.fromkeys(each.name for each in sorted(cohorts, key=lambda it: it.service is None)))
-    return ", ".join(names[:_NAMED_COUNT]) + (f" and {len(names) - _NAMED_COUNT} more" if names[_NAMED_COUNT:] else "")
+    names, more_count = _take_names(cohorts)
+    return f"{names} and {more_count} more" if more_count else names
 
 
-def add_names(finding: str, cohorts: Sequence[Cohort]) -> str:
+def add_names(finding: Reason, cohorts: Sequence[Cohort]) -> Reason:
     """Return a finding with the services and configurations that it is about."""
-    return f"{finding}{_CONCERNS}{name_all(cohorts)}" if cohorts else finding
+    if not cohorts:
+        return finding
+    names, more_count = _take_names(cohorts)
+    naming = say("concerns-many", names=names, count=more_count) if more_count else say("concerns", names=names)
+    return finding + say("semicolon") + naming
 
 
-def hide_names(reason: str) -> str:
-    """Undo ``add_names``, for a user who may view only a part of the change."""
-    return reason.partition(_CONCERNS)[0]
+def _take_names(cohorts: Iterable[Cohort]) -> tuple[str, int]:
+    """Return the first few names as one text, and the number of the others."""
+    names = list(dict.fromkeys(each.name for each in sorted(cohorts, key=lambda it: it.service is None)))
+    return ", ".join(names[:_NAMED_COUNT]), len(names[_NAMED_COUNT:])

@@ -1,6 +1,6 @@
 """Commands of the log for rollouts. People start, pause, continue and abort them; the leader proposes the others."""
 
-from typing import TYPE_CHECKING, ClassVar, Final, TypeAlias
+from typing import TYPE_CHECKING, ClassVar, Final, TypeAlias, cast
 
 from msgspec.structs import replace
 
@@ -9,6 +9,7 @@ from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.domain.values.rules import VALUE_BYTES_MAX
 from nacos_core.errors import CommandRefused
+from nacos_core.features.change_log.reasons import REASON_CODES_VERSION, Reason, StoredReason, to_stored
 from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import CONFIGURATION, PromoteGray, RemoveGray, WithGray
@@ -16,6 +17,7 @@ from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.rollouts import staging
 from nacos_core.features.rollouts.cohorts import COHORTS_VERSION, Cohort
 from nacos_core.features.rollouts.evidence import EVIDENCE_VERSION, Evidence
+from nacos_core.features.rollouts.reasons import say, verbatim, with_cause
 from nacos_core.features.rollouts.staging import AnyApply, Release
 from nacos_core.features.rollouts.state import (
     ERA_IDS_VERSION,
@@ -246,6 +248,7 @@ class _OfRollout(Command, frozen=True):
     """A change of an active rollout. If somebody has interfered with it, it ends instead. The outcome is its id."""
 
     min_version: ClassVar[int] = 2
+    best_version = REASON_CODES_VERSION
     is_follow_up = True
 
     key: Key
@@ -269,7 +272,8 @@ class _OfRollout(Command, frozen=True):
             changed = self._change(state, index, now_ms, rollout)
         if changed.phase == "waiting" != rollout.phase and _has_evidence(state):
             _announce(state, "rollout.waiting", now_ms, changed, "waits for a person")
-        _store(state, replace(changed, revision=rollout.revision + 1))
+        reason = to_stored(changed.reason, state[VersionState].used)
+        _store(state, replace(changed, reason=reason, revision=rollout.revision + 1))
         return rollout.id
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
@@ -289,7 +293,8 @@ class PauseRollout(_ByPerson, frozen=True, tag="rollout.pause"):
     need = "nothing"
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
-        return replace(rollout, phase="paused", reason=f"{self.user or 'a person'} paused it", is_cleared=False)
+        reason = say("paused-by", user=self.user) if self.user else say("paused")
+        return replace(rollout, phase="paused", reason=reason, is_cleared=False)
 
 
 class ContinueRollout(_ByPerson, frozen=True, tag="rollout.continue"):
@@ -311,7 +316,8 @@ class AbortRollout(_ByPerson, frozen=True, tag="rollout.abort"):
     need = "nothing"
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
-        return _end(state, index, now_ms, rollout, "aborted", f"{self.user or 'a person'} aborted it")
+        reason = say("aborted-by", user=self.user) if self.user else say("aborted")
+        return _end(state, index, now_ms, rollout, "aborted", reason)
 
 
 class Decision(_OfRollout, frozen=True):
@@ -320,6 +326,22 @@ class Decision(_OfRollout, frozen=True):
     revision: int
     selected: Tally
     others: Tally
+
+    def needed_version(self) -> int:
+        return REASON_CODES_VERSION if self.has_codes else self.min_version
+
+    def for_older_members(self) -> Command | None:
+        return self.without_codes() if self.has_codes else None
+
+    @property
+    def has_codes(self) -> bool:
+        """Whether its reason has codes. Each kind of decision has the field ``reason``, but at another place."""
+        return isinstance(cast("AnyDecision", self).reason, Reason)
+
+    def without_codes(self) -> "AnyDecision":
+        """Return the decision with only the English text of its reason."""
+        decision = cast("AnyDecision", self)
+        return replace(decision, reason=str(decision.reason))
 
     def _change(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if self.revision != rollout.revision:
@@ -335,7 +357,7 @@ class NoteRollout(Decision, frozen=True, tag="rollout.note"):
 
     need = "nothing"
 
-    reason: str = ""
+    reason: StoredReason = ""
     sick: tuple[str, ...] = ()
     unsteady: tuple[str, ...] = ()
 
@@ -353,13 +375,14 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
     threshold: int
     baseline: Baseline
     repeats_count: int = 0
-    reason: str = ""
+    reason: StoredReason = ""
     """Why the step is repeated."""
     exceptions: tuple[int, ...] = ()
     cohorts: tuple[Cohort, ...] = ()
 
     def needed_version(self) -> int:
-        return COHORTS_VERSION if self.exceptions or self.cohorts else self.min_version
+        needed = super().needed_version()
+        return max(needed, COHORTS_VERSION) if self.exceptions or self.cohorts else needed
 
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         stored = find_release(state.hub.configs, rollout.key, RELEASE)
@@ -371,7 +394,7 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
             rule, config = str(share), stored.config
             release = replace(rollout.release, rule=rule, content=config.content, type=config.type)
             if isinstance(outcome := state.apply_command(release, index, now_ms), NotApplied):
-                return _hold(rollout, f"the next step cannot be published: {outcome.text}")
+                return _hold(rollout, with_cause(say("step-refused"), verbatim(outcome.text)))
         count = sum(share.selects(each.position) for each in self.baseline.addresses)
         is_next = self.step > rollout.step
         return replace(
@@ -401,7 +424,7 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
     need = "nothing"
 
     ending: Ending
-    reason: str
+    reason: StoredReason
 
     def _decide(self, state: "StateMachine", index: int, now_ms: int, rollout: Rollout) -> Rollout:
         if self.ending == "finished":
@@ -419,7 +442,7 @@ class EndRollout(Decision, frozen=True, tag="rollout.end"):
                 )
             )
             if isinstance(outcome := state.apply_command(promotion, index, now_ms), NotApplied):
-                return _hold(rollout, f"the new version cannot become the formal one: {outcome.text}")
+                return _hold(rollout, with_cause(say("end-refused"), verbatim(outcome.text)))
         return _end(state, index, now_ms, rollout, self.ending, self.reason)
 
 
@@ -440,8 +463,13 @@ class DecideWithEvidence(Command, frozen=True, tag="rollout.evidence"):
     def parts(self, state: "StateMachine") -> Parts:
         return (self.decision,)
 
+    def needed_version(self) -> int:
+        return self.min_version if self.evidence == self.evidence.without_codes() else REASON_CODES_VERSION
+
     def for_older_members(self) -> Command | None:
-        return self.decision
+        """Drop the codes first, and the whole evidence only if that is not enough."""
+        older = replace(self, decision=self.decision.without_codes(), evidence=self.evidence.without_codes())
+        return self.decision if older == self else older
 
     def apply(self, state: "StateMachine", index: int, now_ms: int) -> RawOutcome:
         rollouts, decision = state[Rollouts], self.decision
@@ -472,11 +500,13 @@ class DecideWithEvidence(Command, frozen=True, tag="rollout.evidence"):
         )
 
 
-def _hold(rollout: Rollout, reason: str) -> Rollout:
+def _hold(rollout: Rollout, reason: StoredReason) -> Rollout:
     return replace(rollout, phase="waiting", reason=reason, is_cleared=False)
 
 
-def _end(state: "StateMachine", index: int, now_ms: int, rollout: Rollout, ending: Ending, reason: str) -> Rollout:
+def _end(
+    state: "StateMachine", index: int, now_ms: int, rollout: Rollout, ending: Ending, reason: StoredReason
+) -> Rollout:
     """Remove the releases unless they belong to somebody else by now, and announce the end."""
     configs, is_set = state.hub.configs, rollout.id in state[Rollouts].staged
     for key in state[Rollouts].find_keys(rollout):
@@ -506,7 +536,7 @@ def _has_evidence(state: "StateMachine") -> bool:
 def _announce(state: "StateMachine", type: EventType, now_ms: int, rollout: Rollout, predicate: str) -> None:
     """Queue one event for each namespace of a rollout, because a target may take only some namespaces."""
     rollouts, log = state[Rollouts], state[ChangeLog]
-    common: dict[str, str | int] = {"state": rollout.phase, "reason": rollout.reason}
+    common: dict[str, str | int] = {"state": rollout.phase, "reason": str(rollout.reason)}
     if has_evidence := _has_evidence(state):
         evidence, seconds = rollouts.summarize(rollout, now_ms), rollouts.count_watched_seconds(rollout, now_ms)
         common |= {"evidence": evidence, "addressesCount": rollout.selected.count, "watchedSeconds": seconds}

@@ -6,6 +6,9 @@ from typing import Final
 import msgspec
 
 from nacos_core.domain.rollouts.checks import NAMES, Checks
+from nacos_core.features.change_log.reasons import StoredReason
+from nacos_core.features.rollouts.checks import name_check
+from nacos_core.features.rollouts.reasons import say
 from nacos_core.features.rollouts.survey import Address
 from nacos_core.results.rollouts import Kind, State
 
@@ -21,7 +24,7 @@ class Verdict(msgspec.Struct, frozen=True, array_like=True):
 
     kind: Kind
     state: State
-    text: str = ""
+    reason: StoredReason = ""
     """Why it is not good."""
     good_count: int = 0
     """Instances whose health path is good."""
@@ -62,9 +65,14 @@ class Evidence(msgspec.Struct, frozen=True, array_like=True):
             instances_count=sum(each.healthy_count for each in canaries),
         )
 
+    def without_codes(self) -> "Evidence":
+        """Return the evidence as it is stored before ``REASON_CODES_VERSION``."""
+        verdicts = tuple(msgspec.structs.replace(each, reason=str(each.reason)) for each in self.verdicts)
+        return msgspec.structs.replace(self, verdicts=verdicts)
+
     def find_verdict(self, kind: Kind) -> Verdict:
         """Return the latest result of a check."""
-        unread = Verdict(kind, "unknown", f"{NAMES[kind]} was not read yet")
+        unread = Verdict(kind, "unknown", name_check(kind) + say("unread"))
         return next((each for each in self.verdicts if each.kind == kind), unread)
 
 

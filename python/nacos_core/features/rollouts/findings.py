@@ -3,12 +3,14 @@
 from collections import Counter
 from collections.abc import Container, Iterable, Sequence
 from math import sqrt
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal, TypeAlias, get_args
 
 import msgspec
 
 from nacos_core.common.printable import to_line
+from nacos_core.features.change_log.reasons import NO_REASON, Reason
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
+from nacos_core.features.rollouts.reasons import join_reasons, say, verbatim, with_examples
 from nacos_core.features.rollouts.state import Rollout, Tally
 from nacos_core.features.rollouts.survey import ADDRESS_CHARACTERS_MAX, Address, Survey
 
@@ -19,12 +21,7 @@ _DEVIATIONS_COUNT: Final = 3
 _NAMED_COUNT: Final = 3
 
 Trouble: TypeAlias = Literal["gone", "interrupted", "unhealthy", "behind"]
-_TEXTS: Final[dict[Trouble, str]] = {
-    "gone": "disconnected",
-    "interrupted": "disconnected and returned",
-    "unhealthy": "lost healthy instances",
-    "behind": "did not receive the new version",
-}
+"""Each is also the code of its phrase."""
 
 
 class _Comparison(msgspec.Struct, frozen=True):
@@ -163,28 +160,33 @@ class Findings:
         """Return whether the canaries of a cohort are clearly worse. They may lack their version until it is due."""
         return any(self._is_worse(each, is_due=is_due) for each in self._comparisons)
 
-    def explain(self, *, is_due: bool = True) -> str:
-        """Return the troubles of the worst cohort in words, and the names of all that have failed."""
+    def explain(self, *, is_due: bool = True) -> Reason:
+        """Return the troubles of the worst cohort, and the names of all that have failed."""
         failed = [each for each in self._comparisons if self._is_worse(each, is_due=is_due)]
         failed = failed or [each for each in self._comparisons if not self._is_well(each)] or [self._whole]
         failed.sort(key=lambda each: (-each.selected.failed, each.selected.count))
-        worst, parts = failed[0], []
-        for trouble, text in _TEXTS.items():
-            if ips := [ip for ip in worst.canaries if self.troubles.get(ip) == trouble]:
-                parts.append(f"{len(ips)} of {worst.selected.count} addresses {text} ({name_some(ips)})")
-        others = f"; {worst.others.failed} of {worst.others.count} others had troubles" if worst.others.count else ""
-        return add_names(", ".join(parts) + others, [each.cohort for each in failed if each.cohort])
+        return add_names(self._list_troubles(failed[0]), [each.cohort for each in failed if each.cohort])
 
-    def add_cohorts(self, finding: str, ips: Iterable[str]) -> str:
+    def _list_troubles(self, of: _Comparison) -> Reason:
+        """Return how many canaries have each trouble, and how many of the others have any."""
+        counted = []
+        for trouble in get_args(Trouble):
+            ips = [ip for ip in of.canaries if self.troubles.get(ip) == trouble]
+            if ips:
+                counted.append(with_examples(say(trouble, count=len(ips), total=of.selected.count), name_some(ips)))
+        others = say("others", count=of.others.failed, total=of.others.count) if of.others.count else NO_REASON
+        return join_reasons(join_reasons(*counted, separator=verbatim(", ")), others)
+
+    def add_cohorts(self, finding: Reason, ips: Iterable[str]) -> Reason:
         """Return a finding with the names of the cohorts of its addresses."""
         named = set(ips)
         cohorts = (each.cohort for each in self._comparisons if each.cohort)
         return add_names(finding, [each for each in cohorts if not named.isdisjoint(each.ips)])
 
 
-def place_in_step(rollout: Rollout, finding: str) -> str:
+def place_in_step(rollout: Rollout, finding: Reason) -> Reason:
     """Return a finding together with the present step."""
-    return f"in the step of {rollout.steps[rollout.step - 1]} %, {finding}"
+    return say("in-step", percent=rollout.steps[rollout.step - 1]) + finding
 
 
 def name_some(names: Sequence[str]) -> str:

@@ -1,20 +1,23 @@
 """Decides after each survey whether a rollout goes on, is taken back, or waits for a person (reference/rollouts.md)."""
 
-from collections.abc import Container, Iterable, Mapping, Sized
+from collections.abc import Container, Iterable, Mapping, Sequence, Sized
 from math import ceil
 from typing import Final, TypedDict
 
 from msgspec.structs import replace
 
 from nacos_core.common.names import Key
+from nacos_core.features.change_log.reasons import NO_REASON, Reason
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.rollouts.cohorts import Cohort, add_names, narrow
 from nacos_core.features.rollouts.commands import AnyDecision, BeginRound, EndRollout, NoteRollout
-from nacos_core.features.rollouts.evidence import SUSPECTS_COUNT_MAX, Evidence, count_of
+from nacos_core.features.rollouts.evidence import SUSPECTS_COUNT_MAX, Evidence
 from nacos_core.features.rollouts.findings import Findings, find_disturbing, name_some, place_in_step
+from nacos_core.features.rollouts.reasons import join_reasons, say, with_cause, with_examples
 from nacos_core.features.rollouts.selection import are_all_single, choose
 from nacos_core.features.rollouts.staging import Staged
 from nacos_core.features.rollouts.state import Baseline, Rollout, Tally
+from nacos_core.features.rollouts.stored_reasons import read_reason
 from nacos_core.features.rollouts.survey import Address, Share, Survey
 
 SETTLE_SECONDS: Final = 10
@@ -100,30 +103,54 @@ def _decide_first_step(
     rollout: Rollout, staged: Staged | None, survey: Survey, evidence: Evidence, timers: _Timers
 ) -> AnyDecision | None:
     """Begin the first step once all listeners have the old version, or have had time to get it."""
+    # Both timers must run before any return, or they would start anew.
     silence = _describe_silence(survey, timers)
     has_waited = timers.has_settled("start")
-    if rollout.phase != "running":
+    if rollout.phase != "running" or _are_checks_unread(evidence, timers):
         return None
-    are_current = all(each.current_count == each.listeners_count for each in survey.addresses.values())
-    is_ready = has_waited or (survey.listeners_count > 0 and are_current)
     head = _head(rollout, Tally(), Tally())
-    if evidence.checks.kinds and timers.read_ms is None:
-        return None
     if rollout.is_cleared:
         return _advance(rollout, survey, head)
+    is_ready = has_waited or _are_all_current(survey)
     if not is_ready or survey.silent or survey.unsettled:
         return NoteRollout(**head, reason=silence) if silence else None
-    if (doubts := _describe_doubts(evidence)) and survey.find_usable():
-        reason = f"a check is not good before the change, so it cannot judge the new version: {doubts}"
-        return NoteRollout(**head, reason=reason) if timers.has_reading_settled("doubts") else None
+    return _begin_if_testable(rollout, staged, survey, evidence, timers)
+
+
+def _begin_if_testable(
+    rollout: Rollout, staged: Staged | None, survey: Survey, evidence: Evidence, timers: _Timers
+) -> AnyDecision | None:
+    """Decide about the start when the clients of all members are known."""
+    head = _head(rollout, Tally(), Tally())
+    doubts = _describe_doubts(evidence)
+    if doubts and survey.find_usable():
+        if not timers.has_reading_settled("doubts"):
+            return None
+        return NoteRollout(**head, reason=with_cause(say("check-bad-before"), doubts))
     if staged and isinstance(staged.apply, ApplyFolder) and not survey.listeners_count:
-        # A pipeline has one command for all commits. The clients of an existing configuration get a pause to come.
-        seconds = rollout.pause_seconds if any(revision for _, revision in staged.revisions) else 0
-        reason = "no client listens, so it was applied without a test"
-        return EndRollout(**head, ending="finished", reason=reason) if timers.has_lasted("unheard", seconds) else None
-    if staged and are_all_single(survey):
+        return _finish_untested(rollout, staged, timers)
+    if staged and are_all_single(survey):  # steps would protect nobody, so the last one comes first
         return _advance(replace(rollout, step=len(rollout.steps) - 1), survey, head)
     return _advance(rollout, survey, head)
+
+
+def _finish_untested(rollout: Rollout, staged: Staged, timers: _Timers) -> EndRollout | None:
+    """Apply a folder that has no listeners, without asking a person: a pipeline has one command for all commits."""
+    has_existing = any(revision for _, revision in staged.revisions)
+    # The clients of an existing configuration get a pause to come.
+    if not timers.has_lasted("unheard", rollout.pause_seconds if has_existing else 0):
+        return None
+    return EndRollout(**_head(rollout, Tally(), Tally()), ending="finished", reason=say("untested"))
+
+
+def _are_all_current(survey: Survey) -> bool:
+    """Return whether there are listeners, and each has the version that it should have."""
+    are_current = all(each.current_count == each.listeners_count for each in survey.addresses.values())
+    return are_current and survey.listeners_count > 0
+
+
+def _are_checks_unread(evidence: Evidence, timers: _Timers) -> bool:
+    return bool(evidence.checks.kinds) and timers.read_ms is None
 
 
 class _Evaluation:
@@ -149,8 +176,7 @@ class _Evaluation:
         failure = self._find_failed_check()
         has_check_failed = bool(failure) and self._timers.has_reading_settled("check")
         if rejecting := sorted(self._survey.rejections):
-            counted = count_of(len(rejecting), "address")
-            finding = f"{counted} rejected the new version ({name_some(rejecting)})"
+            finding = with_examples(say("rejected", count=len(rejecting)), name_some(rejecting))
             return self._take_back(self._found.add_cohorts(finding, rejecting))
         if has_check_failed:
             return self._take_back(failure)
@@ -158,21 +184,21 @@ class _Evaluation:
             has_settled = self._timers.has_settled("worse")
             return self._take_back(self._found.explain(is_due=is_due)) if has_settled else self._note()
         if self._rollout.is_cleared:
-            is_unread = self._evidence.checks.kinds and self._timers.read_ms is None
+            is_unread = _are_checks_unread(self._evidence, self._timers)
             return self._note() if failure or is_unread else _advance(self._rollout, self._survey, self._head)
         if self._survey.unsettled:
-            return self._note(self._silence if self._rollout.phase == "running" else "")
+            return self._note(self._silence if self._rollout.phase == "running" else NO_REASON)
         if self._is_interruption_over():
             return self._repeat_after_interruption()
         if self._rollout.phase == "running" and is_due and not failure:
             return self._await_files() if self._survey.trying else self._conclude(is_tried=is_tried)
         return self._note()
 
-    def _find_failed_check(self) -> str:
+    def _find_failed_check(self) -> Reason:
         """Return why a check is bad. It may fail because of a member, such as a health path that asks the server."""
         if self._is_recovering or self._awaited:
-            return ""
-        return "; ".join(each.text for each in self._evidence.verdicts if each.state == "bad")
+            return NO_REASON
+        return join_reasons(*(read_reason(each.reason) for each in self._evidence.verdicts if each.state == "bad"))
 
     def _is_disturbance_recent(self) -> bool:
         if not self._disturbing:
@@ -200,49 +226,54 @@ class _Evaluation:
             return True
         return bool(self._disturbing) and self._awaited <= self._survey.down and not self._found.unknown_count
 
-    def _take_back(self, finding: str) -> AnyDecision:
+    def _take_back(self, finding: Reason) -> AnyDecision:
         return EndRollout(**self._head, ending="taken-back", reason=place_in_step(self._rollout, finding))
 
     def _repeat_after_interruption(self) -> AnyDecision:
         survey = _ignore_silence(self._survey, self._awaited)
-        reason = "a member was interrupted, so the step is watched again"
-        return _repeat(self._rollout, survey, self._found, self._rollout.repeats_count, reason)
+        return _repeat(self._rollout, survey, self._found, self._rollout.repeats_count, say("member-interrupted"))
 
     def _await_files(self) -> AnyDecision | None:
-        finding = f"`sync` has neither applied nor rejected the new version ({name_some(sorted(self._survey.trying))})"
-        is_late = self._timers.has_lasted("trying", TRYING_SECONDS_MAX)
-        return self._note(place_in_step(self._rollout, finding) if is_late else "")
+        if not self._timers.has_lasted("trying", TRYING_SECONDS_MAX):
+            return self._note()
+        return self._ask_person(say("sync-undecided"), sorted(self._survey.trying))
 
     def _conclude(self, *, is_tried: bool) -> AnyDecision | None:
         """Decide at the end of the pause, for a step that is not clearly worse."""
-        found = self._found
+        found, dying = self._found, self._evidence.dying
         if self._survey.silent:
             return self._note(self._silence)
-        if found.unknown_count and self._is_recovering:
-            return self._note()
         if found.unknown_count:
-            return self._note(f"{found.unknown_count} addresses have not returned after a member was interrupted")
-        if self._exceeds_tolerance(dying := self._evidence.dying):
-            finding = f"clients at {count_of(len(dying), 'address')} keep ending after they have read the new version"
-            return self._note(place_in_step(self._rollout, f"{finding} ({name_some(dying)})"))
+            return self._note(NO_REASON if self._is_recovering else say("not-returned", count=found.unknown_count))
+        if self._exceeds_tolerance(dying):
+            return self._ask_person(say("crashing", count=len(dying)), dying)
         if not found.selected.count:
-            return self._repeat_unclear_step("no client of this step listens")
+            return self._repeat_unclear_step(say("step-empty"))
         if not found.is_well:
             return self._repeat_unclear_step(place_in_step(self._rollout, found.explain()))
-        if self._exceeds_tolerance(unheard := self._find_awaited_readers()):
-            finding = (
-                f"{count_of(len(unheard), 'address')} read the new version without listening ({name_some(unheard)})"
-            )
-            seconds = max(self._rollout.pause_seconds, DELIVERY_SECONDS)
-            is_late = any(self._timers.has_lasted(f"reader {ip}", seconds) for ip in unheard)
-            return self._note(place_in_step(self._rollout, finding) if is_late else "")
-        if not is_tried or (self._evidence.checks.kinds and not self._timers.was_read_since("tried")):
+        unheard = self._find_awaited_readers()
+        if self._exceeds_tolerance(unheard):
+            return self._await_readers(unheard)
+        return self._pass_if_proven() if is_tried else self._note()
+
+    def _await_readers(self, unheard: Sequence[str]) -> AnyDecision | None:
+        seconds = max(self._rollout.pause_seconds, DELIVERY_SECONDS)
+        if not any(self._timers.has_lasted(f"reader {ip}", seconds) for ip in unheard):
+            return self._note()
+        return self._ask_person(say("not-listening", count=len(unheard)), unheard)
+
+    def _pass_if_proven(self) -> AnyDecision | None:
+        """Pass a step whose clients are well, once the checks confirm that and each cohort has had a canary."""
+        if self._evidence.checks.kinds and not self._timers.was_read_since("tried"):
             return self._note()
         if doubts := _describe_doubts(self._evidence):
             return self._repeat_unclear_step(place_in_step(self._rollout, doubts))
         if untried := self._find_untried():
-            return self._repeat_unclear_step(add_names("new listeners have had no canary", untried))
+            return self._repeat_unclear_step(add_names(say("no-canary"), untried))
         return _advance(self._rollout, self._survey, self._head)
+
+    def _ask_person(self, finding: Reason, ips: Sequence[str]) -> AnyDecision | None:
+        return self._note(place_in_step(self._rollout, with_examples(finding, name_some(ips))))
 
     def _find_untried(self) -> list[Cohort]:
         """Before the last step, return the cohorts that have come too late for a canary, and could have one."""
@@ -270,16 +301,16 @@ class _Evaluation:
         tolerated_count = self._found.selected.count * self._rollout.tolerance_percent // 100
         return len(suspects) > min(tolerated_count, SUSPECTS_COUNT_MAX - 1)
 
-    def _repeat_unclear_step(self, cause: str) -> AnyDecision | None:
+    def _repeat_unclear_step(self, cause: Reason) -> AnyDecision | None:
         """Watch the step again, or wait for a person if that cannot help."""
         if not self._timers.has_settled("unclear"):
             return self._note()
         if self._rollout.repeats_count >= REPEATS_COUNT_MAX or not self._survey.find_usable():
-            return self._note(f"no clear result: {cause}")
-        reason = f"no clear result, so the step is watched again: {cause}"
+            return self._note(with_cause(say("unclear"), cause))
+        reason = with_cause(say("unclear-again"), cause)
         return _repeat(self._rollout, self._survey, self._found, self._rollout.repeats_count + 1, reason)
 
-    def _note(self, reason: str = "") -> AnyDecision | None:
+    def _note(self, reason: Reason = NO_REASON) -> AnyDecision | None:
         """Record new findings, if there are any. With a reason, the rollout then waits for a person."""
         rollout, found = self._rollout, self._found
         down = self._survey.down.intersection(rollout.baseline.members)
@@ -287,7 +318,7 @@ class _Evaluation:
         is_same = found.selected == rollout.selected and found.others == rollout.others
         if is_same and not (reason or found.sick or unsteady):
             return None
-        return NoteRollout(**self._head, reason=reason, sick=tuple(found.sick), unsteady=tuple(unsteady))
+        return NoteRollout(**self._head, reason=reason or "", sick=tuple(found.sick), unsteady=tuple(unsteady))
 
 
 class _Head(TypedDict):
@@ -309,60 +340,79 @@ def _ignore_silence(survey: Survey, node_ids: Container[str]) -> Survey:
     return replace(survey, silent=silent)
 
 
-def _describe_silence(survey: Survey, timers: _Timers) -> str:
-    """Return the reason to wait for a person if members have been silent or unsettled for too long, else ``""``."""
+def _describe_silence(survey: Survey, timers: _Timers) -> Reason:
+    """Return the reason to wait for a person if members have been silent or unsettled for too long."""
     if survey.unsettled and timers.has_lasted("unsettled", UNSETTLED_SECONDS_MAX):
-        return f"a member keeps interrupting its clients ({', '.join(survey.unsettled)})"
-    if not survey.silent or not timers.has_lasted("silent", RECOVERY_SECONDS):
-        return ""
-    return f"the member {', '.join(sorted(survey.silent.values()))} does not answer, so its clients are unknown"
+        return with_examples(say("member-unsteady"), ", ".join(survey.unsettled))
+    if survey.silent and timers.has_lasted("silent", RECOVERY_SECONDS):
+        return say("member-silent", member=", ".join(sorted(survey.silent.values())))
+    return NO_REASON
 
 
-def _describe_doubts(evidence: Evidence) -> str:
-    """Return why the checks are no pass; an empty text if they are one."""
-    doubts = "; ".join(each.text for each in evidence.verdicts if each.state != "good")
-    return doubts or ("a check has failed for a while" if evidence.has_check_failed else "")
+def _describe_doubts(evidence: Evidence) -> Reason:
+    """Return why the checks are no pass; no reason if they are one."""
+    doubts = join_reasons(*(read_reason(each.reason) for each in evidence.verdicts if each.state != "good"))
+    return doubts or (say("check-unsteady") if evidence.has_check_failed else NO_REASON)
 
 
 def _advance(rollout: Rollout, survey: Survey, head: _Head) -> AnyDecision:
     """Begin the next step, or finish after the last one."""
     if rollout.step == len(rollout.steps):
-        reason = "a person allowed the end without evidence" if rollout.is_cleared else "all steps have passed"
-        return EndRollout(**head, ending="finished", reason=reason)
+        return EndRollout(**head, ending="finished", reason=say("allowed") if rollout.is_cleared else say("passed"))
     addresses, choice = survey.find_usable(), choose(rollout.share, survey, rollout.steps[rollout.step])
     if not rollout.is_cleared and (choice.overreach or not addresses):
-        reason = choice.overreach or "no client listens to the configuration and has its version"
-        return NoteRollout(**head, reason=reason)
+        return NoteRollout(**head, reason=choice.overreach or say("no-listener"))
     return _begin_round(head, rollout.step + 1, choice.share, survey, addresses)
 
 
-def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: int, reason: str) -> AnyDecision:
+def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: int, reason: Reason) -> AnyDecision:
     """Watch the step again. Addresses that have not recovered stay on record, unless new ones have replaced them."""
     head, share = _head(rollout, found.selected, found.others), rollout.share
     addresses = {each.ip: each for each in survey.find_usable()}
-    groups = [each.ips for each in narrow(survey.cohorts, addresses) if len(each.ips) > 1] or [tuple(addresses)]
-    lacks_canaries = not all(any(share.selects(addresses[ip].position) for ip in ips) for ips in groups)
-    if rollout.phase == "running" and addresses and lacks_canaries:
+    if rollout.phase == "running" and _lacks_canaries(share, survey.cohorts, addresses):
         choice = choose(share, survey, rollout.steps[rollout.step - 1])
         if choice.overreach:
             return NoteRollout(**head, reason=choice.overreach)
         share = choice.share
-    is_whole = found.are_cohorts_whole and survey.listeners_count >= rollout.baseline.listeners_count
-    are_replaced = found.are_replaced or (is_whole and not found.is_calm)
-    for old in rollout.baseline.addresses:
-        trouble, new = found.troubles.get(old.ip), survey.addresses.get(old.ip)
-        if trouble is None or (trouble == "gone" and are_replaced):
-            continue
-        if trouble == "gone" and rollout.share.selects(old.position):
+
+    are_replaced = _are_gone_replaced(rollout, survey, found)
+    for old in _list_troubled(rollout, found, are_replaced=are_replaced):
+        if found.troubles[old.ip] == "gone" and rollout.share.selects(old.position):
             share = rollout.share  # no further client gets a version that may have ended this one
-        connections, members = (new.connections, new.members) if new else ([], 0)
-        addresses[old.ip] = replace(old, connections=connections, members=members)
+        # It keeps its former counts, and so its trouble. Only a further reconnection is a new interruption.
+        new = survey.addresses.get(old.ip) or Address(old.ip, old.position)
+        addresses[old.ip] = replace(old, connections=new.connections, members=new.members)
+
     survey = replace(survey, cohorts=[*rollout.cohorts, *survey.cohorts])
     begun = _begin_round(head, rollout.step, share, survey, addresses.values())
     baseline = begun.baseline
     if not are_replaced:
         baseline = replace(baseline, listeners_count=max(baseline.listeners_count, rollout.baseline.listeners_count))
     return replace(begun, baseline=baseline, repeats_count=repeats_count, reason=reason)
+
+
+def _lacks_canaries(share: Share, cohorts: Iterable[Cohort], addresses: Mapping[str, Address]) -> bool:
+    """Return whether a cohort that can be split has no canary. Without such cohorts, all addresses count as one."""
+    if not addresses:
+        return False
+    canaries = {ip for ip, each in addresses.items() if share.selects(each.position)}
+    groups = [each.ips for each in narrow(cohorts, addresses) if len(each.ips) > 1] or [tuple(addresses)]
+    return any(canaries.isdisjoint(ips) for ips in groups)
+
+
+def _are_gone_replaced(rollout: Rollout, survey: Survey, found: Findings) -> bool:
+    """Return whether a deployment explains the missing addresses.
+
+    That is so if as many clients listen as before, and the control group has lost many addresses too.
+    """
+    is_whole = found.are_cohorts_whole and survey.listeners_count >= rollout.baseline.listeners_count
+    return found.are_replaced or (is_whole and not found.is_calm)
+
+
+def _list_troubled(rollout: Rollout, found: Findings, *, are_replaced: bool) -> list[Address]:
+    """Return the addresses of the baseline whose trouble still counts in the next round."""
+    harmless = (None, "gone") if are_replaced else (None,)
+    return [each for each in rollout.baseline.addresses if found.troubles.get(each.ip) not in harmless]
 
 
 def _begin_round(head: _Head, step: int, share: Share, survey: Survey, addresses: Iterable[Address]) -> BeginRound:

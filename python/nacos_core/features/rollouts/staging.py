@@ -12,10 +12,12 @@ from nacos_core.common.names import Key
 from nacos_core.common.rollout_defaults import NOTHING_TO_ROLL_OUT
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
+from nacos_core.features.change_log.reasons import Reason
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange, revision_of
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate, Refill
 from nacos_core.features.config.folders import ApplyFolder
 from nacos_core.features.config.releases import STEP, is_step
+from nacos_core.features.rollouts.reasons import say
 from nacos_core.features.rollouts.survey import Share
 from nacos_core.features.values.filling import Filling
 from nacos_core.features.values.state import Values
@@ -44,22 +46,22 @@ class Staged(msgspec.Struct, frozen=True, array_like=True):
         """The configurations that have a release."""
         return [key for key, _ in self.revisions]
 
-    def find_interference(self, state: "StateMachine") -> str | None:
+    def find_interference(self, state: "StateMachine") -> Reason | None:
         """Return what somebody else has changed, so that the clients no longer test what would be applied."""
         configs = state.hub.configs
         for key, revision in (*self.revisions, *((each.command.key, each.base) for each in self.apply.changes)):
             if revision_of(configs.get(*key)) != revision:
-                return f"somebody changed {key[1]}/{key[2]}"
+                return say("changed", name=f"{key[1]}/{key[2]}")
         for key in self.keys:
             if not is_step(configs, key, RELEASE):
-                return f"somebody stopped or replaced the gray release {RELEASE} of {key[1]}/{key[2]}"
+                return say("other-release-ended", name=f"{key[1]}/{key[2]}")
         for reference, number in self.value_revisions.items():
             if state[Values].find_revision(reference) != number:
-                return f"somebody changed the value {reference}"
+                return say("value-changed", name=reference)
         known = set(self.keys)
         for each in self.apply.find_refills(state):  # a new template would get the value without any step
             if not each.release and each.key not in known:
-                return f"somebody made {each.group}/{each.data_id} refer to one of its values"
+                return say("value-used", name=f"{each.group}/{each.data_id}")
         return None
 
 

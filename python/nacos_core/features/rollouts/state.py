@@ -7,12 +7,15 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
+from nacos_core.features.change_log.reasons import Reason, StoredReason, to_stored
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.cohorts import Cohort
 from nacos_core.features.rollouts.evidence import Evidence, summarize
+from nacos_core.features.rollouts.reasons import join_reasons, say, verbatim
 from nacos_core.features.rollouts.staging import Staged
+from nacos_core.features.rollouts.stored_reasons import read_reason
 from nacos_core.features.rollouts.survey import Address, Share
 from nacos_core.features.values.changes import ValueChange
 from nacos_core.replication.commands import encode, md5
@@ -25,10 +28,8 @@ if TYPE_CHECKING:
     from nacos_core._core import ConfigView, GrayView
     from nacos_core.replication.state_machine import StateMachine
 
-_PAUSED_COPY: Final = (
-    "this cluster is a restored copy, so it watches no client and takes no step until `nacos-core cluster resume`"
-)
-_HELD: Final = "held since a forced promotion: abort it, or release it with `nacos-core cluster resume`"
+_RESUME_COMMAND: Final = verbatim(" `nacos-core cluster resume`")
+_HELD: Final = say("held") + _RESUME_COMMAND
 """The reason that marks a held rollout. Snapshots store it, so it must not change."""
 ERA_IDS_VERSION: Final = 5
 """The first cluster version in which the ids of rollouts jump with an era."""
@@ -85,7 +86,7 @@ class _ReleasedRollout(msgspec.Struct, frozen=True, array_like=True):
     release_digest: str
     """With these two digests the rollout notices changes by others."""
     phase: Phase = "running"
-    reason: str = ""
+    reason: StoredReason = ""
     revision: int = 0
     """Number of changes. A decision of the leader is refused if the rollout has changed since its survey."""
     step: int = 0
@@ -146,9 +147,9 @@ class Rollout(_ReleasedRollout, frozen=True):
         """The addresses of the baseline that get the new version."""
         return [each for each in self.baseline.addresses if self.share.selects(each.position)]
 
-    def explain_halt(self) -> str:
+    def explain_halt(self) -> Reason:
         """Return the reason to show while it is active in a restored copy that is paused."""
-        return "; ".join(filter(None, (self.reason, _PAUSED_COPY)))
+        return join_reasons(read_reason(self.reason), say("restored") + _RESUME_COMMAND)
 
 
 class SavedRollouts(msgspec.Struct):
@@ -190,7 +191,7 @@ class Rollouts:
 
     def list_held(self) -> list[Rollout]:
         """Return the rollouts that a forced promotion has paused."""
-        return [each for each in self.active.values() if each.reason == _HELD]
+        return [each for each in self.active.values() if each.reason in (_HELD, str(_HELD))]
 
     def find_active(self, key: Key) -> Rollout | None:
         """Return the rollout that has a release of a configuration."""
@@ -245,9 +246,10 @@ class Rollouts:
 
     def begin_era(self, state: "StateMachine", era: int) -> None:
         """See ``EraObserver``. Running rollouts are paused; the others wait for a person already."""
+        reason = to_stored(_HELD, state[VersionState].used)
         for each in list(self.active.values()):
             if each.phase == "running":
-                paused = msgspec.structs.replace(each, phase="paused", reason=_HELD, is_cleared=False)
+                paused = msgspec.structs.replace(each, phase="paused", reason=reason, is_cleared=False)
                 state[ChangeLog].restate(each.name, "paused")
                 self.put(paused)
         for key, each in self.active.items():  # this refuses late decisions of the former primary
@@ -298,19 +300,19 @@ def digest_release(release: "GrayView | None") -> str:
     return md5(encode((digest_formal(release.config), release.kind, release.rule, release.priority)))
 
 
-def find_interference(state: "StateMachine", rollout: Rollout) -> tuple[Ending, str] | None:
+def find_interference(state: "StateMachine", rollout: Rollout) -> tuple[Ending, Reason] | None:
     """Return how and why a rollout ends if somebody else has changed its configuration or its release."""
     if (staged := state[Rollouts].staged.get(rollout.id)) is not None:
         return ("aborted", why) if (why := staged.find_interference(state)) else None
     formal, release = state.hub.configs.get(*rollout.key), find_release(state.hub.configs, rollout.key, RELEASE)
     if digest_formal(formal) != rollout.formal_digest:
         if formal is None:
-            return "aborted", "somebody removed the configuration"
+            return "aborted", say("removed")
         if formal.md5 == rollout.md5:
-            return "finished", "somebody published the new version to all clients"
-        return "aborted", "somebody published another version, which all clients get instead"
+            return "finished", say("published")
+        return "aborted", say("replaced")
     if release is None:
-        return "aborted", f"somebody stopped the gray release {RELEASE}"
+        return "aborted", say("release-stopped")
     if digest_release(release) != rollout.release_digest:
-        return "aborted", f"somebody replaced the gray release {RELEASE}; it stays, and nothing watches it"
+        return "aborted", join_reasons(say("release-replaced"), say("release-unwatched"))
     return None

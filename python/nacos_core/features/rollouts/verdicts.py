@@ -5,20 +5,22 @@ from typing import Final
 
 import msgspec
 
-from nacos_core.domain.rollouts.checks import NAMES, Checks
-from nacos_core.features.rollouts.checks import Reading
+from nacos_core.domain.rollouts.checks import Checks
+from nacos_core.features.change_log.reasons import Reason
+from nacos_core.features.rollouts.checks import Reading, name_check
 from nacos_core.features.rollouts.cohorts import Cohort, add_names
 from nacos_core.features.rollouts.evidence import Verdict
 from nacos_core.features.rollouts.findings import is_clearly_worse, name_some
+from nacos_core.features.rollouts.reasons import join_reasons, say, verbatim, with_cause, with_examples
 from nacos_core.features.rollouts.state import Rollout
+from nacos_core.features.rollouts.stored_reasons import read_reason
 from nacos_core.features.rollouts.survey import Survey
-from nacos_core.results.rollouts import Kind
+from nacos_core.results.rollouts import Kind, State
 
 PROBED_COUNT_MAX: Final = 64
 """Instances with the new version whose health path is read, unless there are more cohorts."""
 PROBED_OTHERS_COUNT_MAX: Final = 32
 """The same with the old version."""
-_NOT_GOOD_BEFORE: Final = "; it had not passed before the change either"
 
 
 class Sample(msgspec.Struct, frozen=True):
@@ -89,53 +91,88 @@ def assess(rollout: Rollout, checks: Checks, readings: Readings, good_before: Co
 def _assess_single(rollout: Rollout, kind: Kind, reading: Reading, good_before: Container[str]) -> Verdict:
     if reading.state == "good":
         return Verdict(kind, "good")
-    text = f"{NAMES[kind]} {'fails' if reading.state == 'bad' else 'cannot be read'}: {reading.detail}"
+    if reading.state == "bad":
+        reason = name_check(kind) + say("fails") + verbatim(" ") + reading.detail
+    else:
+        reason = with_cause(name_check(kind) + say("unreadable"), reading.detail)
     if kind in good_before:
-        return Verdict(kind, reading.state, text)
-    return Verdict(kind, "unknown", text + _NOT_GOOD_BEFORE if rollout.step else text)
+        return Verdict(kind, reading.state, reason)
+    return Verdict(kind, "unknown", join_reasons(reason, say("check-never-passed")) if rollout.step else reason)
 
 
 def _assess_health(rollout: Rollout, readings: Readings, good_before: Container[str]) -> Verdict:
     """Return the verdict of the worst cohort, with the counts of all."""
-    sample, found = readings.sample, readings.by_target
-    whole = _assess_sample(rollout, sample, found, good_before)
-    parts = [(it, _assess_sample(rollout, part, found, good_before)) for it, part in sample.cohorts if part.selected]
+
+    def assess_sample(sample: Sample) -> Verdict:
+        return _HealthComparison(rollout, sample, readings.by_target, good_before).assess()
+
+    whole = assess_sample(readings.sample)
+    parts = [(cohort, assess_sample(part)) for cohort, part in readings.sample.cohorts if part.selected]
     for state in ("bad", "unknown"):
-        if failed := [(cohort, verdict) for cohort, verdict in parts if verdict.state == state]:
-            text = add_names(failed[0][1].text, [cohort for cohort, _ in failed])
-            return msgspec.structs.replace(whole, state=failed[0][1].state, text=text)
+        failed = [(cohort, verdict) for cohort, verdict in parts if verdict.state == state]
+        if failed:
+            _, first = failed[0]
+            reason = add_names(read_reason(first.reason), [cohort for cohort, _ in failed])
+            return msgspec.structs.replace(whole, state=first.state, reason=reason)
     return whole
 
 
-def _assess_sample(
-    rollout: Rollout, sample: Sample, found: Mapping[str, Reading], good_before: Container[str]
-) -> Verdict:
-    targets, others = (sample.selected, sample.others) if rollout.step else (sample.others, ())
-    if not targets:
-        return Verdict("health", "unknown", "the health path has no instance to probe")
-    compared = [each for each in targets if each in good_before]
-    controls = [each for each in others if each in good_before]
-    bad = {each for each in (*targets, *others) if found[each].state == "bad"}
-    # Silence may be a fault of the leader's network. The others show that; without them, only a connection does.
-    silences = ("hanging", "unreached") if others else ("hanging",)
-    troubled = bad.union(each for each in (*compared, *others) if found[each].silence in silences)
-    is_worse = _is_worse(rollout, bad, compared, controls) or _is_worse(rollout, troubled, compared, controls or others)
-    failing = [each for each in targets if each in troubled]
-    unread = [each for each in targets if found[each].state == "unknown" and each not in troubled]
-    good_count = len(targets) - len(failing) - len(unread)
-    counts = good_count, len({each.rpartition(":")[0] for each in failing}) if rollout.step else 0
-    if not is_worse and good_count * 100 >= len(targets) * (100 - rollout.tolerance_percent):
-        return Verdict("health", "good", "", *counts)
-    named, verb = (failing, "fails") if failing else (unread, "cannot be read")
-    text = f"the health path {verb} on {len(named)} of {len(targets)} instances ({name_some(sorted(named))})"
-    text += f": {found[named[0]].detail}"
-    if failing and controls:
-        text += f"; {len(troubled.intersection(controls))} of {len(controls)} others had troubles"
-    if rollout.step and not any(each in good_before for each in named):
-        text += _NOT_GOOD_BEFORE
-    return Verdict("health", "bad" if is_worse else "unknown", text, *counts)
+class _HealthComparison:
+    """The readings of the health path on the instances of one sample."""
 
+    def __init__(
+        self, rollout: Rollout, sample: Sample, readings: Mapping[str, Reading], good_before: Container[str]
+    ) -> None:
+        self._rollout, self._readings, self._good_before = rollout, readings, good_before
+        # Before the first step no instance has the new version, and the check must prove itself on the others.
+        self._judged, self._others = (sample.selected, sample.others) if rollout.step else (sample.others, ())
+        # Only an instance that was good before the step can show what the step has done.
+        self._canaries = [each for each in self._judged if each in good_before]
+        self._controls = [each for each in self._others if each in good_before]
 
-def _is_worse(rollout: Rollout, failing: set[str], canaries: Sequence[str], controls: Sequence[str]) -> bool:
-    share = len(failing.intersection(controls)) / len(controls) if controls else 0
-    return is_clearly_worse(len(failing.intersection(canaries)), len(canaries), share, rollout.tolerance_percent)
+    def assess(self) -> Verdict:
+        """Return the verdict: bad if the canaries are clearly worse, and good if almost all of them answer well."""
+        if not self._judged:
+            return Verdict("health", "unknown", name_check("health") + say("no-instance"))
+        bad = self._find_in_state("bad", (*self._judged, *self._others))
+        troubled = bad | self._find_silent()
+        is_worse = self._is_worse(bad, self._controls) or self._is_worse(troubled, self._controls or self._others)
+
+        failing = troubled.intersection(self._judged)
+        unread = self._find_in_state("unknown", self._judged) - troubled
+        good_count = len(self._judged) - len(failing) - len(unread)
+        failing_count = len({each.rpartition(":")[0] for each in failing}) if self._rollout.step else 0
+        if not is_worse and good_count * 100 >= len(self._judged) * (100 - self._rollout.tolerance_percent):
+            return Verdict("health", "good", "", good_count, failing_count)
+        reason = self._explain(troubled, unread)
+        return Verdict("health", "bad" if is_worse else "unknown", reason, good_count, failing_count)
+
+    def _find_in_state(self, state: State, instances: Iterable[str]) -> set[str]:
+        return {each for each in instances if self._readings[each].state == state}
+
+    def _find_silent(self) -> set[str]:
+        # Silence may be a fault of the leader's network. The others show that; without them, only a connection does.
+        silences = ("hanging", "unreached") if self._others else ("hanging",)
+        return {each for each in (*self._canaries, *self._others) if self._readings[each].silence in silences}
+
+    def _is_worse(self, failing: set[str], controls: Sequence[str]) -> bool:
+        share = len(failing.intersection(controls)) / len(controls) if controls else 0
+        failed_count = len(failing.intersection(self._canaries))
+        return is_clearly_worse(failed_count, len(self._canaries), share, self._rollout.tolerance_percent)
+
+    def _explain(self, troubled: set[str], unread: set[str]) -> Reason:
+        """Name the failing instances, or else those that cannot be read, with the answer of the first."""
+        failing = troubled.intersection(self._judged)
+        if failing:
+            named, predicate = failing, say("fails-on", count=len(failing), total=len(self._judged))
+        else:
+            named, predicate = unread, say("unreadable-on", count=len(unread), total=len(self._judged))
+        first = next(each for each in self._judged if each in named)
+        finding = with_examples(name_check("health") + predicate, name_some(sorted(named)))
+        reasons = [with_cause(finding, self._readings[first].detail)]
+        if failing and self._controls:
+            troubled_count = len(troubled.intersection(self._controls))
+            reasons.append(say("others", count=troubled_count, total=len(self._controls)))
+        if self._rollout.step and named.isdisjoint(self._canaries):
+            reasons.append(say("check-never-passed"))
+        return join_reasons(*reasons)

@@ -129,7 +129,7 @@ async def list_all_changes(call: Call, asked: FindChanges) -> ChangePage:
                 for _ in builder.collect():
                     count += 1
                     yield
-                if (row := _finish(call, builder)) is not None:
+                if (row := builder.finish()) is not None:
                     found.append((row, builder))
             yield
 
@@ -261,21 +261,13 @@ async def _refuse_ambiguous(call: Call, index: Index, number: str) -> None:
         raise RequestError(400, VALIDATION, doubt)
 
 
-def _finish(call: Call, builder: RowBuilder) -> ChangeRow | None:
-    """Return a row. That of an active rollout says if this cluster halts it."""
-    row, rollout = builder.finish(), builder.change.rollout
-    if row is not None and row.is_open and rollout is not None and call.context.cluster.is_paused_copy:
-        row.reason = rollout.explain_halt()
-    return row
-
-
 async def _find(call: Call, index: Index, id: str) -> tuple[ChangeRow, RowBuilder]:
     """Return a change that the user may view. Others cannot tell it from one that does not exist."""
     rights = Rights(call)
     if (change := index.find(id)) is not None:
         builder = RowBuilder(rights, change, CHANGES_COUNT_MAX)
         await call.context.background.run_steps(builder.collect())
-        if (row := _finish(call, builder)) is not None:
+        if (row := builder.finish()) is not None:
             return row, builder
     if rights.may("v", "config", (ANY, ANY, ANY)):
         raise RequestError(404, NOT_FOUND, f"there is no change {id[:40]}, or it is too old: see `nacos-core changes`")

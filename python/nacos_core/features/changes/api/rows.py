@@ -4,12 +4,13 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from nacos_core.common.names import Key
+from nacos_core.features.change_log.reasons import StoredReason
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.naming.instance_log import InstanceEdit
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.review.visibility import Viewer
-from nacos_core.features.rollouts.cohorts import hide_names
-from nacos_core.features.rollouts.phrases import split_reason
+from nacos_core.features.rollouts.state import Rollout
+from nacos_core.features.rollouts.stored_reasons import hide_names, list_parts
 from nacos_core.results.changes import ChangedInstance, ChangedItem, ChangeRow
 from nacos_core.server.authorization import ANY, is_administrator, may, may_read_all
 from nacos_core.server.call import Call
@@ -30,6 +31,7 @@ class Rights:
         self.reviews = context.state[Reviews]
         self.may = partial(may, context, request)
         self.viewer = build_viewer(context, request)
+        self.is_paused_copy = context.cluster.is_paused_copy
 
     def may_view(self, item: Item) -> bool:
         """Return whether the user may know of an item."""
@@ -93,15 +95,32 @@ class RowBuilder:
 
     def finish(self) -> ChangeRow | None:
         """Return the row; None if it lists nothing. A request that is not applied is shown as a whole, or not."""
-        change, record, rollout = self.change, self.change.record, self.change.rollout
+        change = self.change
         if not (self._listed or self._listed_filled):
             return None
         sees_request = change.request is None or self._rights.viewer.may_see(change.request)
-        if not sees_request and change.kind == "request" and record.state != "done":
+        if not sees_request and change.kind == "request" and change.record.state != "done":
             return None
-        is_active = rollout is not None and not rollout.ended_ms
-        pending = change.request if change.request and change.request.stage in PENDING else None
-        reason = hide_names(record.reason) if self._is_partial else record.reason
+        row, reason = self._build_row(), self._find_reason()
+        if change.kind == "rollout":
+            row.reason, row.reason_parts = str(reason), list_parts(reason)
+        elif sees_request:  # the comment of a reviewer belongs to the request
+            row.reason = str(reason)
+        self._add_request(row, is_visible=sees_request)
+        _add_rollout(row, change.rollout)
+        _add_undos(row, change)
+        return row
+
+    def _find_reason(self) -> StoredReason:
+        """Return why the change has its state. An active rollout also says if this cluster halts it."""
+        record, rollout = self.change.record, self.change.rollout
+        is_halted = record.is_open and self._rights.is_paused_copy
+        reason = rollout.explain_halt() if rollout is not None and is_halted else record.reason
+        return hide_names(reason) if self._is_partial else reason
+
+    def _build_row(self) -> ChangeRow:
+        """Return the row with the fields that need only the record and the items."""
+        change, record = self.change, self.change.record
         return ChangeRow(
             change_id=change.id,
             id=record.released_id,
@@ -113,18 +132,17 @@ class RowBuilder:
             user=record.user,
             message=record.message,
             reviewer=record.reviewer,
-            reason=reason if sees_request or change.kind == "rollout" else "",
-            reason_parts=split_reason(reason) if change.kind == "rollout" else [],
-            percent=(0, *rollout.steps)[rollout.step] if rollout and is_active else None,
-            due_time=pending.at_ms or None if pending else None,
-            is_stale=pending is not None and self._rights.reviews.is_stale(pending),
-            request_id=change.request.id if change.request and sees_request else None,
-            rollout_id=rollout.id if rollout else None,
+            reason="",
+            percent=None,
+            due_time=None,
+            is_stale=False,
+            request_id=None,
+            rollout_id=None,
             is_override=record.is_override,
-            undoes_id=change.undoes.id if change.undoes else record.undoes or None,
-            undone_by_id=change.undone_by.id if change.undone_by else None,
-            undoes=change.undoes.released_id if change.undoes else record.undoes or None,
-            undone_by=change.undone_by.released_id if change.undone_by else None,
+            undoes_id=record.undoes or None,
+            undone_by_id=None,
+            undoes=record.undoes or None,
+            undone_by=None,
             namespaces=sorted(self._namespaces or {each[0] for each in self.filled}),
             items=list(map(_describe_item, self._listed or self.items[: self._listed_count])),
             items_count=len(self.items),
@@ -135,6 +153,32 @@ class RowBuilder:
             filled_count=len(self.filled),
             clients=None,
         )
+
+    def _add_request(self, row: ChangeRow, *, is_visible: bool) -> None:
+        request = self.change.request
+        if request is None:
+            return
+        if is_visible:
+            row.request_id = request.id
+        if request.stage in PENDING:
+            row.due_time = request.at_ms or None
+            row.is_stale = self._rights.reviews.is_stale(request)
+
+
+def _add_rollout(row: ChangeRow, rollout: Rollout | None) -> None:
+    if rollout is None:
+        return
+    row.rollout_id = rollout.id
+    if not rollout.ended_ms:
+        row.percent = rollout.steps[rollout.step - 1] if rollout.step else 0
+
+
+def _add_undos(row: ChangeRow, change: Change) -> None:
+    """Give both ids of the changes that are still kept. For any other, the row has the id from the record."""
+    if change.undoes is not None:
+        row.undoes_id, row.undoes = change.undoes.id, change.undoes.released_id
+    if change.undone_by is not None:
+        row.undone_by_id, row.undone_by = change.undone_by.id, change.undone_by.released_id
 
 
 def _describe_item(item: Item) -> ChangedItem:

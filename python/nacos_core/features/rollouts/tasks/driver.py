@@ -114,7 +114,7 @@ class RolloutDriver:
         )
         if not context.state[VersionState].allows(EVIDENCE_VERSION, context.cluster.founding_version):
             return decision
-        if decision is None and evidence == stored:
+        if decision is None and evidence.without_codes() == stored.without_codes():
             return None
         good_targets = readings.good_targets if readings and isinstance(decision, BeginRound) else ()
         return DecideWithEvidence(decision or unchanged, evidence, good_targets)

@@ -8,7 +8,9 @@ import trio
 
 from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.errors import InvalidParameter
+from nacos_core.features.change_log.reasons import Reason
 from nacos_core.features.rollouts.checks import Reading, read_query, read_status
+from nacos_core.features.rollouts.reasons import say, verbatim, with_cause
 from nacos_core.features.rollouts.verdicts import Readings, Sample
 from nacos_core.results.rollouts import Kind
 from nacos_core.server.context import Context
@@ -44,6 +46,16 @@ async def check_reach(context: Context, checks: Checks) -> None:
             await resolve(_find_allowed(context, kind), urlsplit(url).hostname or "")
         except NotReached as error:
             raise InvalidParameter(f"{NAMES[kind]} cannot be read: {error}") from None
+
+
+def explain_failure(error: NotReached) -> Reason:
+    """Return why a request has no response. Each cause is also the code of a phrase."""
+    if error.cause in ("tls", "request-failed"):
+        reason = with_cause(say(error.cause), verbatim(error.arguments["detail"]))
+    else:
+        reason = say(error.cause, **error.arguments)
+    is_of_connection = error.cause in ("tls", "connection-refused", "connection-timeout", "unreachable")
+    return with_cause(say("no-connection"), reason) if is_of_connection else reason
 
 
 class Prober:
@@ -100,7 +112,9 @@ class Prober:
             for location in (*readings.sample.selected, *readings.sample.others):
                 # Clients choose this host, so it must be an allowed address before it becomes part of a URL.
                 if isinstance(self._networks.find(location.rpartition(":")[0]), NotAllowed):
-                    readings.by_target[location] = Reading("unknown", "--health-check-networks does not allow it")
+                    readings.by_target[location] = Reading(
+                        "unknown", say("forbidden", option="--health-check-networks")
+                    )
                 else:
                     nursery.start_soon(read, location, "health", self._checks.build_health_url(location))
         return readings
@@ -110,5 +124,5 @@ class Prober:
             async with self._slots:
                 response = await self._callers[kind].call("GET", url, {"connection": "close"}, b"", ANSWER_SECONDS)
         except NotReached as error:
-            return Reading("unknown", str(error), "hanging" if isinstance(error, NoAnswer) else "unreached")
+            return Reading("unknown", explain_failure(error), "hanging" if isinstance(error, NoAnswer) else "unreached")
         return read_query(response.status, response.body) if kind == "prometheus" else read_status(response.status)

@@ -1,15 +1,11 @@
-"""The codes and arguments of the reason of a rollout, for programs and for the translations of the console.
+"""The phrases from which rollouts build their reasons. The console translates them by their codes."""
 
-The log and the snapshots have each reason as an English sentence, which members of released versions write and show. So
-the codes are found when an answer is made. The tests of rollouts check that no part of a reason is without a code.
-"""
-
-import re
-from functools import cache
-from string import Formatter
 from typing import Final
 
-from nacos_core.results.rollouts import ReasonPart
+from nacos_core.features.change_log.reasons import NO_REASON, Phrase, Reason
+
+VERBATIM: Final = "text"
+"""The code of words that no language changes, such as addresses, or that come from elsewhere, such as a refusal."""
 
 PHRASES: Final = {
     "concerns-many": "this concerns {names} and {count} more",
@@ -56,6 +52,7 @@ PHRASES: Final = {
     "others": "{count} of {total} others had troubles",
     "rejected": "{count} address{plural} rejected the new version",
     "not-listening": "{count} address{plural} read the new version without listening",
+    "sync-undecided": "`sync` has neither applied nor rejected the new version",
     "crashing": "clients at {count} address{plural} keep ending after they have read the new version",
     "check-bad-before": "a check is not good before the change, so it cannot judge the new version",
     "check-unwatched": "it is good, but no watched client has the new version",
@@ -92,43 +89,39 @@ PHRASES: Final = {
     "colon": ": ",
     "semicolon": "; ",
 }
-"""Longer phrases come before their parts."""
+"""The English text of each code. ``{plural}`` follows from ``{count}``.
 
-_ARGUMENTS: Final = {
-    "names": "[^;]+",
-    "name": r"[^\s;]+",
-    "user": "^.+",
-    "member": ".+?",
-    "host": r"\S+",
-    "option": r"--[\w-]+",
-    "detail": ".*?",
-    "plural": "(?:es)?",
-}
-"""All others are numbers."""
+``stored_reasons.py`` also finds these texts in the reasons of earlier releases. For that, longer phrases come before
+their parts, and a new wording needs a new code.
+"""
 
 
-def split_reason(reason: str) -> list[ReasonPart]:
-    """Return the phrases of a reason. What lies between them, such as the text of a refusal, has the code ``text``."""
-    if not reason:
-        return []
-    parts, end = [], 0
-    for found in _compile_all().finditer(reason):
-        code = list(PHRASES)[int((found.lastgroup or "").removeprefix("_"))]
-        arguments = {name.partition("_")[0]: text for name, text in found.groupdict().items() if text}
-        if between := reason[end : found.start()]:
-            parts.append(ReasonPart("text", {"text": between}))
-        parts.append(ReasonPart(code, {name: text for name, text in arguments.items() if name not in ("", "plural")}))
-        end = found.end()
-    return [*parts, ReasonPart("text", {"text": reason[end:]})] if reason[end:] else parts
+def say(code: str, **arguments: str | int) -> Reason:
+    """Return the reason that consists of one phrase."""
+    text = PHRASES[code].format(**arguments, plural="" if arguments.get("count") == 1 else "es")
+    return Reason((Phrase(code, text, tuple((name, str(value)) for name, value in arguments.items())),))
 
 
-@cache
-def _compile_all() -> re.Pattern[str]:
-    """Return one pattern, in which the phrase with the number 7 is the group ``_7``, and its count ``count_7``."""
-    patterns = []
-    for number, phrase in enumerate(PHRASES.values()):
-        pattern = ""
-        for text, name, _, _ in Formatter().parse(phrase):
-            pattern += re.escape(text) + (f"(?P<{name}_{number}>{_ARGUMENTS.get(name, '[0-9]{1,12}')})" if name else "")
-        patterns.append(f"(?P<_{number}>{pattern})")
-    return re.compile("|".join(patterns))
+def verbatim(text: str) -> Reason:
+    """Return words that are not translated."""
+    return Reason((Phrase(VERBATIM, text),))
+
+
+def with_cause(reason: Reason, cause: Reason) -> Reason:
+    """Return ``reason: cause``."""
+    return reason + say("colon") + cause
+
+
+def with_examples(reason: Reason, examples: str) -> Reason:
+    """Return ``reason (examples)``."""
+    return reason + verbatim(f" ({examples})")
+
+
+def join_reasons(*reasons: Reason, separator: Reason | None = None) -> Reason:
+    """Return the reasons that are not empty, with a semicolon or the ``separator`` between them."""
+    joined = NO_REASON
+    for each in filter(None, reasons):
+        if joined:
+            joined += separator or say("semicolon")
+        joined += each
+    return joined
