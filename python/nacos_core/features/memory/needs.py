@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 from nacos_core.common.names import Key
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.commands import RollbackConfig
+from nacos_core.features.review.planned import list_awaited_changes
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.features.rollouts.state import Rollouts
 
@@ -74,9 +75,8 @@ def _list_open_events(state: "StateMachine") -> Iterator[int]:
 
 
 def _list_earlier_changes(state: "StateMachine") -> Iterator[int]:
-    """Yield the changes of values on which pending requests build. See ``planned.find_revision``."""
-    for edit in (edit for request in state[Reviews] if request.stage in PENDING for edit in request.edits):
-        revisions = [revision for _, revision in edit.used_values]
-        if edit.is_of_value and edit.before is not None:
-            revisions.append(int(edit.before.fields["revision"]))
-        yield from (-each for each in revisions if each < 0)
+    """Yield the changes of values on which pending requests build."""
+    for request in state[Reviews]:
+        if request.stage in PENDING:
+            for edit in request.edits:
+                yield from list_awaited_changes(edit)

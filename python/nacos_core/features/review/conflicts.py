@@ -1,16 +1,16 @@
 """Refuses a scheduled change at once if it, or another one, is already known to fail at its time."""
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.review.edits import Edit
+from nacos_core.features.review.edits import Edit, list_sharers
 from nacos_core.features.review.planned import PLANNED_VERSION, Planned, list_used_keys
 from nacos_core.features.review.state import BASES_VERSION, Request, Reviews
 from nacos_core.features.rollouts.commands import StartChangeRollout, StartRollout
 from nacos_core.features.rollouts.state import Rollouts
-from nacos_core.features.values.state import reference_of
 from nacos_core.replication.versions import VersionState
 
 if TYPE_CHECKING:
@@ -21,65 +21,111 @@ def check_schedule(state: "StateMachine", request: Request, now_ms: int) -> None
     """Raise ``CommandRefused`` unless a request, as it is about to be stored, fits between the other changes."""
     if state[VersionState].used < PLANNED_VERSION or request.at_ms <= now_ms:
         return
-    reviews, find_id = state[Reviews], state[ChangeLog].find_id
-    keys, plan = list_used_keys(request.edits), reviews.find_plan(request)
+    plan = state[Reviews].find_plan(request)
     for edit in request.edits:
-        if edit.key in plan and _changes_access(state, edit, plan[edit.key]):
-            what = f"{edit.key[2]} first, with another secrecy or sharing"
-            raise CommandRefused(f"{find_id(plan[edit.key].name)} changes {what}: schedule this after it is applied")
-        if (rollout := state[Rollouts].find_active(edit.key)) is not None:
-            rest_ms = (len(rollout.steps) - rollout.step) * rollout.pause_seconds * 1000
-            step_end_ms = max(now_ms, rollout.round_ms + rollout.pause_seconds * 1000)
-            if rollout.id not in state[Rollouts].staged or step_end_ms + rest_ms >= request.at_ms:
-                raise CommandRefused(f"{find_id(rollout.name)} rolls out {edit.key[2]}: wait for its end, or abort it")
-
+        if edit.key in plan:
+            _check_access(state, edit, plan[edit.key])
+        _check_rollout(state, edit, request.at_ms, now_ms)
     if state[VersionState].used >= BASES_VERSION:
         _check_references(state, request, plan)
+    _check_other_requests(state, request, plan)
 
-    earlier = {each.name for key, each in plan.items() if key in keys}
-    old = reviews.get(request.id)
-    is_displaced = old is not None and not reviews.is_stale(old) and reviews.is_stale(request)
+
+def _check_access(state: "StateMachine", edit: Edit, earlier: Planned) -> None:
+    if _changes_access(state, edit, earlier):
+        id, what = state[ChangeLog].find_id(earlier.name), f"{edit.key[2]} first, with another secrecy or sharing"
+        raise CommandRefused(f"{id} changes {what}: schedule this after it is applied")
+
+
+def _check_rollout(state: "StateMachine", edit: Edit, at_ms: int, now_ms: int) -> None:
+    """Refuse an edit of a configuration that is rolled out, unless it can build on the result."""
+    rollout = state[Rollouts].find_active(edit.key)
+    if rollout is None:
+        return
+    pause_ms = rollout.pause_seconds * 1000
+    step_end_ms = max(now_ms, rollout.round_ms + pause_ms)
+    earliest_end_ms = step_end_ms + (len(rollout.steps) - rollout.step) * pause_ms
+    is_in_plan = rollout.id in state[Rollouts].staged  # see ``planned.list_rolling``
+    if not is_in_plan or earliest_end_ms >= at_ms:
+        id = state[ChangeLog].find_id(rollout.name)
+        raise CommandRefused(f"{id} rolls out {edit.key[2]}: wait for its end, or abort it")
+
+
+def _check_other_requests(state: "StateMachine", request: Request, plan: dict[Key, Planned]) -> None:
+    """Refuse a request unless it and each other request for the same keys can both be applied at their times."""
+    reviews, keys = state[Reviews], list_used_keys(request.edits)
+    earlier_names = {each.name for key, each in plan.items() if key in keys}
+    stored = reviews.get(request.id)
+    outdates_itself = stored is not None and not reviews.is_stale(stored) and reviews.is_stale(request)
+    for other in _list_competing(reviews, request, keys):
+        is_stale = reviews.is_stale(other)
+        if other.name in earlier_names:
+            _check_earlier(state, other, request.at_ms, is_stale=is_stale)
+        if outdates_itself or (not is_stale and reviews.is_stale(other, beside=request)):
+            id = state[ChangeLog].find_id(other.name)
+            remedy = "withdraw it, and schedule the changes in the order of their times"
+            raise CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
+        if not is_stale:
+            _check_releases(state, other, request)
+
+
+def _list_competing(reviews: Reviews, request: Request, keys: set[Key]) -> Iterator[Request]:
+    """Yield the other requests that wait for their time, and depend on one of these keys."""
     for other in reviews:
         if other.id == request.id or not other.is_planned or keys.isdisjoint(list_used_keys(other.edits)):
             continue
-        if other.stage == "open" and other.author != request.author:  # its approval is checked
-            continue
-        id, is_stale = find_id(other.name), reviews.is_stale(other)
-        if other.name in earlier and is_stale:
-            raise CommandRefused(f"{id} comes before this change, but is outdated: renew or withdraw it first")
-        if other.name in earlier and _find_end_ms(reviews, other) >= request.at_ms:
-            raise CommandRefused(f"{id} changes the same, and is not done before this time: choose a later one")
-        if is_displaced or (not is_stale and reviews.is_stale(other, beside=request)):
-            remedy = "withdraw it, and schedule the changes in the order of their times"
-            raise CommandRefused(f"{id} changes the same, and one of the two would fail at its time: {remedy}")
-        if not is_stale and state[VersionState].used >= BASES_VERSION:
-            first, second = sorted((other, request), key=lambda it: (it.at_ms, it.id))
-            if key := _find_plain_release(first, second, reviews.find_plan(second, beside=request)):
-                why = f"a gray release of {key[2]} would be plain, although the configuration is a template by then"
-                raise CommandRefused(f"together with {id}, {why}: give the release references too")
-            if key := _find_shared_release(state, first, second):
-                why = f"also concerns a gray release of {key[2]}, and the later change would fail at its time"
-                raise CommandRefused(f"{id} {why}: schedule that one after the earlier one is applied")
+        # An open request of another author is checked when it is approved.
+        if other.stage != "open" or other.author == request.author:
+            yield other
+
+
+def _check_earlier(state: "StateMachine", earlier: Request, at_ms: int, *, is_stale: bool) -> None:
+    """Refuse to build on a request that will not have taken effect at this time."""
+    id = state[ChangeLog].find_id(earlier.name)
+    if is_stale:
+        raise CommandRefused(f"{id} comes before this change, but is outdated: renew or withdraw it first")
+    if _find_end_ms(state[Reviews], earlier) >= at_ms:
+        raise CommandRefused(f"{id} changes the same, and is not done before this time: choose a later one")
+
+
+def _check_releases(state: "StateMachine", other: Request, request: Request) -> None:
+    """Refuse a request that collides with another in a gray release. The plan has no releases, so it misses that."""
+    if state[VersionState].used < BASES_VERSION:
+        return
+    id = state[ChangeLog].find_id(other.name)
+    first, second = sorted((other, request), key=lambda it: (it.at_ms, it.id))
+    if key := _find_plain_release(first, second, state[Reviews].find_plan(second, beside=request)):
+        why = f"a gray release of {key[2]} would be plain, although the configuration is a template by then"
+        raise CommandRefused(f"together with {id}, {why}: give the release references too")
+    if key := _find_shared_release(state, first, second):
+        why = f"also concerns a gray release of {key[2]}, and the later change would fail at its time"
+        raise CommandRefused(f"{id} {why}: schedule that one after the earlier one is applied")
 
 
 def _check_references(state: "StateMachine", request: Request, plan: dict[Key, Planned]) -> None:
     """Refuse a request that, together with a planned change, would leave a template without its value."""
     own = {each.key: each for each in request.edits if each.action != "value.fill"}
     edits = {key: each.edit for key, each in plan.items()} | own
-    values = {reference_of(key[0], key[2]): each for key, each in edits.items() if each.is_of_value}
-    for template in edits.values():
-        for reference, _ in template.used_values:
-            value = values.get(reference)
-            if value is None or (value.key in own) == (template.key in own) or _is_known_in(value, template.key[0]):
-                continue
-            id = state[ChangeLog].find_id(plan[value.key if template.key in own else template.key].name)
-            why = f"{template.key[2]} would then refer to the missing value {reference}"
+    for template, value in _find_broken_references(list(edits.values())):
+        planned_keys = [each.key for each in (template, value) if each.key not in own]
+        if len(planned_keys) == 1:  # otherwise this request has both parts, or neither
+            id = state[ChangeLog].find_id(plan[planned_keys[0]].name)
+            why = f"{template.key[2]} would then refer to the missing value {value.reference}"
             raise CommandRefused(f"{id} comes before this change, and {why}: withdraw {id} first")
 
 
+def _find_broken_references(edits: list[Edit]) -> Iterator[tuple[Edit, Edit]]:
+    """Yield the edit of a template with that of a value that it uses, if the value is removed or not shared with it."""
+    values = {each.reference: each for each in edits if each.is_of_value}
+    for template in edits:
+        for used in template.used_values:
+            value = values.get(used.reference)
+            if value is not None and not _is_known_in(value, template.key[0]):
+                yield template, value
+
+
 def _is_known_in(value: Edit, namespace: str) -> bool:
-    after = value.after
-    return after is not None and namespace in (value.key[0], *after.fields.get("sharedWith", "").split(","))
+    return value.after is not None and namespace in (value.key[0], *list_sharers(value.after))
 
 
 def _find_plain_release(first: Request, second: Request, plan: dict[Key, Planned]) -> Key | None:
@@ -92,21 +138,26 @@ def _find_plain_release(first: Request, second: Request, plan: dict[Key, Planned
 
 
 def _find_shared_release(state: "StateMachine", first: Request, second: Request) -> Key | None:
-    """Return a configuration through whose gray release one request will outdate the next. The plan has no releases."""
+    """Return a configuration through whose gray release one request will outdate the next."""
     changed = {(each.key, each.release): each for each in second.edits if each.action != "value.fill"}
     filled = {(each.key, each.release) for each in second.edits if each.action == "value.fill"}
-    references = {reference_of(each.key[0], each.key[2]) for each in second.edits if each.is_of_value}
+    references = {each.reference for each in second.edits if each.is_of_value}
     for edit in first.edits:
-        if edit.action == "remove":
-            names = [each.name for each in state.hub.configs.grays(*edit.key)]
-        else:
-            names = [edit.release] if edit.action.startswith("gray.") else []
-        will_be_filled = edit.action == "gray.publish" and not references.isdisjoint(dict(edit.used_values))
-        for name in names:
+        will_be_filled = edit.action == "gray.publish" and edit.uses_any(references)
+        for name in _list_changed_releases(state, edit):
             later = changed.get((edit.key, name))
-            if (later and not _promotes_same(edit, later)) or ((edit.key, name) in filled) != will_be_filled:
+            if later is not None and not _promotes_same(edit, later):
+                return edit.key
+            is_filled_now = (edit.key, name) in filled
+            if is_filled_now != will_be_filled:  # the second request would fill in other templates than it shows
                 return edit.key
     return None
+
+
+def _list_changed_releases(state: "StateMachine", edit: Edit) -> list[str]:
+    if edit.action == "remove":  # the releases end with their configuration
+        return [each.name for each in state.hub.configs.grays(*edit.key)]
+    return [edit.release] if edit.action.startswith("gray.") else []
 
 
 def _promotes_same(edit: Edit, later: Edit) -> bool:

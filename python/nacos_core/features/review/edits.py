@@ -1,7 +1,7 @@
 """Finds out what commands change: which configurations, and from which version to which."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Final, Literal
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import msgspec
 
@@ -13,7 +13,7 @@ from nacos_core.features.config.releases import find_release, find_unchanged
 from nacos_core.features.config.templates.value_uses import list_new_references
 from nacos_core.features.config.versions import DATA_KEY, Version, build_version, predict_publication, read_version
 from nacos_core.features.values.changes import ValueChange
-from nacos_core.features.values.state import Value, Values
+from nacos_core.features.values.state import Value, Values, reference_of
 from nacos_core.formats.content_types import DEFAULT_TYPE
 from nacos_core.replication.commands import Command, walk
 from nacos_core.replication.versions import VersionState
@@ -51,6 +51,14 @@ class ReviewCommand(Command, frozen=True):
     has_authorized_parts = True
 
 
+class UsedValue(NamedTuple):
+    """A named value to which a template refers."""
+
+    reference: str
+    """Namespace and name."""
+    revision: int
+
+
 class Edit(msgspec.Struct, frozen=True, array_like=True):
     """The difference that a command makes to one configuration. For a gray release: as its clients see it.
 
@@ -64,9 +72,19 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
     """Name of the gray release, or empty."""
     before: Version | None
     after: Version | None
-    used_values: tuple[tuple[str, int], ...] = ()
-    """Full name and revision of each value of the new version. They belong to the base. Members of 0.3.0 ignore this
-    field, so it stays empty until the upgrade is finished."""
+    used_values: tuple[UsedValue, ...] = ()
+    """The values of the new version. They belong to the base. Members of 0.3.0 ignore this field, so it stays empty
+    until the upgrade is finished."""
+
+    @property
+    def reference(self) -> str:
+        """The name by which templates refer to it, if it is about a value."""
+        namespace, _, name = self.key
+        return reference_of(namespace, name)
+
+    def uses_any(self, references: Container[str]) -> bool:
+        """Return whether the new version refers to one of these values."""
+        return any(each.reference in references for each in self.used_values)
 
     @property
     def resource_kind(self) -> str:
@@ -101,7 +119,7 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
         before, after = self.before, self.after
         if not self.is_of_value or before is None or after is None or "secret" in after.fields:
             return not self.is_empty
-        return after != Version(before.content, before.fields | {"revision": after.fields["revision"]})
+        return after != with_revision(before, read_revision(after))
 
     @property
     def bytes_count(self) -> int:
@@ -172,7 +190,7 @@ def _find_edits_of(state: "StateMachine", command: Command, planned: Mapping[Key
     for each in find_plain(state, command):
         edit = _find_edit(configs, each, planned)
         if records_values and edit.after is not None and (references := list_new_references(configs, each)):
-            used = tuple((reference, state[Values].find_revision(reference)) for reference in references)
+            used = tuple(UsedValue(reference, state[Values].find_revision(reference)) for reference in references)
             edit = msgspec.structs.replace(edit, used_values=used)
         yield edit
 
@@ -182,6 +200,21 @@ def read_value(value: Value | None, revision: int) -> Version | None:
     if value is None or (found := value.find_version(revision)) is None:
         return None
     return _build_value(found.text, value.is_secret, found.shared_with, revision)
+
+
+def read_revision(version: Version) -> int:
+    """Return the revision in the version of a value. Like all fields of a version, it is stored as a text."""
+    return int(version.fields["revision"])
+
+
+def with_revision(version: Version, revision: int) -> Version:
+    """Return the version of a value with another revision."""
+    return Version(version.content, version.fields | {"revision": str(revision)})
+
+
+def list_sharers(version: Version) -> set[str]:
+    """Return the other namespaces that may refer to the version of a value."""
+    return set(version.fields.get("sharedWith", "").split(",")) - {""}
 
 
 def _build_value(text: str | None, is_secret: bool, shared_with: tuple[str, ...], revision: int) -> Version | None:

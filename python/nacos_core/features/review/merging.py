@@ -44,23 +44,53 @@ def _without_conditions(command: Command) -> Command:
 def merge(state: "StateMachine", old: Request, new: list[Command]) -> tuple[list[Command], list[Edit]]:
     """Return the commands and edits of a request that gets new commands. Those that it keeps also keep their base."""
     kept, new = state[Reviews].decode(old), list(map(_without_conditions, new))
-    name = state[Reviews].show_id(old.id)
     if all(isinstance(each, _COMBINABLE) for each in (*kept, *new)):
-        taken = {each.key for each in old.edits if each.action != "describe"}
-        if any(isinstance(each, config.DescribeConfig) and each.key in taken for each in new):
-            remedy = "send the description and the tags together with the content"
-            raise CommandRefused(f"{name} changes the content of this configuration: {remedy}")
-        pairs = (*zip(kept, old.edits, strict=True), *zip(*state[Reviews].project(old, new), strict=True))
-        effective = [pair for pair in {pair[1].key: pair for pair in pairs}.values() if not pair[1].is_empty]
-        commands, edits = [command for command, _ in effective], [edit for _, edit in effective]
-    elif len(new) == 1 and (not kept or isinstance(kept[0], type(new[0])) or isinstance(new[0], type(kept[0]))):
-        commands, edits = state[Reviews].project(old, new)
-        if kept and isinstance(new[0], config.ConfigEdit) and edits[0].key != old.edits[0].key:
-            raise CommandRefused(f"{name} is about another configuration: open a new request")
+        commands, edits = _combine(state, old, kept, new)
     else:
-        raise CommandRefused("only publications and removals can share a request: open a new request")
+        commands, edits = _replace_single(state, old, kept, new)
     if all(each.is_empty for each in edits):
         raise CommandRefused(NOTHING_TO_REVIEW)
-    if (count := sum(each.action != "value.fill" for each in edits)) > REQUEST_CHANGES_COUNT_MAX:
+    count = len([each for each in edits if each.action != "value.fill"])
+    if count > REQUEST_CHANGES_COUNT_MAX:
         raise CommandRefused(f"a request changes at most {REQUEST_CHANGES_COUNT_MAX} configurations, not {count}")
     return commands, edits
+
+
+def _combine(
+    state: "StateMachine", old: Request, kept: list[Command], new: list[Command]
+) -> tuple[list[Command], list[Edit]]:
+    """Return the last command for each configuration, with its edit. One that changes nothing is left out."""
+    _check_descriptions(state, old, new)
+    new, new_edits = state[Reviews].project(old, new)
+    latest = {edit.key: (command, edit) for command, edit in zip(kept + new, old.edits + new_edits, strict=True)}
+    commands, edits = [], []
+    for command, edit in latest.values():
+        if not edit.is_empty:
+            commands.append(command)
+            edits.append(edit)
+    return commands, edits
+
+
+def _check_descriptions(state: "StateMachine", old: Request, new: list[Command]) -> None:
+    """Refuse a description that would take the place of a new content in a request."""
+    with_content = {each.key for each in old.edits if each.action != "describe"}
+    if any(isinstance(each, config.DescribeConfig) and each.key in with_content for each in new):
+        name, remedy = state[Reviews].show_id(old.id), "send the description and the tags together with the content"
+        raise CommandRefused(f"{name} changes the content of this configuration: {remedy}")
+
+
+def _replace_single(
+    state: "StateMachine", old: Request, kept: list[Command], new: list[Command]
+) -> tuple[list[Command], list[Edit]]:
+    """Return a command that needs a request of its own. It may replace an earlier one of the same kind."""
+    if len(new) != 1 or (kept and not _are_of_one_kind(kept[0], new[0])):
+        raise CommandRefused("only publications and removals can share a request: open a new request")
+    commands, edits = state[Reviews].project(old, new)
+    if kept and isinstance(new[0], config.ConfigEdit) and edits[0].key != old.edits[0].key:
+        raise CommandRefused(f"{state[Reviews].show_id(old.id)} is about another configuration: open a new request")
+    return commands, edits
+
+
+def _are_of_one_kind(one: Command, other: Command) -> bool:
+    """Count a subclass as the same kind: it is a newer form of a command, such as the one for templates."""
+    return isinstance(one, type(other)) or isinstance(other, type(one))

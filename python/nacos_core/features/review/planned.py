@@ -1,11 +1,12 @@
 """The state that open changes will leave, on which a scheduled change builds (docs/reference/review.md).
 
-The next revision of a value is not known in advance. In its place an edit stores the negative number of the change that
-will make it, and ``find_revision`` replaces that once the change is applied.
+A request stores the revision of each value that it builds on. If an earlier open change sets that value, the revision
+is not known yet, so the request stores a *placeholder* that names that change. ``settle`` replaces it once the change
+is applied. Version 0.5.0 has fixed its form: the number of the change as a negative revision.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -17,11 +18,11 @@ from nacos_core.features.config.change_sets import ApplyChanges, revision_of
 from nacos_core.features.config.commands import PublishConfig, PublishWithValues
 from nacos_core.features.config.releases import is_step
 from nacos_core.features.config.versions import Version
-from nacos_core.features.review.edits import Edit, find_edits
+from nacos_core.features.review.edits import Edit, UsedValue, find_edits, list_sharers, read_revision, with_revision
 from nacos_core.features.rollouts.commands import StartChangeRollout
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.values.filling import has_references
-from nacos_core.features.values.state import Values, reference_of
+from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command
 from nacos_core.replication.versions import VersionState
 
@@ -33,47 +34,93 @@ PLANNED_VERSION: Final = 5
 _FRESH_ATTRIBUTES_VERSION: Final = 6
 
 
+class OpenEdits(NamedTuple):
+    """The edits of a change that is scheduled or being rolled out."""
+
+    name: str
+    """An id of the change, such as ``request-3``."""
+    edits: list[Edit]
+
+
 class Planned(msgspec.Struct, frozen=True):
     """The last edit of a configuration or a value before a time."""
 
     edit: Edit
     name: str
-    """An id of its change."""
-    number: int
-    """That of its change."""
+    """An id of the change that makes this edit, such as ``request-3``."""
+    change_number: int
+    """The number by which people know that change: 12 for ``change-12``."""
+
+    @property
+    def placeholder(self) -> int:
+        """Stands for the revision that a value gets from this edit."""
+        return -self.change_number
 
     @property
     def version(self) -> Version | None:
         """The version that it leaves."""
         after = self.edit.after
-        if after is None or not self.edit.is_of_value:
-            return after
-        return replace(after, fields=after.fields | {"revision": str(-self.number)})
+        return with_revision(after, self.placeholder) if after is not None and self.edit.is_of_value else after
+
+
+def _read_placeholder(revision: int) -> int | None:
+    """Return the number of the change that a placeholder names; None for a real revision."""
+    return -revision if revision < 0 else None
+
+
+def list_awaited_changes(edit: Edit) -> list[int]:
+    """Return the numbers of the changes that the placeholders of a stored edit name."""
+    revisions = [each.revision for each in edit.used_values]
+    if edit.is_of_value and edit.before is not None:
+        revisions.append(read_revision(edit.before))
+    return [number for number in map(_read_placeholder, revisions) if number is not None]
+
+
+def settle(log: ChangeLog, edit: Edit) -> Edit:
+    """Return a stored edit with real revisions in place of the placeholders whose changes are applied by now."""
+    used_values = tuple(UsedValue(name, _settle_revision(log, revision)) for name, revision in edit.used_values)
+    before = edit.before
+    if edit.is_of_value and before is not None:
+        before = with_revision(before, _settle_revision(log, read_revision(before)))
+    return replace(edit, before=before, used_values=used_values)
+
+
+def _settle_revision(log: ChangeLog, stored: int) -> int:
+    change_number = _read_placeholder(stored)
+    record = None if change_number is None else log.find(f"change-{change_number}")
+    if record is None or not record.apply_number:
+        return stored
+    return record.apply_number  # the revision of a value is the number of the apply that has set it
 
 
 def list_used_keys(edits: Iterable[Edit]) -> set[Key]:
     """Return the configurations and values on which edits depend."""
-    return {key for each in edits for key in (each.key, *(_key_of(name) for name, _ in each.used_values))}
+    keys = set()
+    for edit in edits:
+        keys.add(edit.key)
+        keys.update(_key_of(each.reference) for each in edit.used_values)
+    return keys
 
 
-def list_rolling(state: "StateMachine", keys: set[Key]) -> Iterator[tuple[str, list[Edit]]]:
-    """Yield name and edits of the active rollouts of sets that change one of these keys."""
+def list_rolling(state: "StateMachine", keys: set[Key]) -> Iterator[OpenEdits]:
+    """Yield the active rollouts of sets that change one of these keys."""
     for id, staged in state[Rollouts].staged.items():
-        changed = (*(it.key for it in staged.apply.edits()), *(_key_of(it.reference) for it in staged.apply.values))
+        changed = [each.key for each in staged.apply.edits()]
+        changed += (_key_of(each.reference) for each in staged.apply.values)
         if not keys.isdisjoint(changed):
-            yield f"rollout-{id}", find_edits(state, [staged.apply])
+            yield OpenEdits(f"rollout-{id}", find_edits(state, [staged.apply]))
 
 
-def collect(state: "StateMachine", changes: Iterable[tuple[str, list[Edit]]], keys: set[Key]) -> dict[Key, Planned]:
+def collect(state: "StateMachine", changes: Iterable[OpenEdits], keys: set[Key]) -> dict[Key, Planned]:
     """Return the last edits that concern these keys. ``changes`` has the order of their effect."""
     found: dict[Key, Planned] = {}
     has_values = any(not group for _, group, _ in keys)  # any configuration may begin or cease to use them
     for name, edits in changes:
-        number = record.number if (record := state[ChangeLog].find(name)) else 0
+        record = state[ChangeLog].find(name)
         for each in edits:
             is_formal = each.action not in ("value.fill", "ai.change", "gray.publish", "gray.remove")
             if is_formal and (has_values or each.key in keys):
-                found[each.key] = Planned(each, name, number)
+                found[each.key] = Planned(each, name, record.number if record else 0)
     return found
 
 
@@ -83,13 +130,20 @@ def adapt(state: "StateMachine", command: Command, plan: dict[Key, Planned]) -> 
         return replace(command, changes=adapt(state, command.changes, plan))
     if isinstance(command, ApplyChanges):
         return replace(command, changes=[replace(it, command=adapt(state, it.command, plan)) for it in command.changes])
-    if isinstance(command, PublishConfig) and command.key in plan and plan[command.key].version is None:
+    if isinstance(command, PublishConfig) and command.key in plan:
+        return _adapt_publication(state, command, plan[command.key].version)
+    return command
+
+
+def _adapt_publication(state: "StateMachine", command: PublishConfig, replaced: Version | None) -> PublishConfig:
+    """Fit a publication to the planned version that it will replace."""
+    if replaced is None:
         return _clear_omitted(command) if state[VersionState].used >= _FRESH_ATTRIBUTES_VERSION else command
-    if type(command) is not PublishConfig or command.key not in plan:
+    present = state.hub.configs.get(*command.key)
+    becomes_template = "values" in replaced.fields and (present is None or not present.values)
+    if isinstance(command, PublishWithValues) or not becomes_template:
         return command
-    present, later = state.hub.configs.get(*command.key), plan[command.key].version
-    if later is None or "values" not in later.fields or (present is not None and present.values):
-        return command
+    # At its time it replaces a template, so it must say whether it is one itself.
     is_template = has_references(command.key, command.content, command.type)
     return PublishWithValues(**asdict(command), values=IS_TEMPLATE if is_template else "")
 
@@ -105,46 +159,56 @@ def project(state: "StateMachine", commands: Sequence[Command], plan: dict[Key, 
     edits = find_edits(state, commands, {key: each.version for key, each in plan.items()})
     if not plan:
         return edits
-
-    def foresee(reference: str, revision: int) -> tuple[str, int]:
-        return reference, -plan[_key_of(reference)].number if _key_of(reference) in plan else revision
-
-    own = [each for each in edits if each.action != "value.fill"]
-    own = [replace(each, used_values=tuple(foresee(*used) for used in each.used_values)) for each in own]
+    own = [_with_placeholders(each, plan) for each in edits if each.action != "value.fill"]
     return own + _find_fills(state, own, plan)
+
+
+def _with_placeholders(edit: Edit, plan: dict[Key, Planned]) -> Edit:
+    """Return an edit whose planned values have placeholders as their revisions."""
+    used_values = []
+    for each in edit.used_values:
+        earlier = plan.get(_key_of(each.reference))
+        used_values.append(each if earlier is None else UsedValue(each.reference, earlier.placeholder))
+    return replace(edit, used_values=tuple(used_values))
+
+
+class _Template(NamedTuple):
+    key: Key
+    release: str
+    """The name of a gray release; empty for the formal version."""
 
 
 def _find_fills(state: "StateMachine", edits: list[Edit], plan: dict[Key, Planned]) -> list[Edit]:
     """Return the edits for the templates that ``ApplyChanges.find_refills`` will find."""
-    references = {reference_of(*each.key[::2]) for each in edits if each.is_of_value and _concerns_users(each)}
-    configs, replaced = state.hub.configs, {each.key for each in edits}
-    users = [(each[:3], each[3]) for each in configs.find_users(references)] if references else []
-    users = [(key, gray) for key, gray in users if (not is_step(configs, key, gray) if gray else key not in plan)]
-    users += ((key, "") for key, each in plan.items() if not references.isdisjoint(dict(each.edit.used_values)))
-    return [Edit(key, "value.fill", gray, None, None) for key, gray in sorted(users) if gray or key not in replaced]
+    references = {each.reference for each in edits if each.is_of_value and _concerns_users(each)}
+    if not references:
+        return []
+    templates = list(_find_remaining_users(state, references, plan))
+    templates += (_Template(key, "") for key, each in plan.items() if each.edit.uses_any(references))
+    replaced = {each.key for each in edits}  # their formal versions have edits of their own
+    filled = [each for each in sorted(templates) if each.release or each.key not in replaced]
+    return [Edit(each.key, "value.fill", each.release, None, None) for each in filled]
+
+
+def _find_remaining_users(state: "StateMachine", references: set[str], plan: dict[Key, Planned]) -> Iterator[_Template]:
+    """Yield the present templates of these values that are still there after the planned edits."""
+    configs = state.hub.configs
+    for namespace, group, data_id, release in configs.find_users(references):
+        key = namespace, group, data_id
+        # The releases of a rollout end with it. A planned edit replaces the formal version.
+        will_be_gone = is_step(configs, key, release) if release else key in plan
+        if not will_be_gone:
+            yield _Template(key, release)
 
 
 def _concerns_users(edit: Edit) -> bool:
+    """Return whether the edit of a value may change or break the templates that refer to it."""
     before, after = edit.before, edit.after
-    if before is None or after is None:
-        return before is not None
-    old, new = ({*each.fields.get("sharedWith", "").split(","), ""} for each in (before, after))
-    return "secret" in after.fields or before.content != after.content or not old <= new
-
-
-def find_revision(log: ChangeLog, stored: int) -> int:
-    """Return the revision of a value that an edit has stored. It stays negative while its change is not applied."""
-    record = log.find(f"change-{-stored}") if stored < 0 else None
-    return (record.apply_number if record else 0) or stored
-
-
-def settle(log: ChangeLog, edit: Edit) -> Edit:
-    """Return a stored edit with the revisions that are known by now."""
-    edit = replace(edit, used_values=tuple((name, find_revision(log, number)) for name, number in edit.used_values))
-    if not edit.is_of_value or edit.before is None:
-        return edit
-    revision = str(find_revision(log, int(edit.before.fields["revision"])))
-    return replace(edit, before=replace(edit.before, fields=edit.before.fields | {"revision": revision}))
+    if before is None:
+        return False
+    if after is None or "secret" in after.fields:  # an edit has no text of a secret, so it may have changed
+        return True
+    return before.content != after.content or not list_sharers(before) <= list_sharers(after)
 
 
 def rebase(state: "StateMachine", command: Command) -> Command:
@@ -154,8 +218,10 @@ def rebase(state: "StateMachine", command: Command) -> Command:
     if not isinstance(command, ApplyChanges):
         return command
     changes = [replace(each, base=revision_of(state.hub.configs.get(*each.command.key))) for each in command.changes]
+    if not command.values:  # the plain kind of apply has no such field
+        return replace(command, changes=changes)
     values = [replace(each, base=state[Values].find_revision(each.reference)) for each in command.values]
-    return replace(command, changes=changes, **{"values": values} if values else {})
+    return replace(command, changes=changes, values=values)
 
 
 def _key_of(reference: str) -> Key:

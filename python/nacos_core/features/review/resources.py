@@ -103,16 +103,23 @@ class ResourceChange:
             return
         served = {each.name: each for each in before.online}
         for new in after.online:
-            labels = [label for label, name in after.labels.items() if name == new.name]
-            replaced = {before.labels.get(label) or before.labels.get("latest", "") for label in labels}
-            if new.name in served:
-                replaced.add(new.name)
-            for name in sorted(replaced or {before.labels.get("latest", "")}):
-                old = served.get(name)
-                if not any(self._is_in_configurations(each) for each in (old, new) if each is not None):
-                    yield old, new
-                elif new.name not in served and not self._is_in_configurations(new):
-                    yield None, new
+            for name in _list_replaced_names(before, after, new.name):
+                yield from self._pair(served.get(name), new, is_served=new.name in served)
+
+    def _pair(
+        self, old: ai.Version | None, new: ai.Version, *, is_served: bool
+    ) -> Iterator[tuple[ai.Version | None, ai.Version]]:
+        """Yield the sides to compare, unless the edits of configurations show them.
+
+        Args:
+            is_served: clients get the new version already.
+        """
+        if self._is_in_configurations(new):
+            return
+        if old is None or not self._is_in_configurations(old):
+            yield old, new
+        elif not is_served:  # the old files are not here, so the new ones are shown whole
+            yield None, new
 
     def _is_in_configurations(self, version: ai.Version) -> bool:
         """Return whether this is a version of a public MCP server. The edits of its configurations show its files."""
@@ -131,6 +138,15 @@ class ResourceChange:
         if resource is None or resource.latest is None or not _is_public_prompt(resource):
             return None
         return resource.latest.name, self._read_files(resource.latest)
+
+
+def _list_replaced_names(before: ai.Resource, after: ai.Resource, name: str) -> list[str]:
+    """Return the versions that clients get now where they would get the one with this name."""
+    latest = before.labels.get("latest", "")
+    replaced = {before.labels.get(label) or latest for label, labeled in after.labels.items() if labeled == name}
+    if any(each.name == name for each in before.online):
+        replaced.add(name)
+    return sorted(replaced) or [latest]
 
 
 def read_files(side: Version | None) -> NamedFiles:

@@ -228,7 +228,8 @@ class Reviews:
         keys = planned.list_used_keys(request.edits)
         others = (self._requests | ({beside.id: beside} if beside else {})).values()
         earlier = sorted((each for each in others if each.precedes(request)), key=lambda it: (it.at_ms, it.id))
-        changes = (*planned.list_rolling(self._state, keys), *((each.name, each.edits) for each in earlier))
+        changes = list(planned.list_rolling(self._state, keys))
+        changes += (planned.OpenEdits(each.name, each.edits) for each in earlier)
         return planned.collect(self._state, changes, keys)
 
     def project(self, request: Request, commands: "list[Command]") -> "tuple[list[Command], list[Edit]]":

@@ -3,10 +3,10 @@
 ``Reviews`` checks the protections again when a command is applied. Only a ``Permit`` of this gate passes that check.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
@@ -65,6 +65,18 @@ class ReviewNeeded(NacosCoreError, Coded):
 
     status = 403
     code = (20403, "namespace is protected")
+
+
+class _Wish(NamedTuple):
+    """The request that the sender of a write asks for."""
+
+    stage: str
+    user: str
+    id: int
+    """Of the request that gets the write. 0: a new one."""
+    at_ms: int | None
+    """None keeps the time of an existing request."""
+    message: str
 
 
 class ReviewGate:
@@ -151,44 +163,37 @@ class ReviewGate:
         write.resume(result)
 
     async def _submit(self, request: "Request", writes: Sequence[Write]) -> Submitted:
-        context, terms, commands = self._context, read_terms(request), [each.command for each in writes]
-        stage = terms.get("review", "")
-        if stage not in ("open", "draft", "scheduled"):
-            allowed = "open or draft, scheduled with reviewAt, or override without reviewAt and reviewId"
-            raise ConfigRefused(f"parameter 'review' is {stage[:40]!r}, it must be {allowed}")
-        if stage == "scheduled" and context.authenticator is None:
-            user = author_of(context, request, terms.get("srcUser") or terms.get("src_user")) or ""
-        else:
-            user = require_user(context, request)
-        id, at_ms = _read_number(terms, "reviewId") or 0, _read_number(terms, "reviewAt")
-        if stage == "scheduled" and not at_ms:
-            raise ConfigRefused("a scheduled change needs its time: parameter 'reviewAt', in milliseconds since 1970")
-        check_time(context, at_ms)
-        message = read_message(terms.get("changeMessage")) if id else _require_message(terms, "why it is needed")
-        changes: list[Command] = []
-        planned: dict[Key, str] = {}
-
-        def add(command: Command) -> None:
-            if isinstance(command, ChangeResource):
-                key = permission_key(command.namespace, command.kind, command.name)
-                check(context, request, "r", "config", key)
-                changes.append(command)
-                return
-            parts = find_plain(context.state, command)
-            if not parts and not isinstance(command, ApplyWithValues):
-                raise ConfigRefused("there is nothing to review: this operation changes no configuration")
-            for part in parts:  # the author is shown the difference, and whether there is one
-                if not isinstance(part, Refill):
-                    check(context, request, "r", "config", part.key)
-            is_kept = id or not isinstance(command, ConfigEdit) or command.key in planned
-            if is_kept or not find_edits(context.state, [command])[0].is_empty:
-                changes.append(command)
-
+        """Store writes as a request, and return the answer for their sender."""
+        context, commands = self._context, [each.command for each in writes]
+        wish = _read_wish(context, request)
         await use_version(context, USED_VALUES_VERSION)
-        if at_ms:
+        if wish.at_ms:
             await use_version(context, PLANNED_VERSION)
         await context.writes.confirm()
-        planned |= self._list_planned(id) if at_ms else {}
+        changes = await self._select_changes(request, wish, commands)
+        bases: list[Base] = []
+        await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
+        self._foresee(wish.id, wish.user, wish.at_ms, changes or commands[:1], bases)
+        saved = await context.writes.proposer("client").apply(_build_saving(context, wish, changes, bases))
+        assert isinstance(saved, int), "refusals are raised"
+        details = f"{wish.stage}: {wish.message}" if wish.message else wish.stage
+        context.note(request, "review.save", f"request {saved}", details)
+
+        warnings = [text for each in writes for text in each.warnings]
+        for each in changes:
+            warnings += warn_of_namespaces(context.state, each)
+        return self._build_answer(saved, wish.stage, warnings)
+
+    async def _select_changes(self, request: "Request", wish: _Wish, commands: list[Command]) -> list[Command]:
+        """Return the commands that the request gets, after checking the rights of the user and the limits."""
+        context, changes = self._context, list[Command]()
+        planned = self._list_planned(wish.id) if wish.at_ms else {}
+
+        def add(command: Command) -> None:
+            _check_reviewable(context, request, command)
+            if wish.id or not _changes_nothing(context, command, planned):  # it may replace an edit of its request
+                changes.append(command)
+
         await check_references(context, request, commands)  # again: this member may have lacked a change of a value
         await context.background.for_each(commands, add)
         if planned and context.state[VersionState].used < PLANNED_VERSION:
@@ -198,29 +203,20 @@ class ReviewGate:
         if len(changes) > REQUEST_CHANGES_COUNT_MAX or sum(len(encode(each)) for each in changes) > REQUEST_BYTES_MAX:
             limits = f"{REQUEST_CHANGES_COUNT_MAX} configurations and {REQUEST_BYTES_MAX // 1024**2} MiB"
             raise ConfigRefused(f"a request has at most {limits}: split the change")
-        bases: list[Base] = []
-        await context.background.for_each(writes, lambda each: bases.extend(find_bases(each)))
-        self._foresee(id, user, at_ms, changes or commands[:1], bases)
-        encoded = [encode(without_planned_md5(context.state, each)) for each in changes]
-        save = SaveResourceRequest if changes and isinstance(changes[0], ChangeResource) else SaveRequest
-        saving = save(id, user, message, at_ms, stage != "open", encoded, tuple(bases))
-        command = ScheduleRequest(saving, find_exempt_namespaces(context, user)) if stage == "scheduled" else saving
-        saved = await context.writes.proposer("client").apply(command)
-        assert isinstance(saved, int), "refusals are raised"
-        context.note(request, "review.save", f"request {saved}", f"{stage}: {message}" if message else stage)
-        change_id = context.state[ChangeLog].find_id(f"request-{saved}")
+        return changes
+
+    def _build_answer(self, id: int, stage: str, warnings: list[str]) -> Submitted:
+        change_id = self._context.state[ChangeLog].find_id(f"request-{id}")
+        # Scripts of earlier versions read the number of a request from the start of the text.
         if stage == "draft":
-            news = f"is a draft; `nacos-core changes submit {change_id}` asks for its review"
+            news = f"request {id} is a draft; `nacos-core changes submit {change_id}` asks for its review"
         elif stage == "scheduled":
-            news = f"is scheduled; `nacos-core changes withdraw {change_id}` cancels it"
+            news = f"{change_id} is scheduled; `nacos-core changes withdraw {change_id}` cancels it"
         else:
-            news = f"waits for a second person: nacos-core changes show {change_id}"
-        name = change_id if stage == "scheduled" else f"request {saved}"  # scripts of earlier versions read the number
-        of_releases = self._warn_of_releases(saved)
-        others = [text for each in writes for text in each.warnings]
-        others += (text for each in changes for text in warn_of_namespaces(context.state, each))
-        notes = "".join(f" ({text})" for text in (*of_releases, *self._describe_time(saved), *others))
-        return Submitted(saved, stage, change_id, f"{name} {news}{notes}", warnings=[*of_releases, *others])
+            news = f"request {id} waits for a second person: nacos-core changes show {change_id}"
+        of_releases = self._warn_of_releases(id)
+        notes = "".join(f" ({text})" for text in (*of_releases, *self._describe_time(id), *warnings))
+        return Submitted(id, stage, change_id, news + notes, warnings=[*of_releases, *warnings])
 
     def _foresee(self, id: int, user: str, at_ms: int | None, commands: list[Command], bases: list[Base]) -> None:
         """Refuse commands that would revert another change, or that change nothing.
@@ -261,10 +257,61 @@ class ReviewGate:
         return [f"due at {timestamp(saved.at_ms)}" + (f"; it builds on {', '.join(earlier)}" if earlier else "")]
 
     def _warn_of_releases(self, id: int) -> list[str]:
-        saved = self._context.state[Reviews].get(id)
-        edits = [each for each in saved.edits if each.action != "remove"] if saved else []
+        saved = self._reviews.get(id)
+        if saved is None:
+            return []
+        edits = [each for each in saved.edits if each.action != "remove"]  # a removal ends the releases
         count = sum(map(len, find_running(self._context.hub.configs, edits)))
-        return [f"the clients of {count} gray release{'s' * (count > 1)} will not get the change"] if count else []
+        if not count:
+            return []
+        releases = "1 gray release" if count == 1 else f"{count} gray releases"
+        return [f"the clients of {releases} will not get the change"]
+
+
+def _read_wish(context: "Context", request: "Request") -> _Wish:
+    terms = read_terms(request)
+    stage = terms.get("review", "")
+    if stage not in ("open", "draft", "scheduled"):
+        allowed = "open or draft, scheduled with reviewAt, or override without reviewAt and reviewId"
+        raise ConfigRefused(f"parameter 'review' is {stage[:40]!r}, it must be {allowed}")
+    if stage == "scheduled" and context.authenticator is None:  # a schedule needs no second person
+        user = author_of(context, request, terms.get("srcUser") or terms.get("src_user")) or ""
+    else:
+        user = require_user(context, request)
+    id, at_ms = _read_number(terms, "reviewId") or 0, _read_number(terms, "reviewAt")
+    if stage == "scheduled" and not at_ms:
+        raise ConfigRefused("a scheduled change needs its time: parameter 'reviewAt', in milliseconds since 1970")
+    check_time(context, at_ms)
+    message = read_message(terms.get("changeMessage")) if id else _require_message(terms, "why it is needed")
+    return _Wish(stage, user, id, at_ms, message)
+
+
+def _check_reviewable(context: "Context", request: "Request", command: Command) -> None:
+    """Refuse a command that no request can show, or whose difference its author may not read."""
+    if isinstance(command, ChangeResource):
+        check(context, request, "r", "config", permission_key(command.namespace, command.kind, command.name))
+        return
+    parts = find_plain(context.state, command)
+    if not parts and not isinstance(command, ApplyWithValues):
+        raise ConfigRefused("there is nothing to review: this operation changes no configuration")
+    for part in parts:  # the author is shown the difference, and whether there is one
+        if not isinstance(part, Refill):
+            check(context, request, "r", "config", part.key)
+
+
+def _changes_nothing(context: "Context", command: Command, planned: Container[Key]) -> bool:
+    """Return whether a plain edit leaves its configuration as it is. After a planned change it may not."""
+    if not isinstance(command, ConfigEdit) or command.key in planned:
+        return False
+    return find_edits(context.state, [command])[0].is_empty
+
+
+def _build_saving(context: "Context", wish: _Wish, changes: list[Command], bases: list[Base]) -> Command:
+    """Return the command that stores the request."""
+    encoded = [encode(without_planned_md5(context.state, each)) for each in changes]
+    save = SaveResourceRequest if changes and isinstance(changes[0], ChangeResource) else SaveRequest
+    saving = save(wish.id, wish.user, wish.message, wish.at_ms, wish.stage != "open", encoded, tuple(bases))
+    return ScheduleRequest(saving, find_exempt_namespaces(context, wish.user)) if wish.stage == "scheduled" else saving
 
 
 async def check_references(context: "Context", request: "Request", commands: Sequence[Command]) -> None:
