@@ -90,8 +90,8 @@ def force_beside_a_leader(patch):
     rewrite(
         patch,
         rules.choose_successor,
-        "    has_begun = any(",
-        "    return max(newest.ids_in(site))\n    has_begun = any(",
+        "    if _leads_already(",
+        "    return max(newest.ids_in(site))\n    if _leads_already(",
     )
     patch.setattr(Server, "hears_leader", lambda self, now: False)
 

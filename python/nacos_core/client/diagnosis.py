@@ -1,12 +1,12 @@
 """Checks from the client's side why Nacos clients cannot use a server. They contact only this server."""
 
 import ssl
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
 import anyio
 import httpx
@@ -115,33 +115,54 @@ async def diagnose(
     if located.url != server.url:
         findings.append(_note("HTTP", f"the API is at {located}: name that address for other clients"))
     server = located
-    state = await _check_http(server, tls, timeout_seconds, findings)
-    if any(cause in findings[-1].text for cause in (UNKNOWN_NAME, USES_TLS)):  # of the other port, too
+    http = await _check_http(server, tls, timeout_seconds)
+    findings += http.findings
+    if http.fails_on_all_ports:
         return findings
-    if state is not None:
-        if unfinished := state.get("unfinished_upgrade"):
-            findings.append(_note("upgrade", str(unfinished)))
-        is_required = state.get("auth_enabled") == "true"
-        token = None
-        if is_required or not (login and login.origin):
-            token = await _check_login(server, login, is_required, findings)
-        findings += await _describe_room(server, tls, token, timeout_seconds)
-    version = "" if state is None else str(state.get("version") or "")
-    if version.startswith("1.") and "startup_mode" not in (state or {}):  # which nacos-core sends, too
-        findings.append(_problem("gRPC", f"Nacos {version} has no gRPC: use clients of 1.x, or a newer server"))
-    elif state is not None and await _is_console_port(server, tls, timeout_seconds):
-        findings.append(
-            _note("gRPC", "not checked: this is the port of the console, and applications use the main port")
-        )
-    else:
-        results = []
-        for port in grpc_ports:
-            results.append(await _check_grpc(replace(server, grpc_port=port), tls, timeout_seconds))
-            if results[-1].outcome == "ok":
-                del results[:-1]
-                break
-        findings += results
-    return findings
+    if http.state is not None:
+        findings += await _check_nacos(server, http.state, login, tls, timeout_seconds)
+        if obstacle := await _explain_no_grpc(server, http.state, tls, timeout_seconds):
+            return [*findings, obstacle]
+    return findings + await _check_grpc_ports(server, grpc_ports, tls, timeout_seconds)
+
+
+async def _check_nacos(
+    server: "ServerAddress", state: dict[str, object], login: Login | None, tls: "Tls | None", timeout_seconds: float
+) -> list[Finding]:
+    """Check the upgrade, the login and the room of a server that has answered with its state."""
+    findings = []
+    if unfinished := state.get("unfinished_upgrade"):
+        findings.append(_note("upgrade", str(unfinished)))
+    is_required = state.get("auth_enabled") == "true"
+    token = None
+    if is_required or not (login and login.origin):
+        token = await _check_login(server, login, is_required, findings)
+    return findings + await _describe_room(server, tls, token, timeout_seconds)
+
+
+async def _explain_no_grpc(
+    server: "ServerAddress", state: dict[str, object], tls: "Tls | None", timeout_seconds: float
+) -> Finding | None:
+    """Return why this server has no gRPC port to check, if that is so."""
+    version = str(state.get("version") or "")
+    if version.startswith("1.") and "startup_mode" not in state:  # nacos-core sends that field, unlike Nacos 1
+        return _problem("gRPC", f"Nacos {version} has no gRPC: use clients of 1.x, or a newer server")
+    if await _is_console_port(server, tls, timeout_seconds):
+        return _note("gRPC", "not checked: this is the port of the console, and applications use the main port")
+    return None
+
+
+async def _check_grpc_ports(
+    server: "ServerAddress", ports: Iterable[int], tls: "Tls | None", timeout_seconds: float
+) -> list[Finding]:
+    """Return the finding of the first port that works, or else the failures of all."""
+    failures = []
+    for port in ports:
+        finding = await _check_grpc(replace(server, grpc_port=port), tls, timeout_seconds)
+        if finding.outcome == "ok":
+            return [finding]
+        failures.append(finding)
+    return failures
 
 
 def _ok(check: str, text: str) -> Finding:
@@ -169,11 +190,17 @@ def _check_proxy_variables(server: "ServerAddress", environment: Mapping[str, st
 # --- HTTP ------------------------------------------------------------------------------------------------------------
 
 
-async def _check_http(
-    server: "ServerAddress", tls: "Tls | None", timeout_seconds: float, findings: list[Finding]
-) -> dict[str, object] | None:
-    """Check the HTTP port, health and clock. Return the state of the server, or None if it is no Nacos server."""
-    port = server.http_port
+class _HttpResult(NamedTuple):
+    findings: list[Finding]
+    state: dict[str, object] | None = None
+    """None: no Nacos server answers."""
+    fails_on_all_ports: bool = False
+    """The name is unknown or TLS is missing, so a check of gRPC would only repeat that."""
+
+
+async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> _HttpResult:
+    """Check the HTTP port, health and clock."""
+    port, findings = server.http_port, list[Finding]()
     async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
         try:
             sent_at = datetime.now(UTC)
@@ -181,8 +208,8 @@ async def _check_http(
             received_at = datetime.now(UTC)
             state = parse_state(response)
             if state is None:
-                findings.append(_problem("HTTP", _explain_foreign(server, response)))
-                return None
+                lacks_tls = not server.is_secure and demands_tls(response.status_code, response.content)
+                return _HttpResult([_problem("HTTP", _explain_foreign(server, response))], fails_on_all_ports=lacks_tls)
             version = state.get("version") or "unknown"
             via = response.headers.get("via")
             findings.append(_ok("HTTP", f"port {port} answers, version {version}{f', through {via}' if via else ''}"))
@@ -191,12 +218,13 @@ async def _check_http(
             troubles = await _read_troubles(http, server)
         except (httpx.HTTPError, ssl.SSLError) as error:  # TLS 1.3 refuses a client after the handshake
             findings.append(_problem("HTTP", _explain_http_error(server, tls, error)))
-            return None
+            is_unknown = isinstance(error, httpx.ConnectError) and is_unknown_name(first_reason(error))
+            return _HttpResult(findings, fails_on_all_ports=is_unknown)
     if ready.status_code == 500 and ready.text not in troubles:
         reason = ready.text.strip()[:200]
         findings.append(_problem("ready", f"the server does not serve clients yet: {reason}. Wait, or read its log"))
     findings += [_problem("health", each) for each in troubles]
-    return state
+    return _HttpResult(findings, state)
 
 
 async def _is_console_port(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> bool:

@@ -12,7 +12,7 @@ that. A cluster that such a version has founded needs no such step. The commands
 the log as they are, and a mark follows the first one that has changed something.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
 import msgspec
@@ -155,6 +155,15 @@ class VersionState:
     def allows(self, version: int, founding_version: int) -> bool:
         """Return whether the commands of a version need no further step of the operator."""
         return version < FIRST_EXPLICIT_VERSION or version <= max(self.used, founding_version)
+
+    def is_common(self, version: int, founding_version: int, member_versions: Iterable[int]) -> bool:
+        """Return whether all members have a version, and none may go back.
+
+        That holds once the log has used it. A cluster that this version has founded needs only its members to have it.
+        """
+        if self.used >= version:
+            return True
+        return founding_version >= version and all(each >= version for each in member_versions)
 
     def note_change(self, version: int) -> None:
         """Record that a command of this version has changed the data."""

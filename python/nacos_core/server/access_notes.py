@@ -1,6 +1,6 @@
 """Notes for the access report about needs that are no permissions. The core notes missing permissions itself."""
 
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from nacos_core._core import GrpcRequest, HttpRequest
 from nacos_core.errors import ConfigRefused, OverQuota, ParameterRefused
@@ -15,12 +15,30 @@ LOGIN: Final = "a valid login"
 _PATHS_WITH_INPUT: Final = tuple(f"/nacos/{each}/" for each in ("v1/cs", "v1/ns", "v2/cs", "v2/ns", "v3/client"))
 
 
+class Subject(NamedTuple):
+    """A client with one of its needs. The core stores these texts in this order, and also notes permissions so."""
+
+    application: str = ""
+    address: str = ""
+    user: str = ""
+    action: str = ""
+    """Of a missing permission. It is empty for any other need."""
+    kind: str = ""
+    """The type of the resource of a permission, or else the kind of the need, such as ``dns``."""
+    namespace: str = ""
+    group: str = ""
+    """For the kind ``role`` the missing role, and for ``input`` the reason of the refusal."""
+    name: str = ""
+    """Of the resource. A need without a kind is described here."""
+
+
 def name_subject(
     request: Request, need: str, *, user: str = "", kind: str = "", namespace: str = "", group: str = ""
-) -> list[str]:
-    """Return the sender with a need, in the form of ``Access.refusals``."""
-    asker, user = request.asker, request.user or user
-    return [asker.application, asker.address or request.remote_ip, user, "", kind, namespace, group, need]
+) -> Subject:
+    """Return the sender of a request with a need that is no permission."""
+    asker = request.asker
+    address, user = asker.address or request.remote_ip, request.user or user
+    return Subject(asker.application, address, user, kind=kind, namespace=namespace, group=group, name=need)
 
 
 def note_need(context: "Context", request: Request, need: str, namespace: str = "") -> None:
@@ -57,7 +75,7 @@ def note_missing_role(context: "Context", request: Request, role: str) -> None:
 def note_dns_client(context: "Context", address: str, namespace: str) -> None:
     """Note a query for a service, which has no answer if the namespace is enforced."""
     if context.settings.auth in (True, "observe"):
-        access, subject = context.hub.access, ["", address, "", "", "dns", namespace, "", ""]
+        access, subject = context.hub.access, Subject(address=address, kind="dns", namespace=namespace)
         access.note_need(subject, context.wall_clock(), is_refused=access.is_enforced(namespace))
 
 

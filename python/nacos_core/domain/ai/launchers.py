@@ -1,6 +1,7 @@
 """Builds the command that starts a package of a ``server.json``. The node only stores it, and never runs it."""
 
 import re
+from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from nacos_core.domain.ai.shapes import Object, refuse
@@ -58,36 +59,83 @@ def build_command(package: Object, path: str) -> Object:
     Raises:
         Refused: no command makes this package a server on standard input and output.
     """
+    launcher, kind = _find_launcher(package, path), package["registryType"]
+    given = _list_words(package.get("runtimeArguments", ()), is_for_runtime=True)
+    program = _choose_program(package, launcher, path, has_arguments=bool(given))
+    environment = _build_environment(package)
+    if kind == "oci" and given[:1] == ["run"]:  # it comes first, before the options that are added
+        given = given[1:]
+    options = _list_missing_options(package, launcher, given, environment)
+    own = _list_words(package.get("packageArguments", ()), is_for_runtime=False)
+    if kind == "nuget" and own:
+        own.insert(0, "--")
+    words = [*options, *_place_package(given, _build_reference(package), path), *own]
+    return {"command": program, "args": words} | ({"env": environment} if environment else {})
+
+
+def _find_launcher(package: Object, path: str) -> _Launcher:
     kind, identifier, transport = package["registryType"], package["identifier"], package["transport"]["type"]
     if transport != "stdio":
         raise refuse(f"{path}.transport", f"is {transport}: start the package, and add its address to `remotes`")
-    if (launcher := _LAUNCHERS.get(kind)) is None:
+    if kind not in _LAUNCHERS:
         raise refuse(f"{path}.registryType", f"is {kind[:40]!r}, but only {', '.join(_LAUNCHERS)} have a command")
     if identifier.startswith("-") or any(each.isspace() for each in identifier):
         raise refuse(f"{path}.identifier", f"is no name of a package: {identifier[:80]!r}")
-    given = [word for each in package.get("runtimeArguments", ()) for word in _to_words(each, is_for_runtime=True)]
-    program = package.get("runtimeHint") or launcher.programs[0]
-    if program not in launcher.programs:
-        if given:
-            raise refuse(f"{path}.runtimeHint", f"is {program[:40]!r}, but only {launcher.programs[0]} installs it")
-        program = launcher.programs[0]
-    environment = _build_environment(package)
-    given = given[1:] if kind == "oci" and given[:1] == ["run"] else given
+    return _LAUNCHERS[kind]
+
+
+def _choose_program(package: Object, launcher: _Launcher, path: str, *, has_arguments: bool) -> str:
+    """Return the program of the hint if it is a known one. The default replaces another, unless that has arguments."""
+    default = launcher.programs[0]
+    hint: str = package.get("runtimeHint") or default
+    if hint in launcher.programs:
+        return hint
+    if has_arguments:
+        raise refuse(f"{path}.runtimeHint", f"is {hint[:40]!r}, but only {default} installs it")
+    return default
+
+
+def _list_missing_options(
+    package: Object, launcher: _Launcher, given: list[str], environment: dict[str, str]
+) -> list[str]:
+    """Return the words that the launcher needs before the given ones."""
     named = {each.partition("=")[0] for each in given}
-    options = [names[0] for names in launcher.options if named.isdisjoint(names)]
-    registry = package.get("registryBaseUrl", "").rstrip("/")
-    place = registry.rpartition("://")[2]
-    if kind == "oci":  # a container gets only the variables that its command names
-        options = ["run", *options, *(word for name in environment if name not in named for word in ("-e", name))]
-        identifier = identifier if not place or identifier.startswith(f"{place}/") else f"{place}/{identifier}"
-    elif registry:  # the default registry of a client may have another package with this name
+    options = [spellings[0] for spellings in launcher.options if named.isdisjoint(spellings)]
+    if package["registryType"] == "oci":
+        for name in environment:  # a container gets only the variables that its command names
+            if name not in named:
+                options += ["-e", name]
+        return ["run", *options]
+    registry, place = _read_registry(package)
+    if registry:  # the default registry of a client may have another package with this name
         options.append(f"{launcher.registry_option}={registry}{'' if '/' in place else launcher.registry_path}")
+    return options
+
+
+def _build_reference(package: Object) -> str:
+    """Return the identifier with the version, unless it has one. That of an image also names its registry."""
+    identifier: str = package["identifier"]
+    is_image = package["registryType"] == "oci"
+    _, place = _read_registry(package)
+    if is_image and place and not identifier.startswith(f"{place}/"):
+        identifier = f"{place}/{identifier}"
     without_extras = identifier.partition("[")[0]
-    version = package.get("version", "") if _without_version(without_extras) == without_extras else ""
-    reference = f"{identifier}{':' if kind == 'oci' else '@'}{version}" if version else identifier
-    own = [word for each in package.get("packageArguments", ()) for word in _to_words(each, is_for_runtime=False)]
-    words = [*options, *_place_package(given, reference, path), *(["--"] if kind == "nuget" and own else []), *own]
-    return {"command": program, "args": words} | ({"env": environment} if environment else {})
+    if not package.get("version") or _without_version(without_extras) != without_extras:
+        return identifier
+    return f"{identifier}{':' if is_image else '@'}{package['version']}"
+
+
+def _read_registry(package: Object) -> tuple[str, str]:
+    """Return the URL of the registry with and without its scheme; empty texts if the package names none."""
+    url = package.get("registryBaseUrl", "").rstrip("/")
+    return url, url.rpartition("://")[2]
+
+
+def _list_words(arguments: Iterable[Object], *, is_for_runtime: bool) -> list[str]:
+    words = []
+    for each in arguments:
+        words += _to_words(each, is_for_runtime=is_for_runtime)
+    return words
 
 
 def _place_package(words: list[str], reference: str, path: str) -> list[str]:

@@ -9,6 +9,7 @@ import msgspec
 
 from nacos_core.common.names import READER_ROLE, Key
 from nacos_core.results.access import RefusedClient
+from nacos_core.server.access_notes import Subject
 
 if TYPE_CHECKING:
     from nacos_core._core import Access
@@ -72,12 +73,13 @@ class MemberPart(msgspec.Struct):
             self.met_needs.append(seen)
 
 
-def read_sighting(subject: list[str], time_ms: int = 0, refused_count: int = 1) -> Sighting:
+def read_sighting(texts: list[str], time_ms: int = 0, refused_count: int = 1) -> Sighting:
     """Convert an entry of the core."""
-    application, address, user, action, kind, namespace, group, name = subject
-    if kind in _NEEDS:
-        name = _NEEDS[kind].format(namespace=namespace, group=group, name=name)
-    return Sighting(application, address, user, action, kind, (namespace, group, name), time_ms, refused_count > 0)
+    subject = Subject(*texts)
+    name = _NEEDS[subject.kind].format(**subject._asdict()) if subject.kind in _NEEDS else subject.name
+    key = subject.namespace, subject.group, name
+    client = subject.application, subject.address, subject.user
+    return Sighting(*client, subject.action, subject.kind, key, time_ms, was_refused=refused_count > 0)
 
 
 def name_resource(kind: str, key: Key) -> str:

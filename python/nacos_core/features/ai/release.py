@@ -1,6 +1,6 @@
 """Parses and validates a release. These checks need no knowledge of existing servers."""
 
-from typing import Final
+from typing import Final, NamedTuple
 
 import msgspec
 
@@ -71,6 +71,19 @@ class _Endpoint(msgspec.Struct):
     data: dict[str, str | int | None] | None = None
 
 
+class _Documents(NamedTuple):
+    """The parsed documents of a release."""
+
+    asked: _Specification
+    """The fields of the specification that the server interprets."""
+    fields: Fields
+    """All fields of the specification."""
+    tools: Fields | None
+    resources: Fields | None
+    endpoint: _Endpoint | None
+    """These three are None if they are missing. The specification may have the tools and the resources instead."""
+
+
 _read_specification = msgspec.json.Decoder(_Specification).decode
 _read_endpoint = msgspec.json.Decoder(_Endpoint | None).decode
 _read_optional_fields = msgspec.json.Decoder(Fields | None).decode
@@ -127,51 +140,82 @@ def read_release(
         Refused, ParameterRefused: a document or a value is invalid.
     """
     documents = {"serverSpecification": specification, "toolSpecification": tools, "resourceSpecification": resources}
-    bytes_max = MCP_DOCUMENT_BYTES_MAX * (2 if is_merged else 1)
+    _check_sizes(documents, 2 * MCP_DOCUMENT_BYTES_MAX if is_merged else MCP_DOCUMENT_BYTES_MAX)
+    parsed = _parse(specification, tools, endpoint, resources)
+    _check_fields_count(parsed)
+    asked = parsed.asked
+    name, version = _read_identity(asked, name, version)
+    if asked.remote_server_config is not None:
+        _check_frontends(namespace, asked.remote_server_config)
+    remote, service = None, None
+    if (asked.protocol or "").lower() != STDIO:
+        remote = fields_in(parsed.fields, _REMOTE)
+        service = None if parsed.endpoint is None else _endpoint(namespace, name, version, parsed.endpoint)
+    return Release(
+        namespace=(asked.namespace_id or "").strip(),
+        id=(asked.id or "").strip(),
+        name=name,
+        version=version,
+        is_latest=asked.version_detail is not None and bool(asked.version_detail.is_latest),
+        fields=_without(parsed.fields, _OF_ANSWERS),
+        remote=remote,
+        tools=_choose_document(parsed.tools, asked.tool_spec),
+        resources=_choose_document(parsed.resources, asked.resource_spec),
+        endpoint=service,
+    )
+
+
+def _check_sizes(documents: dict[str, bytes], bytes_max: int) -> None:
     for parameter, document in documents.items():
         if len(document) > bytes_max:
             text = f"has {len(document)} bytes, at most {bytes_max} are allowed"
             raise Refused(Reason.INVALID, f"parameter `{parameter}` {text}")
+
+
+def _parse(specification: bytes, tools: bytes, endpoint: bytes, resources: bytes) -> _Documents:
+    """Parse the documents. A standard ``server.json`` is converted first, and may supply the endpoint."""
     has_endpoint = endpoint.strip() not in (b"", b"null")
     if server_json.is_standard(specification, has_endpoint=has_endpoint):
         converted = server_json.convert(specification)
         specification = to_json(converted.specification)
         endpoint = endpoint if has_endpoint else to_json(converted.endpoint)
     try:
-        asked, fields = _read_specification(specification), read_fields(specification)
-        tool_fields = _read_optional_fields(tools) if tools.strip() else None
-        resource_fields = _read_optional_fields(resources) if resources.strip() else None
-        spec = _read_endpoint(endpoint) if endpoint.strip() else None
+        return _Documents(
+            asked=_read_specification(specification),
+            fields=read_fields(specification),
+            tools=_read_optional_fields(tools) if tools.strip() else None,
+            resources=_read_optional_fields(resources) if resources.strip() else None,
+            endpoint=_read_endpoint(endpoint) if endpoint.strip() else None,
+        )
     except DECODING_ERRORS as error:
         text = f"serverSpecification or toolSpecification is invalid. Can't be parsed. {error}"
         raise Refused(Reason.INVALID, text) from None
-    parts = (fields, fields_in(fields, _REMOTE), tool_fields or asked.tool_spec, resource_fields or asked.resource_spec)
+
+
+def _check_fields_count(parsed: _Documents) -> None:
+    tools, resources = parsed.tools or parsed.asked.tool_spec, parsed.resources or parsed.asked.resource_spec
+    parts = parsed.fields, fields_in(parsed.fields, _REMOTE), tools, resources
     if sum(len(each or ()) for each in parts) > MCP_FIELDS_COUNT_MAX:
         raise Refused(Reason.INVALID, f"the specifications have more than {MCP_FIELDS_COUNT_MAX} fields at their top")
-    detail = asked.version_detail or _VersionDetail()
-    name, version = (asked.name or name).strip(), (detail.version or asked.version or version).strip()
+
+
+def _read_identity(asked: _Specification, default_name: str, default_version: str) -> tuple[str, str]:
+    """Return the valid name and version of a release."""
+    name = (asked.name or default_name).strip()
     if not name:
-        text = "Required parameter 'serverSpecification.name' type String is not present"
-        raise Refused(Reason.MISSING, text)
+        raise Refused(Reason.MISSING, "Required parameter 'serverSpecification.name' type String is not present")
     check_name(name)
+    detail = asked.version_detail or _VersionDetail()
+    version = (detail.version or asked.version or default_version).strip()
     if not version:
         raise Refused(Reason.INVALID, "Version must be specified in parameter `serverSpecification`")
     check_version(version)
-    is_local = (asked.protocol or "").lower() == STDIO
-    if asked.remote_server_config is not None:
-        _check_frontends(namespace, asked.remote_server_config)
-    return Release(
-        namespace=(asked.namespace_id or "").strip(),
-        id=(asked.id or "").strip(),
-        name=name,
-        version=version,
-        is_latest=bool(detail.is_latest),
-        fields=_without(fields, _OF_ANSWERS),
-        remote=None if is_local else fields_in(fields, _REMOTE),
-        tools=(asked.tool_spec or {}) if tool_fields is None else tool_fields,
-        resources=(asked.resource_spec or {}) if resource_fields is None else resource_fields,
-        endpoint=None if spec is None or is_local else _endpoint(namespace, name, version, spec),
-    )
+    return name, version
+
+
+def _choose_document(separate: Fields | None, inside_specification: Fields | None) -> Fields:
+    """Prefer a separate document, even an empty one."""
+    return (inside_specification or {}) if separate is None else separate
 
 
 def read_version(specification: bytes) -> str:

@@ -86,9 +86,20 @@ async def _collect(call: Call, *, dismisses: bool) -> UnmergedChanges:
         gaps.append("this member was removed, so it knows neither the present members nor their data")
     if dismisses:
         settled |= {each for each in due if addresses.get(each.node_id) not in silent}
-    if any(part.gaps is not None and set(part.settled) != settled for part in parts.values()):
-        await _ask(call, Question(settles=sorted(settled)))  # so that they outlast the members that they concern
-    changes = await _compare(call, own, [each for part in parts.values() for each in part.changes])
+    await _spread_settled(call, parts, settled)
+    return _summarize(await _compare(call, own, parts), parts, silent, gaps)
+
+
+async def _spread_settled(call: Call, parts: dict[str, Part], settled: set[Report]) -> None:
+    """Let all members store the settled reports, so that these outlast the members that they concern."""
+    keepers = [part for part in parts.values() if part.gaps is not None]  # members of 0.4.0 keep none
+    if any(set(part.settled) != settled for part in keepers):
+        await _ask(call, Question(settles=sorted(settled)))
+
+
+def _summarize(
+    changes: list[ComparedChange], parts: dict[str, Part], silent: list[str], gaps: list[str]
+) -> UnmergedChanges:
     return UnmergedChanges(
         changes=sorted(changes, key=lambda each: not each.is_revocation),
         equal=[each.key for each in changes if each.key and each.now == "equal"],
@@ -117,7 +128,7 @@ def _find_gaps(parts: dict[str, Part], due: set[Report], addresses: dict[str, st
     return gaps
 
 
-async def _compare(call: Call, own: Unmerged, kept: list[KeptChange]) -> list[ComparedChange]:
+async def _compare(call: Call, own: Unmerged, parts: dict[str, Part]) -> list[ComparedChange]:
     context, lost, compared = call.context, list[KeptChange](), list[ComparedChange]()
     has_present_data = not own.is_removed and not context.cluster.is_outdated
     # "equal" would confirm a guess of a secret.
@@ -133,7 +144,7 @@ async def _compare(call: Call, own: Unmerged, kept: list[KeptChange]) -> list[Co
         value = (change.item.key[0], change.item.key[2]) if change.item and change.action == "value.set" else None
         compared.append(ComparedChange(**shown, now=now, value=value, is_revocation=change.is_revocation))
 
-    await context.background.for_each(kept, select)
+    await context.background.for_each([each for part in parts.values() for each in part.changes], select)
     latest = keep_latest(lost)
     comparison = Comparison(context.state, own.takeovers, latest)
     await context.background.for_each(latest, compare)

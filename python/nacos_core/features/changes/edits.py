@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from nacos_core import limits
+from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.config.versions import Version, read_version
@@ -13,6 +14,7 @@ from nacos_core.features.values.changes import ValueChange
 from nacos_core.features.values.state import Values, reference_of
 
 if TYPE_CHECKING:
+    from nacos_core._core import HistoryEvent
     from nacos_core.replication.state_machine import StateMachine
 
 
@@ -28,26 +30,53 @@ def pair_edits(state: "StateMachine", change: Change, items: list[Item]) -> Iter
 
 
 def _read_config(state: "StateMachine", change: Change, item: Item) -> Edit | None:
-    configs, event = state.hub.configs, state.hub.configs.history_event(item.event_id)
-    is_tried = change.kind == "rollout" and (item.release == RELEASE or not item.event_id)
-    if event is not None and not is_tried and (event.gray is None or event.operation != "I"):
-        before = None if event.operation == "I" else read_version(event.config)
-        return _build(item, before, read_version(event.updated), item.release)
-
-    # A new gray release replaces the formal version of its time.
-    events = configs.history(*item.key, 0, limits.HISTORY_PAGE_SIZE_MAX)[1][::-1]
-    if is_tried:
-        own = (each for each in events if any(first <= each.id <= last for first, last in change.record.ranges))
-        event = next((each for each in own if each.gray and each.operation == "I"), event)
-    if event is None and not (is_tried and item.operation == "D"):
+    event = state.hub.configs.history_event(item.event_id)
+    if change.kind == "rollout" and (item.release == RELEASE or not item.event_id):
+        return _read_tried(state, change, item, event)
+    if event is None:
         return None
-    start_id = event.id if event else change.record.number
-    later = next((each for each in events if each.gray is None and each.id > start_id), None)
-    before = read_version(configs.get(*item.key) if later is None else None if later.operation == "I" else later.config)
-    after = read_version(event.updated) if event else None
+    if event.gray is not None and event.operation == "I":
+        return _build(item, *_read_new_release(state, item.key, event), item.release)
+    return _build(item, _read_replaced(event), read_version(event.updated), item.release)
+
+
+def _read_tried(state: "StateMachine", change: Change, item: Item, event: "HistoryEvent | None") -> Edit | None:
+    """Return the difference that a rollout has tried on some clients, without making it formal."""
+    for each in _list_events(state, item.key):
+        is_own = any(first <= each.id <= last for first, last in change.record.ranges)
+        if is_own and each.gray and each.operation == "I":
+            return _build(item, *_read_new_release(state, item.key, each), "")
+    if event is not None:
+        return _build(item, *_read_new_release(state, item.key, event), "")
+    if item.operation == "D":  # a removal has no release, and so no event
+        return _build(item, _read_formal_at(state, item.key, change.record.number), None, "")
+    return None
+
+
+def _read_new_release(state: "StateMachine", key: Key, event: "HistoryEvent") -> tuple[Version | None, Version | None]:
+    """Return the versions before and after a new gray release. For its clients it replaces the formal version."""
+    before, after = _read_formal_at(state, key, event.id), read_version(event.updated)
     if before is not None and after is not None:  # a release has no attributes of its own
         after = Version(after.content, before.fields | after.fields)
-    return _build(item, before, after, "" if is_tried else item.release)
+    return before, after
+
+
+def _read_formal_at(state: "StateMachine", key: Key, event_id: int) -> Version | None:
+    """Return the formal version at the time of an event: the one that the next publication or removal has replaced."""
+    for each in _list_events(state, key):
+        if each.gray is None and each.id > event_id:
+            return _read_replaced(each)
+    return read_version(state.hub.configs.get(*key))
+
+
+def _read_replaced(event: "HistoryEvent") -> Version | None:
+    return None if event.operation == "I" else read_version(event.config)
+
+
+def _list_events(state: "StateMachine", key: Key) -> "list[HistoryEvent]":
+    """Return the latest events of a configuration, the oldest first."""
+    _, events = state.hub.configs.history(*key, 0, limits.HISTORY_PAGE_SIZE_MAX)
+    return events[::-1]
 
 
 def _build(item: Item, before: Version | None, after: Version | None, release: str) -> Edit:

@@ -17,9 +17,11 @@ def find_version(service: Key, json: bytes = b"") -> int:
 
 
 def takes_wide(versions: VersionState, founding_version: int) -> bool:
-    """Return whether registrations may have such input. Ephemeral ones do not pass the checks of the log."""
-    has_older = any(each < WIDE_INPUT_VERSION for each in versions.recorded.values())
-    return versions.used >= WIDE_INPUT_VERSION or (founding_version >= WIDE_INPUT_VERSION and not has_older)
+    """Return whether registrations may have such input. Ephemeral ones do not pass the checks of the log.
+
+    Unlike the log, they do not wait for a member whose version is not recorded yet.
+    """
+    return versions.is_common(WIDE_INPUT_VERSION, founding_version, versions.recorded.values())
 
 
 def change_metadata(state: "StateMachine", service: Key, change: bytes, index: int, now_ms: int) -> None:

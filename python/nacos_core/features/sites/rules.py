@@ -45,30 +45,48 @@ def choose_successor(configuration: Configuration, site: str, positions: Mapping
         MembershipRefused: the promotion must not be forced.
     """
     newest = max(positions.values(), key=lambda each: each.log_end).configuration or configuration
-    has_begun = any(each.is_outdated for each in positions.values())
-    if leader_id := next((each.leader_id for each in positions.values() if each.leader_id), ""):
-        if leader_id in newest.ids_in(site) and (has_begun or newest.primary_site == site):
-            return None
-        raise MembershipRefused(
-            f"the site {newest.site_of(leader_id)} answers and takes writes: promote {site} without --force, "
-            "which loses nothing"
-        )
-    if _can_elect(newest, positions):
-        if has_begun and newest.primary_site == site:
-            return None
-        raise MembershipRefused("a majority of the voters answers and is electing a leader: try again without --force")
+    if _leads_already(newest, site, positions):
+        return None
     if not configuration.standby_site:
         raise MembershipRefused(f"{site} is the only site: start its members, or use `nacos-core cluster recover`")
     fit = [node_id for node_id, each in positions.items() if each.can_lead and node_id in configuration.ids_in(site)]
     chosen_id = max(fit, key=lambda each: (positions[each].log_end, each), default="")
-    _check_electorate((positions[chosen_id].configuration if fit else None) or configuration, site, fit)
-    if chosen_id not in newest.node_ids or not is_backed(newest, site, fit):
+    known_to_chosen = positions[chosen_id].configuration if fit else None
+    _check_electorate(known_to_chosen or configuration, site, fit)
+    _check_present(newest, site, chosen_id, fit)
+    return chosen_id
+
+
+def _leads_already(newest: Configuration, site: str, positions: Mapping[str, Position]) -> bool:
+    """Return whether a site leads, or is about to, so that a repeated command has nothing to do.
+
+    Raises:
+        MembershipRefused: the cluster has a leader, or can elect one, without that site being promoted.
+    """
+    has_begun = any(each.is_outdated for each in positions.values())
+    leader_id = next((each.leader_id for each in positions.values() if each.leader_id), "")
+    if leader_id:
+        if leader_id in newest.ids_in(site) and (has_begun or newest.primary_site == site):
+            return True
+        raise MembershipRefused(
+            f"the site {newest.site_of(leader_id)} answers and takes writes: promote {site} without --force, "
+            "which loses nothing"
+        )
+    if not _can_elect(newest, positions):
+        return False
+    if has_begun and newest.primary_site == site:
+        return True
+    raise MembershipRefused("a majority of the voters answers and is electing a leader: try again without --force")
+
+
+def _check_present(newest: Configuration, site: str, chosen_id: str, fit_ids: list[str]) -> None:
+    """Refuse a successor whose members are no longer those of the site in the newest log."""
+    if chosen_id not in newest.node_ids or not is_backed(newest, site, fit_ids):
         present = ", ".join(sorted(newest.require(each).address for each in newest.ids_in(site))) or "no members"
         raise MembershipRefused(
             f"this member is out of date, or was removed: the site {site} now has {present}. Start a majority of "
             "them, and send the command to one with the present data"
         )
-    return chosen_id
 
 
 def _can_elect(newest: Configuration, positions: Mapping[str, Position]) -> bool:

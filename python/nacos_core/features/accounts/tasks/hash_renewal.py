@@ -22,14 +22,12 @@ _logger = logging.getLogger("nacos_core")
 
 def uses_argon2(basis: "Basis") -> bool:
     """Return whether the log takes such a hash now. A new cluster must first have seen all its members."""
-    versions, machine = basis.state[VersionState], basis.raft.replica.machine
-    if versions.used >= ARGON2_VERSION:
-        return True
-    configuration = machine.state.configuration
-    if configuration is None or configuration.founding_version < ARGON2_VERSION:
-        return False
-    seen = (versions.recorded.get(each.node_id, 0) for each in configuration.members)
-    return len(configuration.members) == 1 or min(seen) >= ARGON2_VERSION
+    versions, configuration = basis.state[VersionState], basis.raft.replica.machine.state.configuration
+    if configuration is None:
+        return versions.used >= ARGON2_VERSION
+    members = configuration.members if len(configuration.members) > 1 else ()  # a single one is this program
+    seen = [versions.recorded.get(each.node_id, 0) for each in members]
+    return versions.is_common(ARGON2_VERSION, configuration.founding_version, seen)
 
 
 def choose_hash(basis: "Basis") -> passwords.Hash:

@@ -51,40 +51,53 @@ async def _warn_of_releases(context: "Context", draft: "Draft") -> list[str]:
         return []
     if any(isinstance(each, ApplyFolder) for each in draft.commands[:2]):  # alone or inside the start of a rollout
         return []  # its plan has named them
-    formal_keys: dict[Key, None] = {}
-    changed_releases: set[tuple[Key, str]] = set()
-
-    def note(command: "Command") -> None:
-        if isinstance(command, Refill) and command.release:
-            changed_releases.add((command.key, command.release))
-        elif isinstance(command, PublishConfig | RollbackConfig | PromoteGray | Refill):
-            formal_keys[command.key] = None
-        elif isinstance(command, WithGray):
-            formal_keys[command.release.key] = None
-            changed_releases.add((command.release.key, command.release.name))
-
-    await context.background.for_each(draft.commands, note)
-    is_direct_change = "done" in draft.changes.values()
-    is_key_obvious = len(formal_keys) == 1 and not _has_indirect_keys(draft)
+    changed = _ChangedVersions()
+    await context.background.for_each(draft.commands, changed.add)
+    is_key_obvious = len(changed.formal_keys) == 1 and not _has_indirect_keys(draft)
+    is_applied = "done" in draft.changes.values()
     found: list[str] = []
 
     def describe(key: Key) -> None:
-        names = find_unchanged(configs, key, changed_releases)
+        names = find_unchanged(configs, key, changed.releases)
         if not (names and may_view(context, draft.request, key)):
             return
         for name in names:
             if is_step(configs, key, name):
-                if is_direct_change:
-                    found.append(f"a rollout of {'/'.join(key)} was running, and a new version aborts it")
-                elif not draft.changes:
-                    found.append(f"a rollout of {'/'.join(key)} goes on, and will replace this version")
+                found.extend(_warn_of_rollout(key, is_applied=is_applied, is_unchanged=not draft.changes))
             elif is_key_obvious:
                 found.append(warnings.describe_release(name))
             else:
                 found.append(warnings.describe_release_of(key, name))
 
-    await context.background.for_each(formal_keys, describe)
+    await context.background.for_each(changed.formal_keys, describe)
     return found
+
+
+class _ChangedVersions:
+    """The formal versions and the gray releases to which commands give a new content."""
+
+    def __init__(self) -> None:
+        self.formal_keys: dict[Key, None] = {}
+        """In the order of the commands."""
+        self.releases: set[tuple[Key, str]] = set()
+
+    def add(self, command: "Command") -> None:
+        """Take in one command."""
+        if isinstance(command, Refill) and command.release:
+            self.releases.add((command.key, command.release))
+        elif isinstance(command, PublishConfig | RollbackConfig | PromoteGray | Refill):
+            self.formal_keys[command.key] = None
+        elif isinstance(command, WithGray):  # its release becomes the formal version later
+            self.formal_keys[command.release.key] = None
+            self.releases.add((command.release.key, command.release.name))
+
+
+def _warn_of_rollout(key: Key, *, is_applied: bool, is_unchanged: bool) -> Iterator[str]:
+    """Say what a write means for a rollout of its configuration. One that starts a rollout itself gets no warning."""
+    if is_applied:
+        yield f"a rollout of {'/'.join(key)} was running, and a new version aborts it"
+    elif is_unchanged:
+        yield f"a rollout of {'/'.join(key)} goes on, and will replace this version"
 
 
 def _has_indirect_keys(draft: "Draft") -> bool:

@@ -7,7 +7,7 @@ from nacos_core.domain.config.rules import check_key
 from nacos_core.domain.values.rules import check_name
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.values.changes import ValueChange, check_limits
-from nacos_core.features.values.state import FORMER_SECRETS_VERSION, Values, reference_of
+from nacos_core.features.values.state import FORMER_SECRETS_VERSION, Value, Values, reference_of
 from nacos_core.formats.masking.hiding import MASK
 from nacos_core.replication.versions import VersionState, explain_unfinished
 from nacos_core.server.authorization import ANY, Action, check, may
@@ -52,31 +52,54 @@ def build_change(call: Call, wanted: WantedValue) -> ValueChange:
     check_name(wanted.name)
     check_right(call, "w", namespace, wanted.name)
     old = call.context.state[Values].get(reference_of(namespace, wanted.name))
-    shared_with = () if old is None else old.current.shared_with
-    if wanted.shared_with is not None:
-        shared_with = tuple(sorted(set(map(namespace_of, wanted.shared_with)) - {namespace}))
-    is_secret = wanted.secret or (old is not None and old.is_secret)
-    if wanted.value is not msgspec.UNSET:
-        text = wanted.value
-    elif old is not None:
-        version = old.find_version(wanted.restore) if wanted.restore else old.current
-        if version is None or version.text is None:
-            kept = ", ".join(str(each.revision) for each in old.versions if each.text is not None)
-            raise ConfigRefused(f"{old.reference} has no text with the revision {wanted.restore}: use one of {kept}")
-        text = version.text
-    else:
-        raise ConfigRefused(f"namespace {namespace} has no value {wanted.name}: give it a text")
-    if text is None and old is None and not wanted.revision:
-        raise ConfigRefused(f"namespace {namespace} has no value {wanted.name} to remove")
-    base = (old.current.revision if old else 0) if wanted.revision is None else wanted.revision
-    change = ValueChange(namespace, wanted.name, text, is_secret, shared_with, base)
+    change = ValueChange(
+        namespace,
+        wanted.name,
+        _choose_text(wanted, namespace, old),
+        is_secret=wanted.secret or (old is not None and old.is_secret),
+        shared_with=_choose_sharing(wanted, namespace, old),
+        base=_choose_base(wanted, old),
+    )
     check_limits(change)
-    for each in shared_with:
+    for each in change.shared_with:
         check_key(each, "", "")
-    if (text or "").strip().partition(" (")[0] == MASK and (old is not None or is_secret):
+    is_mask = (change.text or "").strip().partition(" (")[0] == MASK  # a note in brackets may follow a mask
+    if is_mask and (old is not None or change.is_secret):
         raise ConfigRefused(f"the text for {change.reference} is the mask of a hidden secret: send the real text")
     _check_former_secret(call, change)
     return change
+
+
+def _choose_text(wanted: WantedValue, namespace: str, old: Value | None) -> str | None:
+    """Return the given text, or else the restored or the present one. None removes the value."""
+    if wanted.value is None and old is None and not wanted.revision:
+        raise ConfigRefused(f"namespace {namespace} has no value {wanted.name} to remove")
+    if wanted.value is not msgspec.UNSET:
+        return wanted.value
+    if old is None:
+        raise ConfigRefused(f"namespace {namespace} has no value {wanted.name}: give it a text")
+    return _read_kept_text(old, wanted.restore)
+
+
+def _read_kept_text(value: Value, revision: int) -> str:
+    """Return the text of a revision, or the present one for 0."""
+    version = value.find_version(revision) if revision else value.current
+    if version is None or version.text is None:
+        kept = ", ".join(str(each.revision) for each in value.versions if each.text is not None)
+        raise ConfigRefused(f"{value.reference} has no text with the revision {revision}: use one of {kept}")
+    return version.text
+
+
+def _choose_sharing(wanted: WantedValue, namespace: str, old: Value | None) -> tuple[str, ...]:
+    if wanted.shared_with is not None:
+        return tuple(sorted(set(map(namespace_of, wanted.shared_with)) - {namespace}))
+    return () if old is None else old.current.shared_with
+
+
+def _choose_base(wanted: WantedValue, old: Value | None) -> int:
+    if wanted.revision is not None:
+        return wanted.revision
+    return 0 if old is None else old.current.revision
 
 
 def _check_former_secret(call: Call, change: ValueChange) -> None:
