@@ -13,7 +13,7 @@ import pytest
 import nacos_core
 import nacos_core.testing
 from nacos_core.client import outages
-from nacos_core.client.http_fallback import FallbackSession
+from nacos_core.client.http.fallback import FallbackSession
 from nacos_core.client.opening import run_client
 from nacos_core.client.servers import parse_servers
 from support import stopped

@@ -26,7 +26,7 @@ from typing import TYPE_CHECKING
 import httpx
 import pytest
 
-from nacos_core.client.location import parse_state
+from nacos_core.client.http.location import parse_state
 from support.nacos_target import Nacos
 from support.node_thread import NodeThread
 from support.offline import sitecustomize as guard

@@ -14,7 +14,7 @@ from nacos_core.client.admin import Admin
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import open_server
-from nacos_core.client.location import is_before
+from nacos_core.client.http.location import is_before
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.tools.config import folders as config_apply

@@ -20,7 +20,6 @@ import httpx
 
 from nacos_core import limits
 from nacos_core.client.administration.terms import Progress
-from nacos_core.client.bulk import read_many
 from nacos_core.client.errors import (
     AccessDenied,
     ClientClosed,
@@ -30,8 +29,9 @@ from nacos_core.client.errors import (
     ServerRefused,
     Unreachable,
 )
-from nacos_core.client.http_responses import NoSuchPath, OnReceipt, parse_response, read_response
-from nacos_core.client.location import AGENT, identify, is_before, locate
+from nacos_core.client.http.bulk import read_many
+from nacos_core.client.http.location import AGENT, identify, is_before, locate
+from nacos_core.client.http.responses import NoSuchPath, OnReceipt, parse_response, read_response
 from nacos_core.client.login import OLD_TOKEN, Login, explain_denial
 from nacos_core.client.paging import read_pages
 from nacos_core.client.remedies import explain

@@ -15,7 +15,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.client.connection import Connection
 from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
-from nacos_core.client.location import AGENT, locate, parse_state, request_state
+from nacos_core.client.http.location import AGENT, locate, parse_state, request_state
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import (
     PATH_REMEDY,

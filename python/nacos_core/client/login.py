@@ -61,7 +61,7 @@ class Login:
         origin: str = "",
     ) -> None:
         # Load httpx now: no request has to wait for the import, and no forked process finds it half done.
-        for module in ("nacos_core.client.location", "httpcore"):
+        for module in ("nacos_core.client.http.location", "httpcore"):
             import_module(module)
 
         self.username: Final = username
@@ -119,7 +119,7 @@ class Login:
         """Log in. Raises as ``token``."""
         import httpx
 
-        from nacos_core.client.location import locate
+        from nacos_core.client.http.location import locate
 
         server = await locate(named, self._tls)
         async with httpx.AsyncClient(

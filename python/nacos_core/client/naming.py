@@ -527,7 +527,7 @@ class NamingClient:
                 raise ServerRefused(_NO_BATCHES, error.code) from None
             if error.code != NO_HANDLER or type != "PersistentInstanceRequest":
                 raise
-            from nacos_core.client.http_fallback import change_instance  # only Nacos before 2.3 needs it
+            from nacos_core.client.http.fallback import change_instance  # only Nacos before 2.3 needs it
 
             await change_instance(self._session.remote.admin, msgspec.to_builtins(fields))
         finally:  # a request that has failed may have been applied, too

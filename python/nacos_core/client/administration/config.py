@@ -308,7 +308,7 @@ class Configurations(ConfigClient):
     def _one(self, data_id: str, group: str, terms: Terms | None = None) -> "OneConfig":
         from nacos_core.client.administration.one_config import OneConfig
         from nacos_core.client.administration.remote import name_override
-        from nacos_core.client.http_fallback import Fallback
+        from nacos_core.client.http.fallback import Fallback
 
         remote, plain = self._session.remote.on(name_override(terms or {}), has_steps=True), copy(self)
         plain._requests = Fallback(self._session, remote)

@@ -54,7 +54,7 @@ class Services(NamingClient):
 
     def names(self, *, group: str = DEFAULT_GROUP) -> Items[str]:
         """Iterate over the names of all services of a group."""
-        from nacos_core.client.http_fallback import Fallback
+        from nacos_core.client.http.fallback import Fallback
 
         plain = copy(self)
         plain._requests = Fallback(self._session)

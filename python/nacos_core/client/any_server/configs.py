@@ -20,7 +20,7 @@ from nacos_core.client.any_server.model import (
 )
 from nacos_core.client.any_server.server import PAGE_COUNT, Server, run_all
 from nacos_core.client.errors import AccessDenied, NotFound, ServerRefused
-from nacos_core.client.location import is_before
+from nacos_core.client.http.location import is_before
 from nacos_core.client.values import NO_VALUES, list_values
 from nacos_core.common.names import DEFAULT_NAMESPACE
 from nacos_core.domain.config import archive, metadata_yaml

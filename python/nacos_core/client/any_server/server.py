@@ -14,7 +14,7 @@ from nacos_core.client.admin import V1, V3, Admin
 from nacos_core.client.any_server.default_namespace import Tenants
 from nacos_core.client.any_server.model import Key, Namespace
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
-from nacos_core.client.location import is_before
+from nacos_core.client.http.location import is_before
 from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
 from nacos_core.client.values import has_values

@@ -163,7 +163,7 @@ class Server(NamedTuple):
 
     def connect(self, command: str, namespace: str | None, cache: str | None = None) -> BlockingClient:
         """Open the client of a command."""
-        from nacos_core.client.http_fallback import FallbackSession
+        from nacos_core.client.http.fallback import FallbackSession
         from nacos_core.client.session import Session
 
         # Over HTTP, these would print the first state and then miss all changes.

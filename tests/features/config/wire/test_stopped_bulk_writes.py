@@ -6,7 +6,7 @@ import pytest
 
 from features.review.wire.test_review import in_node
 from nacos_core.client.errors import ServerRefused
-from nacos_core.client.http_responses import parse_response
+from nacos_core.client.http.responses import parse_response
 from nacos_core.errors import MemoryFull, NotReady, OutcomeUnknown
 from support import stopped
 from support.reviews import CONFIG, KEY, User, upload_of

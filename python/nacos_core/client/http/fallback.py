@@ -172,7 +172,7 @@ async def _publish_config(admin: "Admin", fields: Fields) -> Fields:
 
 async def _check_ignored_condition(admin: "Admin", fields: Fields) -> None:
     """Compare the MD5 in place of a Nacos before 2.3, which ignores ``casMd5`` over HTTP."""
-    from nacos_core.client.location import is_before  # httpx takes long to import
+    from nacos_core.client.http.location import is_before  # httpx takes long to import
 
     if is_before(await admin.identify(), 2, 3):
         current = await admin.request("GET", _CONFIGS, _config_names(fields) | {"show": "all"})

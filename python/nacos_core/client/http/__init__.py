@@ -1,0 +1,5 @@
+"""The HTTP side of the client, from the bottom up.
+
+``connections`` exchanges one request with one server. ``api`` is the one way of administration to send a request: it
+adds the login, the choice among the servers, and the errors. ``configs`` and ``fallback`` build requests for it.
+"""
