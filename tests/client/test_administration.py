@@ -8,13 +8,14 @@ from datetime import UTC, datetime, timedelta
 from importlib import import_module
 
 import anyio
-import httpx
 import pytest
 
 import nacos_core
-from nacos_core.client import admin, blocking
+from nacos_core.client import blocking
 from nacos_core.client.administration.config import Configurations
 from nacos_core.client.administration.naming import Services
+from nacos_core.client.http import configs as config_routes
+from nacos_core.client.http.connections import HttpFailure, Response
 from nacos_core.client.parts import LazyPart
 from support.commands import hide_values, record_urls
 from support.patience import PATIENCE_S
@@ -59,7 +60,7 @@ def test_lists_read_a_page_when_they_need_it(client, monkeypatch):
     for number in range(5):
         client.config.publish(f"c{number}", "1")
         client.config.publish("c0", f"v{number}")
-    monkeypatch.setattr(admin, "CLIENT_PAGE_COUNT", 2)
+    monkeypatch.setattr(config_routes, "CLIENT_PAGE_COUNT", 2)
     urls, progress = record_urls(monkeypatch), []
     configs = client.config.list(progress=lambda *counts: progress.append(counts))
     first = next(configs)
@@ -160,19 +161,17 @@ def test_client_logs_in_again_when_its_token_is_refused():
 
 @pytest.mark.parametrize("is_pipe", [False, True])
 def test_download_that_changes_its_member_begins_anew(server, monkeypatch, is_pipe):
-    read, broken = httpx.Response.aiter_bytes, []
+    receive, broken = Response.receive, []
 
-    async def break_off():
-        yield b"stale"
-        raise httpx.ReadError("reset")
-
-    def break_first(response, *size):
-        if "export" not in response.url.path or broken:
-            return read(response, *size)
+    async def break_first(response):
+        if "zip" not in response.headers.get("content-disposition", "") or (broken and broken != [response]):
+            return await receive(response)
+        if broken:
+            raise HttpFailure("reset")
         broken.append(response)
-        return break_off()
+        return b"stale"
 
-    monkeypatch.setattr(httpx.Response, "aiter_bytes", break_first)
+    monkeypatch.setattr(Response, "receive", break_first)
     server.config.publish("a", "1")
     file = io.BytesIO()
     file.write(b"own")
@@ -202,7 +201,7 @@ def test_each_method_has_a_blocking_form():
 def test_application_imports_no_administration(server):
     program = f"import sys, nacos_core; nacos_core.connect({server.url!r}, request_timeout_seconds=60).config.get('a')"
     loaded = subprocess.check_output([sys.executable, "-c", f"{program}; print(*sys.modules)"], text=True).split()
-    assert {"httpx", "click", "nacos_core.results"}.isdisjoint(loaded)
+    assert {"httpx", "h11", "click", "nacos_core.results"}.isdisjoint(loaded)
     assert {each.rpartition(".")[2] for each in loaded if ".administration." in each} == {
         "config",
         "naming",

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
+from nacos_core.client.admin import Admin  # type: ignore[import-not-found]
 
 from nacos_core.client import NotFound, OutcomeUnknown, ServerRefused, Unreachable, open_client
-from nacos_core.client.admin import Admin
 from nacos_core.client.servers import parse_servers
 from support.client_runs import run
 from support.patience import PATIENCE_S

@@ -13,9 +13,9 @@ import h2.connection
 import h2.events
 import pytest
 from anyio.streams.tls import TLSListener, TLSStream
+from nacos_core.client.admin import Admin  # type: ignore[import-not-found]
 
 from nacos_core.client import Unreachable, open_client
-from nacos_core.client.admin import Admin
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.client.tls import tls_for

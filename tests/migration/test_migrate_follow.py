@@ -9,11 +9,11 @@ import anyio
 import pytest
 
 from migration.test_migrate import new, node, old, other_server, server  # noqa: F401 - fixtures
-from nacos_core.client.admin import Admin
 from nacos_core.client.any_server import services
 from nacos_core.client.any_server.model import Namespace
 from nacos_core.client.any_server.server import Server
 from nacos_core.client.errors import ServerRefused
+from nacos_core.client.http.api import AdminApi
 from nacos_core.migration import follow, registry_bridge
 from support.migration_sides import Side, named, open_bridge, run, treat_as_nacos
 from support.patience import PATIENCE_S
@@ -57,14 +57,14 @@ def pair(old: Side, new: Side, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
 
 def intercept(monkeypatch: pytest.MonkeyPatch, side: Side, look: Callable[[str, Any], None]) -> None:
     """Show `look` the path and the parameters of each request to a server. It may raise an error."""
-    request = Admin.request
+    request = AdminApi.request
 
-    async def send(admin: Admin, method: str, path: str, parameters: Any, *more: Any) -> Any:
+    async def send(admin: AdminApi, method: str, path: str, parameters: Any, *more: Any) -> Any:
         if admin.servers[0].url == side.url:
             look(path, parameters)
         return await request(admin, method, path, parameters, *more)
 
-    monkeypatch.setattr(Admin, "request", send)
+    monkeypatch.setattr(AdminApi, "request", send)
 
 
 @pytest.mark.parametrize("version", [1, 3])

@@ -17,8 +17,8 @@ import httpx
 import pytest
 
 from migration.test_migrate import counts
-from nacos_core.client.admin import Admin
 from nacos_core.client.any_server.server import open_server
+from nacos_core.client.http.api import AdminApi
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.migration.follow import Event, Follower
@@ -239,7 +239,7 @@ async def test_follower_copies_changes_and_removals(move: Move) -> None:
         servers = []
         for side in sides:
             login = Login("nacos", PASSWORD, timeout_seconds=PATIENCE_S) if side.has_login else None
-            admin = Admin(parse_servers(side.url), "public", login, timeout_seconds=PATIENCE_S)
+            admin = AdminApi(parse_servers(side.url), login, timeout_seconds=PATIENCE_S)
             servers.append(await open_server(await stack.enter_async_context(admin)))
         state = stack.enter_context(State(None, "a", "b"))
         follower = Follower(servers[0], servers[1], state, [nacos.namespace], events.append)

@@ -18,16 +18,17 @@ from anyio.from_thread import start_blocking_portal
 
 from migration.test_migrate import Node, _own_state, counts, fill, new, node, old, other_server, server  # noqa: F401
 from migration.test_migrate_dumps import HASH
-from nacos_core.client.admin import Admin
 from nacos_core.client.any_server.server import open_server
 from nacos_core.client.errors import AccessDenied
-from nacos_core.client.servers import ServerAddress, parse_servers
+from nacos_core.client.http.api import AdminApi
+from nacos_core.client.servers import parse_servers
 from nacos_core.errors import SettingsError
 from nacos_core.migration.database_address import parse_address
 from nacos_core.migration.source import RunningServer
 from nacos_core.migration.state import default_path
 from nacos_core.node import run_node
 from nacos_core.settings import Settings
+from support.commands import record_urls
 from support.migration_sides import Side, treat_as_nacos
 from support.node_thread import NodeThread
 from support.patience import PATIENCE_S
@@ -250,7 +251,7 @@ def test_unlisted_configurations_of_a_node_fail_the_run(node: Node, old: Side) -
 @pytest.mark.thorough
 def test_check_port_of_nacos_1_arrives(node: Node, old: Side, monkeypatch: pytest.MonkeyPatch) -> None:
     """Nacos 1 has the port only in `defCkport`, and leaves `defaultCheckPort` at 80."""
-    request = Admin.request
+    request = AdminApi.request
 
     async def leave_default(*arguments: Any) -> Any:
         found = await request(*arguments)
@@ -260,7 +261,7 @@ def test_check_port_of_nacos_1_arrives(node: Node, old: Side, monkeypatch: pytes
         return found
 
     treat_as_nacos(monkeypatch, old.url, 1)
-    monkeypatch.setattr(Admin, "request", leave_default)
+    monkeypatch.setattr(AdminApi, "request", leave_default)
     fill(old)
     node.migrate(old.url)
     service = node.get("ns/service", namespaceId="dev", groupName="G", serviceName="orders")
@@ -333,21 +334,20 @@ def test_addresses_with_a_path_reach_both_servers(
         source, target = f"http://{first.address}/registry", f"http://{second.address}/a/b"
         treat_as_nacos(monkeypatch, source, 1)
         treat_as_nacos(monkeypatch, target, 3)
-        urls, url_of = [], ServerAddress.url_of
-        monkeypatch.setattr(ServerAddress, "url_of", lambda *arguments: urls.append(url_of(*arguments)) or urls[-1])
+        urls = record_urls(monkeypatch)
         Node(f"http://{first.address}", capsys).post("cs/config", groupName="G", dataId="a", content="text")
         Node(target, capsys).migrate(source)
         assert contents(Node(f"http://{second.address}", capsys)) == {"a": "text"}
+    assert urls
     assert all(url.startswith((source, target)) for url in urls)
 
 
 async def test_node_is_recognized_below_its_context_path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A proxy may pass on nothing else."""
-    urls, url_of = [], ServerAddress.url_of
-    monkeypatch.setattr(ServerAddress, "url_of", lambda *arguments: urls.append(url_of(*arguments)) or urls[-1])
+    urls = record_urls(monkeypatch)
     async with (
         run_node(Settings(port=0, data=tmp_path, context_path="/registry")) as running,
-        Admin(parse_servers(f"http://{running.address}/registry"), "public", timeout_seconds=PATIENCE_S) as admin,
+        AdminApi(parse_servers(f"http://{running.address}/registry"), timeout_seconds=PATIENCE_S) as admin,
     ):
         found = await open_server(admin)
         assert (found.kind, bool(await found.cluster_id())) == ("nacos-core", True)

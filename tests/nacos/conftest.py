@@ -23,10 +23,13 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import anyio
 import httpx
 import pytest
 
-from nacos_core.client.http.location import parse_state
+from nacos_core.client.http.connections import HttpClient, HttpFailure
+from nacos_core.client.http.location import parse_state, request_state
+from nacos_core.client.servers import parse_servers
 from support.nacos_target import Nacos
 from support.node_thread import NodeThread
 from support.offline import sitecustomize as guard
@@ -142,6 +145,11 @@ def _locate_recording(test: pytest.Function, folder: str) -> Path:
     return RECORDINGS / folder / test.path.stem.removeprefix("test_") / f"{name}.jsonl"
 
 
+async def _read_state(url: str) -> dict[str, object] | None:
+    async with HttpClient(None, PATIENCE_S) as http:
+        return parse_state(await request_state(http, parse_servers(url)[0]))
+
+
 @cache
 def _find_server() -> tuple[str, str]:
     """Admit the named server through the guard of `support.offline`. Return its URL and its folder of recordings."""
@@ -152,9 +160,9 @@ def _find_server() -> tuple[str, str]:
     url = str(named.copy_with(host=address, port=named.port or 8848))
     with httpx.Client(base_url=f"{url}/nacos", timeout=PATIENCE_S, trust_env=False, verify=False) as http:
         try:
-            state = parse_state(http.get("v3/admin/core/state")) or parse_state(http.get("v1/console/server/state"))
+            state = anyio.run(_read_state, url)
             is_denied = http.get("v1/ns/service/list", params={"pageNo": 1, "pageSize": 1}).status_code == 403
-        except httpx.HTTPError:
+        except (httpx.HTTPError, HttpFailure):
             state = None
     if state is None:
         raise pytest.UsageError(f"no Nacos answers at {SERVER}")

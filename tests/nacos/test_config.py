@@ -10,7 +10,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from nacos_core.client.admin import Admin
+from nacos_core.client.http.api import AdminApi
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -73,7 +73,7 @@ def test_set_with_a_condition_replaces_nothing_else(nacos: Nacos, transport: str
 
 @pytest.mark.thorough
 def test_list_applies_each_filter(nacos: Nacos, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Admin, "identify", AsyncMock(return_value="Nacos"))  # other recordings have its requests
+    monkeypatch.setattr(AdminApi, "identify", AsyncMock(return_value="Nacos"))  # other recordings have its requests
     config(nacos, "set", "app.yaml", "password: x", "--tags", "t", "--application", "shop")
     config(nacos, "set", "other.json", "{}", "--group", "G")
 

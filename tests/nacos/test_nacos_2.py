@@ -7,10 +7,10 @@ import zipfile
 from typing import TYPE_CHECKING, Any
 
 import pytest
+from nacos_core.client.admin import Admin  # type: ignore[import-not-found]
 
 from nacos_core import ServerRefused
 from nacos_core.client import own_writes
-from nacos_core.client.admin import Admin
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import open_server

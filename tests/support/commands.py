@@ -11,11 +11,11 @@ from contextlib import ExitStack, chdir, redirect_stderr, redirect_stdout
 from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, NamedTuple
 from unittest.mock import patch
-
-import httpx
+from urllib.parse import urlencode
 
 from nacos_core import cli
 from nacos_core.client import values
+from nacos_core.client.http.connections import HttpClient, Request
 from support.patience import PATIENCE_S
 
 if TYPE_CHECKING:
@@ -92,14 +92,15 @@ def _run_main(words: list[str]) -> int:
 
 
 def record_urls(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Return a list that gets the URL of each request of httpx."""
-    urls, send = list[str](), httpx.AsyncClient.send
+    """Return a list that gets the URL of each HTTP request of the client."""
+    urls, stream = list[str](), HttpClient.stream
 
-    async def record(client: httpx.AsyncClient, request: httpx.Request, **options: Any) -> httpx.Response:
-        urls.append(str(request.url))
-        return await send(client, request, **options)
+    def record(client: HttpClient, server: Any, request: Request) -> Any:
+        query = f"?{urlencode(request.query)}" if request.query else ""
+        urls.append(server.url_of(request.path) + query)
+        return stream(client, server, request)
 
-    monkeypatch.setattr(httpx.AsyncClient, "send", record)
+    monkeypatch.setattr(HttpClient, "stream", record)
     return urls
 
 

@@ -12,9 +12,9 @@ import httpx
 import pytest
 from anyio.from_thread import BlockingPortal, start_blocking_portal
 
-from nacos_core.client.admin import Admin
 from nacos_core.client.any_server import configs
 from nacos_core.client.any_server import server as servers
+from nacos_core.client.http.api import AdminApi
 from nacos_core.client.login import Login
 from nacos_core.client.servers import parse_servers
 from nacos_core.migration import resources
@@ -141,7 +141,7 @@ def treat_as_nacos(monkeypatch: pytest.MonkeyPatch, url: str, version: int = 3, 
     probe, list_all, load_quotas = servers._probe, resources._Nacos._list, configs.load_quotas
     address = parse_servers(url)
 
-    async def disguise(admin: Admin) -> servers.Server:
+    async def disguise(admin: AdminApi) -> servers.Server:
         return servers.Server(admin, version, **more) if admin.servers == address else await probe(admin)
 
     async def list_without_neutral_agents(reader: Any, path: str, **query: str) -> Any:
@@ -191,7 +191,7 @@ def open_bridge(
             opened = []
             for side in (first, second):
                 login = Login("nacos", side.password, timeout_seconds=PATIENCE_S) if side.password else None
-                admin = Admin(parse_servers(side.url), "public", login, timeout_seconds=PATIENCE_S)
+                admin = AdminApi(parse_servers(side.url), login, timeout_seconds=PATIENCE_S)
                 opened.append(await servers.open_server(await stack.enter_async_context(admin)))
             ids = await opened[0].cluster_id(), await opened[1].cluster_id()
             state = stack.enter_context(State(path, first.url, second.url, ids))

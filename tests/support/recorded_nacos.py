@@ -24,7 +24,6 @@ from threading import Lock, Thread
 from typing import TYPE_CHECKING, Self
 from urllib.parse import parse_qsl, urlsplit
 
-import anyio.lowlevel
 import httpx
 
 from support.patience import PATIENCE_S
@@ -140,7 +139,7 @@ class RecordedNacos:
 
     def skip_sockets(self, patch: pytest.MonkeyPatch) -> None:
         """Answer the requests of httpx in this process directly, which makes a replay cheaper."""
-        send, send_async = httpx.HTTPTransport.handle_request, httpx.AsyncHTTPTransport.handle_async_request
+        send = httpx.HTTPTransport.handle_request
 
         def answer(request: httpx.Request, body: bytes) -> httpx.Response:
             found = self._respond(request.method, request.url.raw_path.decode(), dict(request.headers), body)
@@ -149,14 +148,7 @@ class RecordedNacos:
         def handle(transport: httpx.HTTPTransport, request: httpx.Request) -> httpx.Response:
             return answer(request, request.read()) if request.url.port == self.port else send(transport, request)
 
-        async def handle_async(transport: httpx.AsyncHTTPTransport, request: httpx.Request) -> httpx.Response:
-            if request.url.port != self.port:
-                return await send_async(transport, request)
-            await anyio.lowlevel.checkpoint()
-            return answer(request, await request.aread())
-
         patch.setattr(httpx.HTTPTransport, "handle_request", handle)
-        patch.setattr(httpx.AsyncHTTPTransport, "handle_async_request", handle_async)
 
     def alias(self, text: str, name: str) -> None:
         """Record `name` in place of a text that differs in each run, such as the address of a node."""

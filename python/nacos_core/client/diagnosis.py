@@ -9,12 +9,12 @@ from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 
 import anyio
-import httpx
 import msgspec
 
 from nacos_core import limits
 from nacos_core.client.connection import Connection
 from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
+from nacos_core.client.http.connections import HttpClient, HttpFailure, Response
 from nacos_core.client.http.location import AGENT, locate, parse_state, request_state
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import (
@@ -29,7 +29,6 @@ from nacos_core.client.remedies import (
     is_unknown_name,
 )
 from nacos_core.client.session import GrpcResponse
-from nacos_core.client.tls import http_context
 
 if TYPE_CHECKING:
     from anyio.abc import ByteStream
@@ -201,7 +200,7 @@ class _HttpResult(NamedTuple):
 async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> _HttpResult:
     """Check the HTTP port, health and clock."""
     port, findings = server.http_port, list[Finding]()
-    async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
+    async with HttpClient(tls, timeout_seconds) as http:
         try:
             sent_at = datetime.now(UTC)
             response = await request_state(http, server)
@@ -214,13 +213,13 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
             via = response.headers.get("via")
             findings.append(_ok("HTTP", f"port {port} answers, version {version}{f', through {via}' if via else ''}"))
             findings.append(_check_clock(response.headers.get("date"), sent_at, received_at))
-            ready = await http.get(server.url_of(_READINESS_PATH))
+            ready = await http.get(server, _READINESS_PATH)
             troubles = await _read_troubles(http, server)
-        except (httpx.HTTPError, ssl.SSLError) as error:  # TLS 1.3 refuses a client after the handshake
+        except HttpFailure as error:
             findings.append(_problem("HTTP", _explain_http_error(server, tls, error)))
-            is_unknown = isinstance(error, httpx.ConnectError) and is_unknown_name(first_reason(error))
+            is_unknown = not error.was_sent and is_unknown_name(first_reason(error))
             return _HttpResult(findings, fails_on_all_ports=is_unknown)
-    if ready.status_code == 500 and ready.text not in troubles:
+    if ready.status == 500 and ready.text not in troubles:
         reason = ready.text.strip()[:200]
         findings.append(_problem("ready", f"the server does not serve clients yet: {reason}. Wait, or read its log"))
     findings += [_problem("health", each) for each in troubles]
@@ -228,19 +227,19 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
 
 
 async def _is_console_port(server: "ServerAddress", tls: "Tls | None", timeout_seconds: float) -> bool:
-    with suppress(httpx.HTTPError, ssl.SSLError):
-        async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
-            return "port of the console" in (await http.get(server.url_of("/nacos/v1/ns/operator/metrics"))).text
+    with suppress(HttpFailure):
+        async with HttpClient(tls, timeout_seconds) as http:
+            return "port of the console" in (await http.get(server, "/nacos/v1/ns/operator/metrics")).text
     return False
 
 
-async def _read_troubles(http: httpx.AsyncClient, server: "ServerAddress") -> list[str]:
+async def _read_troubles(http: HttpClient, server: "ServerAddress") -> list[str]:
     """Return the troubles that the server names. nacos-core 0.1.0 has them only in ``/health``; Nacos has none."""
     with suppress(msgspec.MsgspecError):
-        response = await http.get(server.url_of(_TROUBLES_PATH))
-        return [each.text for each in msgspec.json.decode(response.content, type=_Troubles).data]
+        response = await http.get(server, _TROUBLES_PATH)
+        return [each.text for each in msgspec.json.decode(response.body, type=_Troubles).data]
     with suppress(msgspec.MsgspecError):
-        return msgspec.json.decode((await http.get(server.url_of("/health"))).content, type=_Health).problems
+        return msgspec.json.decode((await http.get(server, "/health")).body, type=_Health).problems
     return []
 
 
@@ -249,11 +248,11 @@ async def _describe_room(
 ) -> list[Finding]:
     """Say what takes the memory for stored data, unless that is nearly empty or the server does not tell this user."""
     try:
-        async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
+        async with HttpClient(tls, timeout_seconds) as http:
             headers = AGENT | ({"accessToken": token} if token else {})
-            response = await http.get(server.url_of(_STORAGE_PATH), headers=headers)
-        stored = msgspec.json.decode(response.content, type=_Storage).data
-    except (httpx.HTTPError, ssl.SSLError, msgspec.MsgspecError):
+            response = await http.get(server, _STORAGE_PATH, headers=headers)
+        stored = msgspec.json.decode(response.body, type=_Storage).data
+    except (HttpFailure, msgspec.MsgspecError):
         return []
     parts = {"configurations": stored.configs_bytes, "history": stored.history_bytes, "other data": stored.other_bytes}
     if sum(parts.values()) < _MIB:
@@ -265,11 +264,11 @@ async def _describe_room(
     return [_note("room", text)]
 
 
-def _explain_foreign(server: "ServerAddress", response: httpx.Response) -> str:
-    port, status = server.http_port, response.status_code
-    if response.is_redirect:
+def _explain_foreign(server: "ServerAddress", response: Response) -> str:
+    port, status = server.http_port, response.status
+    if 300 <= status < 400:
         return f"port {port} redirects to {response.headers.get('location', 'nowhere')}: clients need the final address"
-    if not server.is_secure and demands_tls(status, response.content):
+    if not server.is_secure and demands_tls(status, response.body):
         return f"port {port} {USES_TLS}"
     if status in (502, 503, 504):
         return f"a proxy at port {port} does not reach the server (status {status}): check the proxy's target"
@@ -280,15 +279,15 @@ def _explain_foreign(server: "ServerAddress", response: httpx.Response) -> str:
     )
 
 
-def _explain_http_error(server: "ServerAddress", tls: "Tls | None", error: httpx.HTTPError | ssl.SSLError) -> str:
+def _explain_http_error(server: "ServerAddress", tls: "Tls | None", error: HttpFailure) -> str:
     place, reason = f"port {server.http_port} of {server.host}", first_reason(error)
     if problem := explain_tls_error(reason, tls):
         return f"{place}: {problem}"
-    if isinstance(error, httpx.ConnectTimeout):
+    if error.is_timeout and not error.was_sent:
         return f"{place} does not answer: a firewall may drop the connection, so open the port there"
-    if isinstance(error, httpx.ConnectError):
+    if not error.was_sent:
         return _explain_no_connection(server, server.http_port, reason)
-    if isinstance(error, httpx.RemoteProtocolError | httpx.ReadError) and not server.is_secure:
+    if not error.is_timeout and not server.is_secure:
         return f"{place} does not answer in HTTP ({reason}): if it uses TLS, use https://"
     return f"{place}: {reason}: read the log of the server"
 

@@ -1,6 +1,6 @@
 """Errors of the client. Those that a node raises too, and their bases, are in ``nacos_core.errors``."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import CasMismatch, NacosCoreError, NothingChanges, OutcomeUnknown
@@ -14,6 +14,16 @@ if TYPE_CHECKING:
 
 class Unreachable(ClientError):
     """No server responds, and nothing was changed. The message lists the error of each server."""
+
+    _reasons: Sequence[str] = ()
+    """Those errors, if all servers were tried over HTTP."""
+
+    @classmethod
+    def _of_all(cls, reasons: Sequence[str]) -> "Unreachable":
+        """Build the error for a request that has failed at each server."""
+        error = cls(f"no server answers: {'; '.join(reasons)}")
+        error._reasons = reasons
+        return error
 
 
 class ClientClosed(ClientError):

@@ -1,6 +1,5 @@
 """Access tokens: obtained with user name and password, and renewed before they expire (protocol/http.md section 4)."""
 
-import ssl
 from importlib import import_module
 from typing import TYPE_CHECKING, Final
 
@@ -11,12 +10,11 @@ from nacos_core import limits
 from nacos_core.client.errors import AccessDenied, ClientError, Unreachable
 from nacos_core.client.remedies import PATH_REMEDY, USES_TLS, demands_tls, explain
 from nacos_core.client.servers import ServerAddress
-from nacos_core.client.tls import Tls, http_context
+from nacos_core.client.tls import Tls
 
 if TYPE_CHECKING:
-    import httpx
-
     from nacos_core.client.contexts import Context
+    from nacos_core.client.http.connections import Response
 
 
 CLIENT_TOKEN_LIFE: Final = 0.9
@@ -60,9 +58,8 @@ class Login:
         timeout_seconds: float = limits.CLIENT_CONNECT_SECONDS,
         origin: str = "",
     ) -> None:
-        # Load httpx now: no request has to wait for the import, and no forked process finds it half done.
-        for module in ("nacos_core.client.http.location", "httpcore"):
-            import_module(module)
+        if password:  # load h11 now: no request has to wait for the import, and no forked process finds it half done
+            import_module("nacos_core.client.http.location")
 
         self.username: Final = username
         self.origin = origin
@@ -117,25 +114,19 @@ class Login:
 
     async def fetch(self, named: ServerAddress) -> _LoggedIn:
         """Log in. Raises as ``token``."""
-        import httpx
-
+        from nacos_core.client.http.connections import HttpClient, HttpFailure, Request
         from nacos_core.client.http.location import locate
 
         server = await locate(named, self._tls)
-        async with httpx.AsyncClient(
-            timeout=httpx.Timeout(self._timeout_seconds, connect=limits.CLIENT_CONNECT_SECONDS),
-            trust_env=False,
-            verify=http_context(self._tls),
-        ) as http:
+        async with HttpClient(self._tls, self._timeout_seconds, connect_seconds=limits.CLIENT_CONNECT_SECONDS) as http:
             try:
                 for path in _PATHS:
-                    response = await http.post(server.url_of(path), data=self._form)
-                    if response.status_code not in (404, 501):
+                    response = await http.send(server, Request("POST", path, form=self._form))
+                    if response.status not in (404, 501):
                         break
-            except httpx.TimeoutException:
-                raise Unreachable(f"{server}: login: no response in time") from None
-            except (httpx.HTTPError, ssl.SSLError) as error:  # httpx does not wrap a refused client certificate
-                raise Unreachable(f"{server}: login: {explain(error, self._tls)}") from None
+            except HttpFailure as error:
+                reason = "no response in time" if error.is_timeout else explain(error, self._tls)
+                raise Unreachable(f"{server}: login: {reason}") from None
         if path != _PATHS[0]:
             self._older_servers.add(named)
         return _read(server, response)
@@ -158,20 +149,20 @@ class SavedLogin(Login):
         return self._token
 
 
-def _read(server: ServerAddress, response: "httpx.Response") -> _LoggedIn:
-    if response.status_code == 200:
+def _read(server: ServerAddress, response: "Response") -> _LoggedIn:
+    if response.status == 200:
         try:
-            return msgspec.json.decode(response.content, type=_LoggedIn)
+            return msgspec.json.decode(response.body, type=_LoggedIn)
         except msgspec.MsgspecError:
             raise _NoLogin(f"{server}: the response to the login is not one of a Nacos server; {PATH_REMEDY}") from None
-    if response.status_code in (401, 403):
+    if response.status in (401, 403):
         raise AccessDenied(f"{server}: wrong user name or password", 403)
-    if response.status_code == 500 and _UNHANDLED_REFUSAL in response.content:
+    if response.status == 500 and _UNHANDLED_REFUSAL in response.body:
         raise AccessDenied(f"{server}: wrong user name or password (Nacos reports this as HTTP status 500)", 403)
-    if demands_tls(response.status_code, response.content):
+    if demands_tls(response.status, response.body):
         raise Unreachable(f"{server}: port {server.http_port} {USES_TLS}")
-    remedy = f"; {PATH_REMEDY}" if response.status_code == 404 else ""
-    raise _NoLogin(f"{server}: login failed with HTTP status {response.status_code}{remedy}")
+    remedy = f"; {PATH_REMEDY}" if response.status == 404 else ""
+    raise _NoLogin(f"{server}: login failed with HTTP status {response.status}{remedy}")
 
 
 def explain_denial(denied: AccessDenied, login: Login | None, server: ServerAddress) -> ClientError:

@@ -8,13 +8,13 @@ import msgspec
 from nacos_core.client.paging import read_pages
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from nacos_core.client.http.api import AdminApi
 
 PATH: Final = "/nacos/v3/admin/ai/resources"
 PAGE_COUNT: Final = 500
 
 
-async def list_resources(admin: "Admin", namespace: str, kind: str = "", part: str = "") -> list[Any]:
+async def list_resources(admin: "AdminApi", namespace: str, kind: str = "", part: str = "") -> list[Any]:
     """Return the resources that the user sees, without their versions. Raise ``NotFound`` if there is no registry."""
     query = {"namespaceId": namespace, "resourceType": kind, "name": part}
     pages = read_pages(lambda page: admin.request("GET", f"{PATH}/list", query | page), PAGE_COUNT)
@@ -22,9 +22,9 @@ async def list_resources(admin: "Admin", namespace: str, kind: str = "", part: s
 
 
 class RemoteResource:
-    """One resource on a server. Methods raise as ``Admin.request``."""
+    """One resource on a server. Methods raise as ``AdminApi.request``."""
 
-    def __init__(self, admin: "Admin", namespace: str, kind: str, name: str) -> None:
+    def __init__(self, admin: "AdminApi", namespace: str, kind: str, name: str) -> None:
         self._admin, self._name = admin, name
         self._key = {"namespaceId": namespace, "resourceType": kind, "name": name}
         self.modes: dict[str, bool] = {}

@@ -222,16 +222,15 @@ class Session:
 
     @property
     def remote(self) -> "Remote":
-        """Return the HTTP API of the same servers, with the same login. httpx takes long to import."""
+        """Return the HTTP API of the same servers, with the same login. Most applications never import it."""
         if self._is_closed:
             raise ClientClosed("this client is closed")
         if self._remote is None:
-            from nacos_core.client.admin import Admin
             from nacos_core.client.administration.remote import Remote
+            from nacos_core.client.http.api import AdminApi
 
-            admin = Admin(
+            admin = AdminApi(
                 self.servers,
-                self._namespace,
                 self._login,
                 timeout_seconds=self._timeout_seconds,
                 tls=self._tls,

@@ -1,32 +1,30 @@
 """Gets the token of a context, and opens its server."""
 
-import ssl
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 import anyio
-import httpx
 import msgspec
 
-from nacos_core.client.admin import Admin
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.contexts import Context
 from nacos_core.client.errors import AccessDenied, Unreachable
+from nacos_core.client.http.api import AdminApi
+from nacos_core.client.http.connections import HttpClient, HttpFailure
 from nacos_core.client.http.location import locate, parse_state, request_state
 from nacos_core.client.login import Login, SavedLogin
 from nacos_core.client.remedies import explain
 from nacos_core.client.servers import ServerAddress, parse_servers
-from nacos_core.client.tls import Tls, http_context, tls_for
-from nacos_core.common.names import namespace_of
+from nacos_core.client.tls import Tls, tls_for
 from nacos_core.system.clock import system_wall_clock
 
 
-def open_admin(context: Context, timeout_seconds: float) -> Admin:
+def open_admin(context: Context, timeout_seconds: float) -> AdminApi:
     """Return the HTTP API of a context. No variable changes it."""
     servers = parse_servers(context.server)
     tls = tls_for(servers, context.ca_file, context.cert_file, context.key_file)
     login = SavedLogin(context) if context.token else None
-    return Admin(servers, namespace_of(context.namespace), login, timeout_seconds=timeout_seconds, tls=tls)
+    return AdminApi(servers, login, timeout_seconds=timeout_seconds, tls=tls)
 
 
 def sign_in(context: Context, ask: Callable[[], tuple[str, str]], timeout_seconds: float) -> Context:
@@ -70,21 +68,21 @@ async def _find_server(
 ) -> tuple[ServerAddress, bool]:
     """Return the first server that answers, and whether people log in there."""
     failures = []
-    async with httpx.AsyncClient(timeout=timeout_seconds, trust_env=False, verify=http_context(tls)) as http:
+    async with HttpClient(tls, timeout_seconds) as http:
         for each in servers:
             try:
                 return each, await _has_logins(http, await locate(each, tls))
             except Unreachable as error:
                 failures.append(str(error))
-            except (httpx.HTTPError, ssl.SSLError) as error:
+            except HttpFailure as error:
                 failures.append(f"{each}: {explain(error, tls)}")
-    raise Unreachable(f"no server answers: {'; '.join(failures)}")
+    raise Unreachable._of_all(failures)
 
 
-async def _has_logins(http: httpx.AsyncClient, server: ServerAddress) -> bool:
+async def _has_logins(http: HttpClient, server: ServerAddress) -> bool:
     state = parse_state(await request_state(http, server)) or {}
     if state.get("auth_enabled") != "false":
         return True
     # That field concerns only applications.
-    state |= parse_state(await http.get(server.url_of("/nacos/v3/console/server/state"))) or {}
+    state |= parse_state(await http.get(server, "/nacos/v3/console/server/state")) or {}
     return state.get("login_page_enabled") == "true"

@@ -24,8 +24,8 @@ from nacos_core.tools.shared.exit_codes import DONE, INTERRUPTED, REFUSED
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from nacos_core.client.admin import Admin
     from nacos_core.client.any_server.server import Server
+    from nacos_core.client.http.api import AdminApi
     from nacos_core.migration.follow import Event
     from nacos_core.migration.report import Report
     from nacos_core.migration.source import Source
@@ -288,18 +288,18 @@ async def _open_source(args: _Options, stack: AsyncExitStack, report: Report) ->
     return database
 
 
-def _source_admin(args: _Options) -> Admin:
+def _source_admin(args: _Options) -> AdminApi:
     """The certificate of this client is only for the target."""
     login = args.source_username, args.source_password
     server = remote.Server(args.source, *login, args.source_ca_file, None, None, args.target.timeout)
     return _administer(server, "--source-ca-file")
 
 
-def _administer(server: remote.Server, ca_option: str) -> Admin:
-    from nacos_core.client.admin import Admin
+def _administer(server: remote.Server, ca_option: str) -> AdminApi:
+    from nacos_core.client.http.api import AdminApi
 
     servers, tls, login = server.prepare(ca_option)
-    return Admin(servers, DEFAULT_NAMESPACE, login, timeout_seconds=server.timeout, tls=tls)
+    return AdminApi(servers, login, timeout_seconds=server.timeout, tls=tls)
 
 
 def _print_report(out: Printer, report: Report, *, is_dry_run: bool) -> None:

@@ -31,11 +31,11 @@ async def export(
 ) -> int:
     """Write an archive, and return its size in bytes."""
     with _open(Path(file)) if isinstance(file, str | os.PathLike) else nullcontext(file) as target:
-        if not [each async for each in remote.admin.search(data_id=data_id, group=group, count=1)]:
+        if not [each async for each in remote.configs.search(data_id=data_id, group=group, count=1)]:
             if missing := await explain_missing(remote, remote.namespace):
                 raise NotFound(missing)
             warn(f"no configuration in namespace {remote.namespace} matches")
-        return await remote.admin.export(target, data_id=data_id, group=group, finished=finished, progress=progress)
+        return await remote.configs.export(target, data_id=data_id, group=group, finished=finished, progress=progress)
 
 
 def _open(path: Path) -> AbstractContextManager[IO[bytes]]:
@@ -52,13 +52,13 @@ async def load(remote: Remote, file: Path, policy: str, progress: Progress | Non
     if _has_templates(content) and not await has_values(remote.admin):
         raise NotSupported(respell(f"{file} has templates, but {NO_VALUES}. Export it with --finished"))
     try:
-        found = await remote.admin.import_(content, policy=policy.upper(), progress=progress)
+        found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
     except ServerRefused as error:
         if error.code != _NAMESPACE_ABSENT:
             raise
         # Servers accept publishing to any namespace, but importing only into namespaces that were created.
         await Namespaces(remote).create(remote.namespace)
-        found = await remote.admin.import_(content, policy=policy.upper(), progress=progress)
+        found = await remote.configs.import_(content, policy=policy.upper(), progress=progress)
         warn(f"namespace {remote.namespace} did not exist, and was created")
     result = decode({name: each for name, each in found.items() if each is not None}, BulkResult)
     warn(*(f"{each.group}/{each.data_id}: {each.message}" for each in result.converted_data))

@@ -10,6 +10,7 @@ from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NotFound, NotSupported
+from nacos_core.client.http.transfers import download_backup
 from nacos_core.common.blocking_methods import FoundPart, blocking
 from nacos_core.domain.backups import BackupRefused, Description, verify
 from nacos_core.errors import NacosCoreError, SettingsError
@@ -47,7 +48,7 @@ class Backups:
         keys = None if data_key_file is None else load_keys(Path(data_key_file))
         with _open(Path(file)) if isinstance(file, str | os.PathLike) else nullcontext(file) as target:
             try:
-                size_bytes = await self._remote.admin.backup(target, progress=progress)
+                size_bytes = await download_backup(self._remote.admin, target, progress)
                 target.seek(0)
                 description = verify(target)
             except NotFound as error:

@@ -65,14 +65,14 @@ class Configurations(ConfigClient):
             data_id, group, content: patterns in which ``*`` matches any text.
             progress: counts configurations.
         """
-        from nacos_core.client.admin import CLIENT_PAGE_COUNT, parse_config
         from nacos_core.client.administration.remote import encode, to_page
+        from nacos_core.client.http.configs import CLIENT_PAGE_COUNT, parse_config
 
         filters = encode(data_id=data_id, group=group, content=content, tags=tags, application=application, types=type)
 
         async def read(position: str) -> Page["FoundConfig"]:
             number = int(position or 1)
-            found = await self._session.remote.admin.search_page(
+            found = await self._session.remote.configs.search_page(
                 encode(pageNo=number, pageSize=CLIENT_PAGE_COUNT), **filters
             )
             if progress and (total := found.get("totalCount")):
@@ -107,7 +107,7 @@ class Configurations(ConfigClient):
         Here and in ``diff`` and ``roll_back``, a change stands for its event.
         """
         event = await self._one(data_id, group).find_event(event)
-        return await self._session.remote.admin.event(data_id, event, group=group)
+        return await self._session.remote.configs.event(data_id, event, group=group)
 
     async def diff(
         self, data_id: str, old: AnyChange, new: AnyChange | None = None, *, group: str = DEFAULT_GROUP

@@ -81,7 +81,7 @@ class OneConfig:
     async def read_history(self, position: str, size: int) -> Page[ListedEvent]:
         """Return a page of the history, whose position is its number."""
         number = int(position or 1)
-        events = await self._admin.history(self._data_id, group=self._group, count=size, page=number)
+        events = await self._remote.configs.history(self._data_id, group=self._group, count=size, page=number)
         grays, is_own = await self._find_gray_events(number, size) if events else ({}, False)
         if is_own and len(events) < size:
             await effects.warn_of_gaps(self._remote, self._key)
@@ -116,7 +116,9 @@ class OneConfig:
                 if is_own
                 else await self._plain.get(self._data_id, group=self._group)
             )
-        return await self._admin.difference(self._data_id, old, new, now.content if now else "", group=self._group)
+        return await self._remote.configs.difference(
+            self._data_id, old, new, now.content if now else "", group=self._group
+        )
 
     async def publish(self, wanted: Publication) -> Change[str]:
         """Publish a version, and warn of all that keeps it from its clients."""
@@ -218,7 +220,9 @@ class OneConfig:
         if self._remote.steps:
             return await self._roll_back_in_steps(event, values=values)
         message = self._remote.message
-        md5 = await self._admin.roll_back(self._data_id, event, group=self._group, message=message, values=values)
+        md5 = await self._remote.configs.roll_back(
+            self._data_id, event, group=self._group, message=message, values=values
+        )
         return self._remote.conclude(md5)
 
     async def _roll_back_in_steps(self, id: str, *, values: bool) -> Change[str]:

@@ -8,13 +8,13 @@ from typing import NamedTuple
 import anyio
 
 from nacos_core.client import contexts
-from nacos_core.client.admin import V3
 from nacos_core.client.administration.namespaces import explain_missing
 from nacos_core.client.administration.notes import warn
 from nacos_core.client.administration.one_config import VERSION_PATH, read_stored
 from nacos_core.client.administration.remote import Remote
 from nacos_core.client.administration.terms import Progress
 from nacos_core.client.errors import NotFound, ServerRefused
+from nacos_core.client.http.dialects import V3
 from nacos_core.client.signing_in import open_admin
 from nacos_core.common.names import namespace_of
 from nacos_core.errors import SettingsError
@@ -47,7 +47,7 @@ async def open_sides(place: str, target: Remote) -> AsyncIterator["Sides"]:
         namespace = namespace_of(namespace)
         if (admin.servers, namespace) == (target.admin.servers, target.namespace):
             raise SettingsError(f"source and target are both the namespace {namespace} of one server")
-        yield Sides(Remote(admin.in_namespace(namespace, V3), namespace), target)
+        yield Sides(Remote(admin.in_dialect(V3), namespace), target)
 
 
 class Sides:
@@ -112,7 +112,7 @@ class Sides:
 
 
 async def _list(remote: Remote, pattern: str, group: str) -> set[tuple[str, str]]:
-    found = {(each.group, each.data_id) async for each, _ in remote.admin.search(data_id=pattern, group=group)}
+    found = {(each.group, each.data_id) async for each, _ in remote.configs.search(data_id=pattern, group=group)}
     if not found:
         await _require_namespace(remote)
     return found

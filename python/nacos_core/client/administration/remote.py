@@ -4,14 +4,14 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from copy import copy
 from datetime import datetime
-from typing import Any, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
 from urllib.parse import urlencode
 
-from nacos_core.client.admin import Admin
 from nacos_core.client.administration.notes import respell, warn
 from nacos_core.client.administration.terms import AnyChange, Change, Confirm, Steps, Terms, id_of
 from nacos_core.client.answers import decode
 from nacos_core.client.errors import AccessDenied, NoSuchRoute, NotFound, NotSupported, ServerRefused
+from nacos_core.client.http.api import AdminApi
 from nacos_core.client.servers import ServerAddress
 from nacos_core.client.spelling import option
 from nacos_core.client.threads import run_callback
@@ -24,6 +24,9 @@ from nacos_core.errors import SettingsError
 from nacos_core.results.changes import ChangeDetails
 from nacos_core.results.receipts import Receipt
 
+if TYPE_CHECKING:
+    from nacos_core.client.http.configs import ConfigRoutes
+
 Answer = TypeVar("Answer")
 
 CHANGE_PATH: Final = "/nacos/v3/admin/change"
@@ -35,7 +38,7 @@ _WARNINGS_SHARE: Final = 0.5
 class Remote:
     """The HTTP API of a cluster, for one namespace. Its copies share their connections."""
 
-    def __init__(self, admin: Admin, namespace: str) -> None:
+    def __init__(self, admin: AdminApi, namespace: str) -> None:
         self.admin = admin
         self.namespace = namespace
         self.terms = Terms()
@@ -47,6 +50,13 @@ class Remote:
         self.receipts: list[Receipt] = []
         """Those of the write that ``on`` has begun. Nacos and servers before 0.6.0 send none."""
         self._lack = ""
+
+    @property
+    def configs(self) -> "ConfigRoutes":
+        """The lists, the history and the archives of its configurations."""
+        from nacos_core.client.http.configs import ConfigRoutes
+
+        return ConfigRoutes(self.admin, self.namespace)
 
     @property
     def message(self) -> str:

@@ -10,7 +10,6 @@ import msgspec
 from nacos_core.client.administration.notes import collect_warnings, respell, warn
 from nacos_core.client.errors import NoSuchRoute, NotFound, NotSupported, ServerRefused, Unchanged
 from nacos_core.common.rollout_defaults import PAUSE_SECONDS_DEFAULT, TOLERANCE_PERCENT_DEFAULT
-from nacos_core.domain.rollouts.checks import Checks, validate
 from nacos_core.errors import InvalidParameter, SettingsError
 
 Details = TypeVar("Details", covariant=True)
@@ -71,12 +70,12 @@ class Steps(msgspec.Struct, frozen=True):
     """Its status must stay 2xx."""
 
     def __post_init__(self) -> None:
-        from nacos_core.domain.rollouts import plan
+        from nacos_core.domain.rollouts import checks, plan
 
         outside = self.health_path, self.health_service, self.prometheus_url, self.prometheus_query, self.check_url
         try:
             plan.parse_plan(self._to_fields().get("steps", ""), self.pause_seconds, self.tolerance_percent)
-            validate(Checks(*outside))
+            checks.validate(checks.Checks(*outside))
         except InvalidParameter as error:
             raise SettingsError(str(error)) from None
 

@@ -110,7 +110,7 @@ async def load_configs(server: Server, namespace: str, listed: dict[Key, Listed]
 async def _load_finished(server: Server, namespace: str, ids: list[str]) -> list[Config]:
     """Return templates as clients get them. The audit log of the server records this."""
     file = io.BytesIO()
-    await server.admin_of(namespace).export(file, ids=ids, finished=True)
+    await server.configs_of(namespace).export(file, ids=ids, finished=True)
     try:
         return [_from_archive(each, FinishedConfig) for each in archive.unpack(file.getvalue()).configs]
     except (archive.ArchiveRefused, metadata_yaml.MetadataIllegal) as error:
@@ -121,7 +121,7 @@ async def _load_stored(server: Server, namespace: str, listed: dict[Key, Listed]
     """An export of nacos-core has all attributes. One of Nacos has no tags, so each configuration is a request."""
     if server.is_own:
         file = io.BytesIO()
-        await server.admin_of(namespace).export(file, ids=[each.id for each in listed.values()])
+        await server.configs_of(namespace).export(file, ids=[each.id for each in listed.values()])
         with suppress(archive.ArchiveRefused, metadata_yaml.MetadataIllegal):  # some were removed in the meantime
             unpacked = archive.unpack(file.getvalue())
             if len(unpacked.configs) == len(listed) and not unpacked.converted:
@@ -202,7 +202,7 @@ async def create_configs(server: Server, namespace: str, configs: Sequence[Confi
     single = [each for each in configs if not _is_for_archive(server, each)]
     for batch in _batches(each for each in configs if _is_for_archive(server, each)):
         try:
-            result = await server.admin_of(namespace).import_(pack(batch), policy="SKIP")
+            result = await server.configs_of(namespace).import_(pack(batch), policy="SKIP")
         except AccessDenied:
             raise
         except ServerRefused:  # one invalid configuration can be enough: find out which

@@ -10,10 +10,12 @@ from typing import Any, Final, TypeVar
 import anyio
 import msgspec
 
-from nacos_core.client.admin import V1, V3, Admin
 from nacos_core.client.any_server.default_namespace import Tenants
 from nacos_core.client.any_server.model import Key, Namespace
 from nacos_core.client.errors import NotFound, ServerRefused, Unreachable
+from nacos_core.client.http.api import AdminApi
+from nacos_core.client.http.configs import ConfigRoutes
+from nacos_core.client.http.dialects import V1, V3
 from nacos_core.client.http.location import is_before
 from nacos_core.client.paging import read_pages
 from nacos_core.client.servers import DEFAULT_CONTEXT_PATH, DEFAULT_PORT
@@ -36,7 +38,7 @@ class Server:
     """A source or a target of a migration."""
 
     def __init__(
-        self, admin: Admin, version: int, *, is_own: bool = False, is_rnacos: bool = False, release: str = ""
+        self, admin: AdminApi, version: int, *, is_own: bool = False, is_rnacos: bool = False, release: str = ""
     ) -> None:
         self.admin = admin
         self.version = version
@@ -65,9 +67,9 @@ class Server:
             return "nacos-core" if self.is_own else "r-nacos"
         return "Nacos 3" if self.version == 3 else "Nacos 1 or 2"
 
-    def admin_of(self, namespace: str) -> Admin:
-        """Return a client for the operations on configurations of a namespace."""
-        return self.admin.in_namespace(namespace, V3 if self.version == 3 else V1)
+    def configs_of(self, namespace: str) -> ConfigRoutes:
+        """Return the requests for the configurations of a namespace."""
+        return ConfigRoutes(self.admin.in_dialect(V3 if self.version == 3 else V1), namespace)
 
     async def namespaces(self, *, is_brief: bool = False) -> list[Namespace]:
         """Return all namespaces. The default one has the id ``public`` in all versions.
@@ -188,7 +190,7 @@ class Server:
                 yield items
 
 
-async def open_server(admin: Admin) -> Server:
+async def open_server(admin: AdminApi) -> Server:
     """Find out which version a server has.
 
     Raises:
@@ -202,7 +204,7 @@ async def open_server(admin: Admin) -> Server:
         raise
 
 
-async def _probe(admin: Admin) -> Server:
+async def _probe(admin: AdminApi) -> Server:
     try:
         await admin.request("GET", f"{_NAMESPACE[3]}/list", {})
     except NotFound:
@@ -214,7 +216,7 @@ async def _probe(admin: Admin) -> Server:
     return Server(admin, 3, is_own=await _is_own(admin))
 
 
-async def _open_version_1(admin: Admin) -> Server:
+async def _open_version_1(admin: AdminApi) -> Server:
     await admin.request("GET", _NAMESPACE[1], {})
     try:
         state = await admin.request("GET", "/nacos/v1/console/server/state", {})
@@ -225,7 +227,7 @@ async def _open_version_1(admin: Admin) -> Server:
     return server
 
 
-async def _is_own(admin: Admin) -> bool:
+async def _is_own(admin: AdminApi) -> bool:
     """Return whether a server that has just answered has the front page of nacos-core."""
     # Only paths below /nacos/ follow the context path of an address.
     is_usual = all(each.context_path == DEFAULT_CONTEXT_PATH and not each.may_be_at_root for each in admin.servers)

@@ -1,18 +1,17 @@
-"""Sends many small GET requests. Plain connections in threads need an eighth of the time of httpx."""
+"""Sends many small GET requests, as for a migration. ``http.client`` in a thread needs less than half of h11's time."""
 
 import http.client
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any
 from urllib.parse import urlencode
 
-from nacos_core.client.errors import Unreachable
+from nacos_core.client.errors import NotFound, Unreachable
+from nacos_core.client.http.responses import NoSuchPath, parse_response
 from nacos_core.client.remedies import explain
 
 if TYPE_CHECKING:
     from nacos_core.client.servers import ServerAddress
     from nacos_core.client.tls import Tls
-
-Data = TypeVar("Data")
 
 
 def read_many(
@@ -23,9 +22,8 @@ def read_many(
     headers: Mapping[str, str],
     tls: "Tls | None",
     timeout_seconds: float,
-    parse: Callable[[int, bytes], Data],
-) -> Sequence[Data]:
-    """Send one request after the other over one connection. Return what ``parse`` makes of status and body.
+) -> list[Any]:
+    """Send one request after the other over one connection. Return their data; None for missing objects.
 
     Raises:
         Unreachable: the server does not answer.
@@ -41,9 +39,16 @@ def read_many(
         for query in queries:
             connection.request("GET", f"{server.path_of(path)}?{urlencode(query)}", headers=dict(headers))
             response = connection.getresponse()
-            results.append(parse(response.status, response.read()))
+            results.append(_parse(response.status, response.read()))
     except (OSError, http.client.HTTPException) as error:
         raise Unreachable(f"{server}: {explain(error, tls)}") from None
     finally:
         connection.close()
     return results
+
+
+def _parse(status: int, body: bytes) -> Any:
+    try:
+        return parse_response(status, body)
+    except (NotFound, NoSuchPath):
+        return None

@@ -6,7 +6,6 @@ and ephemeral instances need a connection, so they have no HTTP form.
 
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
-from email.utils import parsedate_to_datetime
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
@@ -19,14 +18,13 @@ from nacos_core.domain.config.reports import ABILITY
 from nacos_core.errors import CasMismatch, OutcomeUnknown
 
 if TYPE_CHECKING:
-    import httpx
-
-    from nacos_core.client.admin import Admin
     from nacos_core.client.administration.remote import Remote
+    from nacos_core.client.http.api import AdminApi
+    from nacos_core.client.http.connections import Response as HttpResponse
 
 Fields: TypeAlias = dict[str, Any]
 """A gRPC request or response."""
-_Send: TypeAlias = Callable[["Admin", Fields], Awaitable[Fields]]
+_Send: TypeAlias = Callable[["AdminApi", Fields], Awaitable[Fields]]
 
 _CONFIGS: Final = "/nacos/v1/cs/configs"
 _INSTANCE: Final = "/nacos/v1/ns/instance"
@@ -81,7 +79,7 @@ class Fallback:
         try:
             return await self._send(send, fields, response_type)
         except (Unreachable, NotFound, msgspec.ValidationError) as error:
-            reason = str(error).removeprefix("no server answers: ")
+            reason = "; ".join(error._reasons) if isinstance(error, Unreachable) and error._reasons else error
             raise Unreachable(f"{session.grpc_failure}; over HTTP: {reason}") from None
 
     async def _send_grpc(self, type: str, fields: object, response_type: type[Response], options: Fields) -> Response:
@@ -128,16 +126,21 @@ def _config_names(fields: Fields) -> dict[str, str]:
     return {name: fields[name] for name in ("dataId", "group", "tenant")}
 
 
-async def _get_config(admin: "Admin", fields: Fields) -> Fields:
+async def _get_config(admin: "AdminApi", fields: Fields) -> Fields:
+    from nacos_core.client.http.connections import Request
+
     try:
-        return await admin.read_raw(_CONFIGS, _config_names(fields), _read_config)
+        response: Fields = await admin.send(Request("GET", _CONFIGS, _config_names(fields)), _read_config)
     except NotFound as error:
         if "config data not exist" in str(error):
             raise ServerRefused(str(error), _ABSENT) from None
         raise
+    return response
 
 
-async def _read_config(response: "httpx.Response") -> Fields:
+async def _read_config(response: "HttpResponse") -> Fields:
+    from email.utils import parsedate_to_datetime
+
     headers = response.headers
     if "content-md5" not in headers:
         raise Unreachable(f"the response is not one of a Nacos server: {PATH_REMEDY}")
@@ -146,7 +149,7 @@ async def _read_config(response: "httpx.Response") -> Fields:
     except ValueError:
         modified_ms = 0
     return {
-        "content": (await response.aread()).decode(errors="replace"),
+        "content": (await response.read()).decode(errors="replace"),
         "contentType": headers.get("config-type", "text"),
         "md5": headers["content-md5"],
         "lastModified": modified_ms,
@@ -154,7 +157,7 @@ async def _read_config(response: "httpx.Response") -> Fields:
     }
 
 
-async def _publish_config(admin: "Admin", fields: Fields) -> Fields:
+async def _publish_config(admin: "AdminApi", fields: Fields) -> Fields:
     form = _config_names(fields) | {"content": fields["content"]} | fields["additionMap"]
     headers = {"casMd5": fields["casMd5"]} if fields["casMd5"] else {}
     if headers:
@@ -170,7 +173,7 @@ async def _publish_config(admin: "Admin", fields: Fields) -> Fields:
     return {}
 
 
-async def _check_ignored_condition(admin: "Admin", fields: Fields) -> None:
+async def _check_ignored_condition(admin: "AdminApi", fields: Fields) -> None:
     """Compare the MD5 in place of a Nacos before 2.3, which ignores ``casMd5`` over HTTP."""
     from nacos_core.client.http.location import is_before  # httpx takes long to import
 
@@ -180,14 +183,14 @@ async def _check_ignored_condition(admin: "Admin", fields: Fields) -> None:
             raise CasMismatch
 
 
-async def _remove_config(admin: "Admin", fields: Fields) -> Fields:
+async def _remove_config(admin: "AdminApi", fields: Fields) -> Fields:
     form = _config_names(fields) | ({"changeMessage": fields["changeMessage"]} if "changeMessage" in fields else {})
     if await admin.request("DELETE", _CONFIGS, form) is not True:
         raise ServerRefused("the server did not remove the configuration")
     return {}
 
 
-async def _change_as_user(method: str, admin: "Admin", fields: Fields) -> Fields:
+async def _change_as_user(method: str, admin: "AdminApi", fields: Fields) -> Fields:
     attributes = fields.pop("additionMap", {})
     form = {name: text for name, text in fields.items() if text} | attributes  # version 3 also takes the names of gRPC
     await admin.request(method, "/nacos/v3/admin/cs/config", form)
@@ -198,20 +201,20 @@ def _service_names(fields: Fields) -> dict[str, str]:
     return {"namespaceId": fields["namespace"], "groupName": fields["groupName"], "serviceName": fields["serviceName"]}
 
 
-async def _list_instances(admin: "Admin", fields: Fields) -> Fields:
+async def _list_instances(admin: "AdminApi", fields: Fields) -> Fields:
     query = _service_names(fields) | {"clusters": fields["cluster"], "healthyOnly": _to_text(fields["healthyOnly"])}
     found = await admin.request("GET", f"{_INSTANCE}/list", query)
     names = {"name": fields["serviceName"], "groupName": fields["groupName"]}
     return {"serviceInfo": {"lastRefTime": 0} | (found or {}) | names}  # Nacos 1 has no time for an unknown service
 
 
-async def _list_services(admin: "Admin", fields: Fields) -> Fields:
+async def _list_services(admin: "AdminApi", fields: Fields) -> Fields:
     query = _service_names(fields) | {name: str(fields[name]) for name in ("pageNo", "pageSize")}
     found = await admin.request("GET", "/nacos/v1/ns/service/list", query) or {}
     return {"count": found.get("count"), "serviceNames": found.get("doms")}
 
 
-async def change_instance(admin: "Admin", fields: Fields) -> Fields:
+async def change_instance(admin: "AdminApi", fields: Fields) -> Fields:
     """Register or remove a persistent instance."""
     instance = {name: _to_text(value) for name, value in fields["instance"].items() if value is not None}
     method = "POST" if fields["type"] == "registerInstance" else "DELETE"
@@ -219,7 +222,7 @@ async def change_instance(admin: "Admin", fields: Fields) -> Fields:
     return {}
 
 
-async def _get_standing(admin: "Admin", fields: Fields) -> Fields:
+async def _get_standing(admin: "AdminApi", fields: Fields) -> Fields:
     if (await admin.identify()).startswith("Nacos"):
         raise ServerRefused("Nacos has no such request", NO_HANDLER)
     return {}

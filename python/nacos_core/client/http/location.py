@@ -6,20 +6,18 @@ addresses cost no request.
 """
 
 import re
-import ssl
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import anyio
-import httpx
 import msgspec
 
 import nacos_core
 from nacos_core import limits
 from nacos_core.client.errors import Unreachable
+from nacos_core.client.http.connections import HttpClient, HttpFailure, Response
 from nacos_core.client.remedies import explain
-from nacos_core.client.tls import http_context
 
 if TYPE_CHECKING:
     from nacos_core.client.servers import ServerAddress
@@ -46,9 +44,7 @@ async def locate(server: "ServerAddress", tls: "Tls | None") -> "ServerAddress":
     elif not server.may_be_at_root:
         return usual
     reason = "no Nacos server"
-    async with httpx.AsyncClient(
-        timeout=limits.CLIENT_CONNECT_SECONDS, trust_env=False, verify=http_context(tls)
-    ) as http:
+    async with HttpClient(tls, limits.CLIENT_CONNECT_SECONDS) as http:
         candidates = [usual]
         if server.may_be_at_root:
             candidates.append(replace(usual, context_path=""))
@@ -56,7 +52,7 @@ async def locate(server: "ServerAddress", tls: "Tls | None") -> "ServerAddress":
             for candidate in candidates:
                 if parse_state(await request_state(http, candidate)) is not None:
                     return candidate
-        except (httpx.HTTPError, ssl.SSLError) as error:
+        except HttpFailure as error:
             reason = explain(error, tls)
     if failure:
         raise Unreachable(f"{server.host}: port {server.http_port}: {failure}; port {server.web_port}: {reason}")
@@ -65,18 +61,16 @@ async def locate(server: "ServerAddress", tls: "Tls | None") -> "ServerAddress":
 
 async def identify(server: "ServerAddress", tls: "Tls | None") -> str:
     """Return "nacos-core", or "Nacos" with its version; empty if no such server answers. No credentials are sent."""
-    async with httpx.AsyncClient(
-        timeout=limits.CLIENT_REQUEST_SECONDS, trust_env=False, verify=http_context(tls)
-    ) as http:
+    async with HttpClient(tls, limits.CLIENT_REQUEST_SECONDS) as http:
         try:
             state = parse_state(await request_state(http, server))
             if state is None:
                 return ""
-            front = await http.get(server.url_of("/nacos/"), headers={"Accept": "application/json"})
-        except (httpx.HTTPError, ssl.SSLError):
+            front = await http.get(server, "/nacos/", headers={"Accept": "application/json"})
+        except HttpFailure:
             return ""
     with suppress(msgspec.MsgspecError):
-        if msgspec.json.decode(front.content, type=dict[str, object]).get("name") == "nacos-core":
+        if msgspec.json.decode(front.body, type=dict[str, object]).get("name") == "nacos-core":
             return "nacos-core"
     return f"Nacos {state['version'] or ''}".rstrip()
 
@@ -87,23 +81,23 @@ def is_before(release: str, major: int, minor: int) -> bool:
     return found is not None and (int(found[1]), int(found[2])) < (major, minor)
 
 
-async def request_state(http: httpx.AsyncClient, server: "ServerAddress") -> httpx.Response:
+async def request_state(http: HttpClient, server: "ServerAddress") -> Response:
     """Ask a server for its state, which needs no login."""
     for path in _STATE_PATHS:
-        response = await http.get(server.url_of(path))
-        if response.status_code not in (404, 410, 501):
+        response = await http.get(server, path)
+        if response.status not in (404, 410, 501):
             break
     return response
 
 
-def parse_state(response: httpx.Response) -> dict[str, object] | None:
+def parse_state(response: Response) -> dict[str, object] | None:
     """Return the state in a response of ``request_state``; None if it does not come from a Nacos server."""
     try:
-        found = msgspec.json.decode(response.content, type=dict[str, object])
+        found = msgspec.json.decode(response.body, type=dict[str, object])
     except msgspec.MsgspecError:
         return None
     data = found.get("data", found)
-    return data if response.status_code == 200 and isinstance(data, dict) and "version" in data else None
+    return data if response.status == 200 and isinstance(data, dict) and "version" in data else None
 
 
 async def _try_port(server: "ServerAddress") -> str:

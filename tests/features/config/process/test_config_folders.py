@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from nacos_core.client.admin import Admin
+from nacos_core.client.http.api import AdminApi
 from nacos_core.errors import OutcomeUnknown
 from nacos_core.features.config import change_sets
 from nacos_core.tools import namespace
@@ -346,13 +346,13 @@ def test_plan_points_out_line_ends_and_backups(server: nacos_core.testing.Server
 def test_apply_is_repeated_after_an_unknown_outcome(
     server: nacos_core.testing.Server, folder: Folder, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def lose_answer(*arguments: Any, send: Any = Admin.send_json) -> Any:
+    async def lose_answer(*arguments: Any, send: Any = AdminApi.send_json) -> Any:
         answer = await send(*arguments)
         if arguments[1] == APPLY:
             raise OutcomeUnknown("the outcome is unknown")
         return answer
 
-    monkeypatch.setattr(Admin, "send_json", lose_answer)
+    monkeypatch.setattr(AdminApi, "send_json", lose_answer)
     folder.write({"configs/new.txt": "new"})
     assert (folder.run("apply"), "safe to apply again" in folder.errors) == (exit_codes.UNKNOWN, True)
     assert (folder.run("apply"), "No differences" in folder.output) == (0, True)

@@ -11,7 +11,6 @@ import anyio
 import msgspec
 
 from nacos_core.client import values
-from nacos_core.client.admin import Admin
 from nacos_core.client.administration.extraction.names import propose_name
 from nacos_core.client.administration.extraction.places import RESPELLED, Place, Source
 from nacos_core.client.administration.folders import plan as config_plan
@@ -24,6 +23,7 @@ from nacos_core.client.administration.terms import Change, Confirm
 from nacos_core.client.answers import decode
 from nacos_core.client.any_server.server import open_server, run_all
 from nacos_core.client.errors import AccessDenied, NotFound
+from nacos_core.client.http.api import AdminApi
 from nacos_core.client.spelling import option
 from nacos_core.common.names import Key
 from nacos_core.domain.config.applies import CHANGES_COUNT_MAX
@@ -114,7 +114,7 @@ def _describe(plan: _Plan) -> Extraction:
     return Extraction(moved, left, plan.skipped_count)
 
 
-async def _make_plan(admin: Admin, namespace: str, choice: Choice) -> _Plan:
+async def _make_plan(admin: AdminApi, namespace: str, choice: Choice) -> _Plan:
     server = await open_server(admin)
     listed = await values.list_values(admin, namespace)
     current = await config_plan.read_configs(server, await config_plan.list_keys(server, namespace))
@@ -153,7 +153,7 @@ async def _make_plan(admin: Admin, namespace: str, choice: Choice) -> _Plan:
     return plan
 
 
-async def _reveal_secrets(admin: Admin, namespace: str, listed: list[NamedValue]) -> dict[tuple[str, str], str]:
+async def _reveal_secrets(admin: AdminApi, namespace: str, listed: list[NamedValue]) -> dict[tuple[str, str], str]:
     """Return the texts of the named secrets, own ones last. The audit log records this, so only if it can matter."""
     secrets = sorted((it for it in listed if it.is_secret), key=lambda it: it.namespace_id == namespace)
     if not secrets or not await find_secret_texts(admin, namespace):
@@ -170,7 +170,7 @@ async def _reveal_secrets(admin: Admin, namespace: str, listed: list[NamedValue]
     return {(it.namespace_id, it.name): text for it, text in zip(secrets, texts, strict=True) if text is not None}
 
 
-async def _find_releases(admin: Admin, namespace: str) -> dict[Key, bool]:
+async def _find_releases(admin: AdminApi, namespace: str) -> dict[Key, bool]:
     """Return the configurations with gray releases, and whether one of those has a secret."""
 
     async def has_secret(key: Key) -> bool:

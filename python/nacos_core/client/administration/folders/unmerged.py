@@ -14,7 +14,7 @@ from nacos_core.seeds.values import SeedValue, ValueKey
 from nacos_core.system.platforms import PLATFORM
 
 if TYPE_CHECKING:
-    from nacos_core.client.admin import Admin
+    from nacos_core.client.http.api import AdminApi
     from nacos_core.common.names import Key
 
 
@@ -24,7 +24,7 @@ def check_new(folder: Path) -> None:
         raise SettingsError(f"{folder} is not an empty folder: give a new one")
 
 
-async def write(admin: "Admin", path: str, changes: list[ComparedChange], root: Path) -> tuple[list[str], bool]:
+async def write(admin: "AdminApi", path: str, changes: list[ComparedChange], root: Path) -> tuple[list[str], bool]:
     """Write the folders, once all is read. Return the next steps for the user, and whether everything was written."""
     missing, conflicts = _Folder(root), _Folder(_beside(root, "conflicts"))
     for each in changes:
@@ -64,7 +64,7 @@ class _Folder:
     def is_empty(self) -> bool:
         return not self._configs and not self._values
 
-    async def fetch(self, admin: "Admin", path: str, change: ComparedChange) -> None:
+    async def fetch(self, admin: "AdminApi", path: str, change: ComparedChange) -> None:
         if change.md5 and change.key:
             namespace, group, data_id = change.key
             fields = {"namespaceId": namespace, "groupName": group, "dataId": data_id}

@@ -6,12 +6,12 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
 from nacos_core.client import values
-from nacos_core.client.admin import Admin
 from nacos_core.client.administration.effects import describe_hidden
 from nacos_core.client.administration.notes import describe_setting
 from nacos_core.client.any_server.model import Config
 from nacos_core.client.any_server.server import run_all
 from nacos_core.client.errors import AccessDenied
+from nacos_core.client.http.api import AdminApi
 from nacos_core.common.names import Key
 from nacos_core.formats.content_types import format_of
 from nacos_core.formats.masking import hiding
@@ -93,7 +93,9 @@ def to_seed(value: NamedValue) -> SeedValue:
     return SeedValue(value.value, value.is_secret, tuple(sorted(value.shared_with)))
 
 
-async def compare_values(admin: Admin, folder: SeedFolder, namespaces: Collection[str], *, prunes: bool) -> ValuePlan:
+async def compare_values(
+    admin: AdminApi, folder: SeedFolder, namespaces: Collection[str], *, prunes: bool
+) -> ValuePlan:
     """Compare the values of these namespaces of a folder with a server."""
     plan = ValuePlan()
     for namespace in namespaces:
@@ -135,7 +137,7 @@ def _compare_value(plan: ValuePlan, folder: SeedFolder, step: ValueStep) -> None
 
 
 async def fill_in(
-    admin: Admin,
+    admin: AdminApi,
     plan: ValuePlan,
     folder: SeedFolder,
     changed: Mapping[Key, Config | None],
@@ -170,7 +172,7 @@ def _stays(user: ValueUser, changed: Mapping[Key, Config | None]) -> bool:
     return user.key not in changed or (bool(user.release) and changed[user.key] is not None)
 
 
-async def _preview(admin: Admin, plan: ValuePlan, namespace: str, config: Config) -> Preview:
+async def _preview(admin: AdminApi, plan: ValuePlan, namespace: str, config: Config) -> Preview:
     texts = {
         each.name: hiding.MASK if each.new.text is None else each.new.text
         for each in plan.steps
@@ -202,7 +204,7 @@ def name_some(names: list[str]) -> str:
     return ", ".join(names[:_NAMED_COUNT]) + more
 
 
-async def find_secret_texts(admin: Admin, namespace: str, group: str = "", data_id: str = "") -> dict[Key, set[str]]:
+async def find_secret_texts(admin: AdminApi, namespace: str, group: str = "", data_id: str = "") -> dict[Key, set[str]]:
     """Return the secrets in the stored contents whose names contain these. Only the server knows the named ones."""
     query = {"namespaceId": namespace, "groupName": group, "dataId": data_id, "secrets": "hide"}
     found = {}

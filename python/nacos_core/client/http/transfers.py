@@ -1,0 +1,76 @@
+"""Files on their way from and to a server: archives and backups."""
+
+import os
+from typing import IO, Final
+
+from nacos_core.client.administration.terms import Progress
+from nacos_core.client.errors import NoSuchRoute, NotFound, Unreachable
+from nacos_core.client.http.api import CLIENT_TRANSFER_SECONDS, AdminApi
+from nacos_core.client.http.connections import Request, Response
+from nacos_core.client.http.responses import parse_response
+
+_BACKUP: Final = "/nacos/v3/admin/core/backup"
+
+
+class Download:
+    """A file that gets the body of a response."""
+
+    def __init__(self, file: IO[bytes], progress: Progress | None) -> None:
+        self._file, self._progress = file, progress
+        self._written_bytes = 0
+
+    async def save(self, response: Response) -> int:
+        """Write the body to the file, and return its size in bytes."""
+        if self._written_bytes:  # another server has failed in the middle
+            self._begin_anew()
+        if response.headers.get("content-type", "").startswith("application/json"):
+            parse_response(response.status, await response.read())  # raises for an error with the status 200
+        length = response.headers.get("content-length")
+        chunk = response.body or await response.receive()
+        while chunk:
+            self._file.write(chunk)
+            self._written_bytes += len(chunk)
+            if self._progress:
+                self._progress(self._written_bytes, None if length is None else int(length))
+            chunk = await response.receive()
+        return self._written_bytes
+
+    def _begin_anew(self) -> None:
+        if not self._file.seekable():
+            raise Unreachable("the download cannot begin anew, because a part is in the pipe")
+        self._file.flush()
+        self._file.truncate(self._file.seek(-self._written_bytes, os.SEEK_CUR))
+        self._written_bytes = 0
+
+
+async def download_backup(admin: AdminApi, file: IO[bytes], progress: Progress | None) -> int:
+    """Write a backup of all data of the server to ``file``, which is empty. Return its size in bytes.
+
+    Raises:
+        NotFound: the server makes no backups.
+        Unreachable, ServerRefused: the file is then incomplete.
+    """
+    request = Request("GET", _BACKUP, silence_seconds=CLIENT_TRANSFER_SECONDS)
+    try:
+        return int(await admin.send(request, Download(file, progress).save))
+    except NoSuchRoute:
+        raise NotFound("this server makes no backups: it is Nacos, or an older version", 404) from None
+
+
+def build_upload(content: bytes, progress: Progress | None) -> Request:
+    """Build a request, still without a path, that posts a form with one file named ``file`` (RFC 7578)."""
+    boundary = "nacos-core"
+    while boundary.encode() in content:
+        boundary += "-"
+    head = (
+        f'--{boundary}\r\nContent-Disposition: form-data; name="file"; filename="configs.zip"\r\n'
+        "Content-Type: application/zip\r\n\r\n"
+    )
+    return Request(
+        "POST",
+        "",
+        headers={"Content-Type": f"multipart/form-data; boundary={boundary}"},
+        body=head.encode() + content + f"\r\n--{boundary}--\r\n".encode(),
+        progress=progress,
+        silence_seconds=CLIENT_TRANSFER_SECONDS,
+    )
