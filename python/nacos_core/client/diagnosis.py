@@ -207,7 +207,7 @@ async def _check_http(server: "ServerAddress", tls: "Tls | None", timeout_second
             received_at = datetime.now(UTC)
             state = parse_state(response)
             if state is None:
-                lacks_tls = not server.is_secure and demands_tls(response.status_code, response.content)
+                lacks_tls = not server.is_secure and demands_tls(response.status, response.body)
                 return _HttpResult([_problem("HTTP", _explain_foreign(server, response))], fails_on_all_ports=lacks_tls)
             version = state.get("version") or "unknown"
             via = response.headers.get("via")

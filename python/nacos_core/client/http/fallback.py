@@ -175,7 +175,7 @@ async def _publish_config(admin: "AdminApi", fields: Fields) -> Fields:
 
 async def _check_ignored_condition(admin: "AdminApi", fields: Fields) -> None:
     """Compare the MD5 in place of a Nacos before 2.3, which ignores ``casMd5`` over HTTP."""
-    from nacos_core.client.http.location import is_before  # httpx takes long to import
+    from nacos_core.client.http.location import is_before  # it imports h11, which gRPC does without
 
     if is_before(await admin.identify(), 2, 3):
         current = await admin.request("GET", _CONFIGS, _config_names(fields) | {"show": "all"})
