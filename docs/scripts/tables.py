@@ -13,7 +13,9 @@ from reference.metrics import list_metrics
 
 from nacos_core.domain.releases import RELEASES
 from nacos_core.features.accounts.commands import BindRole, CreateUser, PermitRole
-from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, Transaction
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.gray_commands import PublishGray
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.locks.commands import ReleaseLock
 from nacos_core.features.naming.commands import ChangeMetadata, RegisterPersistent
 from nacos_core.features.naming.nearest import SetNearest

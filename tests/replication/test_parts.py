@@ -10,9 +10,11 @@ import pytest
 from nacos_core.features.ai.commands import AI_RESOURCE
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange
-from nacos_core.features.config.commands import CONFIGURATION, find_config_edits
+from nacos_core.features.config.edits import CONFIGURATION, ConfigEdit, find_config_edits
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.namespaces.commands import NAMESPACE
-from nacos_core.features.review.commands import ApproveRequest, Override, Permit, Protect, RunDueRequest
+from nacos_core.features.review.commands.decisions import ApproveRequest, RunDueRequest
+from nacos_core.features.review.commands.protections import Override, Permit, Protect
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts.commands import StartRollout
 from nacos_core.node.features import FEATURES
@@ -102,7 +104,7 @@ def test_every_command_changes_only_what_it_declares() -> None:
 
 @pytest.mark.thorough
 @pytest.mark.parametrize(
-    "kind", [config.PublishConfig, config.Transaction, ApplyChanges, StartRollout, Permit, ApproveRequest]
+    "kind", [config.PublishConfig, Transaction, ApplyChanges, StartRollout, Permit, ApproveRequest]
 )
 def test_omitted_part_is_noticed(kind: type[Command], monkeypatch: pytest.MonkeyPatch) -> None:
     parts = kind.parts
@@ -142,9 +144,9 @@ def test_command_without_a_declaration_prevents_the_start() -> None:
 
 
 def test_every_edit_declares_its_new_version() -> None:
-    edits = [each for each in COMMANDS if issubclass(each, config.ConfigEdit)]
+    edits = [each for each in COMMANDS if issubclass(each, ConfigEdit)]
     assert len(edits) >= 7
-    assert [each for each in edits if each.new_version is config.ConfigEdit.new_version] == []
+    assert [each for each in edits if each.new_version is ConfigEdit.new_version] == []
 
 
 CARRIERS: dict[str, Callable[[bytes], Command]] = {
@@ -171,7 +173,7 @@ def test_forwarded_edit_is_seen_at_any_depth(carry: Callable, wrap: Callable, mo
     command = state.decode_command(encode(wrap(carry(content))))
     assert [each.new_version(state.hub.configs).content for each in find_config_edits(command, state)] == [content]
     assert command.growth(state).bytes_count > len(content)
-    monkeypatch.setattr(config.ConfigEdit, "needed_version", lambda self: 7)
+    monkeypatch.setattr(ConfigEdit, "needed_version", lambda self: 7)
     assert find_needed_version(command, state) == 7
 
 

@@ -10,10 +10,15 @@ from nacos_core.features.ai.state import Resources
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, revision_of
+from nacos_core.features.config.gray_commands import PromoteGray
+from nacos_core.features.config.quota_commands import SetQuotaDefaults
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.locks import state as locks
 from nacos_core.features.locks.commands import AcquireLock
 from nacos_core.features.naming import commands as naming
-from nacos_core.features.review.commands import ApproveRequest, Override, Permit, SaveRequest
+from nacos_core.features.review.commands.authoring import SaveRequest
+from nacos_core.features.review.commands.decisions import ApproveRequest
+from nacos_core.features.review.commands.protections import Override, Permit
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts.commands import PauseRollout, StartRollout
 from nacos_core.replication.commands import Command, Refusal, encode, read_outcome
@@ -37,12 +42,12 @@ def log() -> Log:
         (msgspec.structs.replace(publish("a"), create_only=True), "exists", ""),
         (msgspec.structs.replace(publish("a"), cas_md5="old"), "cas", ""),
         (publish("b", b"x" * 1001), "quota.size", "1001"),
-        (config.PromoteGray(*KEY, "none"), "absent", "none"),
+        (PromoteGray(*KEY, "none"), "absent", "none"),
         (config.RollbackConfig(*KEY, 99), "refused", "99"),
         (BAD_RELEASE, "refused", "percent"),
         (StartRollout(BAD_RELEASE, [100], 1, 0), "refused", "percent"),
         (PauseRollout(KEY, 0, "ann"), "absent", "a has no active rollout"),
-        (config.Transaction(*KEY, "old", [], []), "cas", ""),
+        (Transaction(*KEY, "old", [], []), "cas", ""),
         (ApplyChanges([]), "refused", "this apply has no changes"),
         (ApplyChanges([ConfigChange(publish("a"), "old")]), "cas", "dev/G/a"),
         (CREATION, "refused", "already exists"),
@@ -57,7 +62,7 @@ def test_deliberate_refusal_keeps_its_stored_form(
     log: Log, command: Command, kind: str, text: str, is_wrapped: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(locks, "LOCKS_COUNT_MAX", 0)
-    for each in (publish("a"), CREATION, config.SetQuotaDefaults(True, 100, 100, 1000)):
+    for each in (publish("a"), CREATION, SetQuotaDefaults(True, 100, 100, 1000)):
         log.apply(each)
     before = log.state.freeze().digests()
     outcome = log.apply(Permit("ann", command) if is_wrapped else command)
@@ -139,7 +144,7 @@ def test_edit_that_is_refused_after_its_check_is_a_failure(
 
 def test_apply_above_a_lowered_quota_is_not_called_done(log: Log) -> None:
     """Its check takes the place of a removed configuration for free. Members of 0.2.0 apply the same half."""
-    for each in (publish("a"), publish("b"), config.SetQuotaDefaults(True, 100, 1, 100)):
+    for each in (publish("a"), publish("b"), SetQuotaDefaults(True, 100, 1, 100)):
         log.apply(each)
     removal = ConfigChange(config.RemoveConfig(*KEY), revision_of(log.state.hub.configs.get(*KEY)))
     outcome = read_outcome(log.apply(ApplyChanges([removal, ConfigChange(publish("c"), "")])))

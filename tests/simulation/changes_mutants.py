@@ -12,7 +12,9 @@ from msgspec.structs import replace
 
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.review import commands as review
+from nacos_core.features.review.commands import decisions
+from nacos_core.features.review.commands.decisions import RejectRequest
+from nacos_core.features.review.commands.shared import check_revision
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts import commands as rollouts
 from nacos_core.features.rollouts.findings import Findings
@@ -59,7 +61,7 @@ def protect_nothing(patch: pytest.MonkeyPatch) -> None:
 
 
 def approve_any_revision(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(review, "_check_revision", lambda state, request, seen: None)
+    rewrite(patch, check_revision, "seen != request.revision", "False")
 
 
 def let_authors_approve(patch: pytest.MonkeyPatch) -> None:
@@ -71,11 +73,11 @@ def ignore_changed_bases(patch: pytest.MonkeyPatch) -> None:
 
 
 def reject_closed_requests(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, review.RejectRequest.apply, '"scheduled")', '"scheduled", "applied", "withdrawn")')
+    rewrite(patch, RejectRequest.apply, '"scheduled")', '"scheduled", "applied", "withdrawn")')
 
 
 def apply_a_part_of_a_request(patch: pytest.MonkeyPatch) -> None:
-    rewrite(patch, review._carry_out, "for each in commands:", "for each in commands[1:]:")
+    rewrite(patch, decisions._carry_out, "for each in commands:", "for each in commands[1:]:")
 
 
 def run_no_scheduled_request(patch: pytest.MonkeyPatch) -> None:

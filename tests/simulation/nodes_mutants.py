@@ -15,7 +15,7 @@ from nacos_core import limits
 from nacos_core.consensus.raft.pending_writes import PendingWrites
 from nacos_core.consensus.raft.replica import Replica
 from nacos_core.consensus.raft.sessions import Sessions
-from nacos_core.features.config.commands import PromoteGray, PublishGray, RemoveGray
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.features.locks.commands import AcquireLock
 from nacos_core.features.locks.model import MUTEX

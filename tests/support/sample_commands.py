@@ -18,6 +18,9 @@ from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, ConfigChange, UndoChange, revision_of
 from nacos_core.features.config.folders import ApplyFolder, ConfirmFolder
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, PublishGrayTemplate, RemoveGray
+from nacos_core.features.config.quota_commands import SetConfigQuota, SetQuotaDefaults
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.locks import commands as locks
 from nacos_core.features.locks.model import Claimant, Link
 from nacos_core.features.memory.commands import ForgetPast
@@ -28,7 +31,28 @@ from nacos_core.features.naming.changes import CreateService, InstanceName, Sele
 from nacos_core.features.naming.conditions import Condition, DismissService, NoteConditions
 from nacos_core.features.naming.nearest import SetNearest
 from nacos_core.features.replicas.commands import FinishUpgrade
-from nacos_core.features.review import commands as review
+from nacos_core.features.review.commands.authoring import (
+    ReviseRequest,
+    SaveRequest,
+    SaveResourceRequest,
+    ScheduleRequest,
+)
+from nacos_core.features.review.commands.decisions import (
+    ApproveRequest,
+    ForgetRequests,
+    RejectRequest,
+    RunCheckedRequest,
+    RunDueRequest,
+    WithdrawRequest,
+)
+from nacos_core.features.review.commands.protections import (
+    Override,
+    Permit,
+    Protect,
+    ProtectWithAi,
+    Unprotect,
+    UnprotectAndAnnounce,
+)
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts import commands as rollouts
 from nacos_core.features.rollouts.evidence import Evidence
@@ -68,21 +92,21 @@ def publish(name: str, content: bytes = b"1") -> config.PublishConfig:
     return config.PublishConfig("dev", "G", name, content, "text")
 
 
-def release(name: str, content: bytes = b"2") -> config.PublishGray:
-    return config.PublishGray("dev", "G", name, RELEASE, 0, "percent", "0", content, "text")
+def release(name: str, content: bytes = b"2") -> PublishGray:
+    return PublishGray("dev", "G", name, RELEASE, 0, "percent", "0", content, "text")
 
 
-def transact(*parts: Command) -> config.Transaction:
+def transact(*parts: Command) -> Transaction:
     publications = [each for each in parts if isinstance(each, config.PublishConfig)]
-    return config.Transaction("dev", "G", "absent", "", publications, [it for it in parts if it not in publications])
+    return Transaction("dev", "G", "absent", "", publications, [it for it in parts if it not in publications])
 
 
-def change_prompt(name: str, transaction: config.Transaction | None = None) -> ChangeResource:
+def change_prompt(name: str, transaction: Transaction | None = None) -> ChangeResource:
     return ChangeResource("dev", "prompt", name, 0, Resource("dev", "prompt", name), "create", transaction)
 
 
-def request(*commands: Command, at_ms: int | None = None) -> review.SaveRequest:
-    return review.SaveRequest(0, "ann", "why", at_ms, False, list(map(encode, commands)))
+def request(*commands: Command, at_ms: int | None = None) -> SaveRequest:
+    return SaveRequest(0, "ann", "why", at_ms, False, list(map(encode, commands)))
 
 
 def tell_story(state: StateMachine) -> Iterator[Command]:
@@ -116,9 +140,9 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield config.RollbackConfig(*key, configs.last_event_id)
     yield config.DescribeConfig(*key, "text", None)
     yield release("a")
-    yield config.RemoveGray(*key, RELEASE)
+    yield RemoveGray(*key, RELEASE)
     yield release("a")
-    yield config.PromoteGray(*key, RELEASE)
+    yield PromoteGray(*key, RELEASE)
     yield transact(publish("b"), config.RemoveConfig(*key), naming.RegisterPersistent("dev", "G", "b", INSTANCE))
     removal = ConfigChange(config.RemoveConfig("dev", "G", "b"), revision_of(configs.get("dev", "G", "b")))
     yield ApplyChanges([ConfigChange(publish("a"), ""), removal], new_namespaces=["new"])
@@ -128,15 +152,15 @@ def _configs(state: StateMachine) -> Iterator[Command]:
     yield PartOf(publish("imported"), "action-1", "import", "ann")
     yield ForgetPast([configs.last_event_id, configs.last_event_id - 1])
     yield config.TrimHistory(2**40, 0, 0, 100)
-    yield config.SetQuotaDefaults(True, 1000, 100, 1000)
-    yield config.SetConfigQuota("dev", "G", 50, None)
+    yield SetQuotaDefaults(True, 1000, 100, 1000)
+    yield SetConfigQuota("dev", "G", 50, None)
 
 
 def _values(state: StateMachine) -> Iterator[Command]:
     key, template = ("dev", "G", "template"), b"${{ host }}"
     yield ApplyWithValues([], values=[ValueChange("dev", "host", "db1", False, (), 0)])
     yield config.PublishWithValues(*key, template, "text")
-    yield config.PublishGrayTemplate(*key, "beta", 0, "percent", "0", template, "text")
+    yield PublishGrayTemplate(*key, "beta", 0, "percent", "0", template, "text")
     revision = state[Values].get("dev/host").current.revision
     yield ApplyWithValues([], values=[ValueChange("dev", "host", "db2", False, (), revision)])
     yield ApplyFolder([ConfigChange(config.PublishConfig("dev", "G", "from-folder", b"a", "text"), "")])
@@ -218,34 +242,34 @@ def _rollouts(state: StateMachine) -> Iterator[Command]:
 
 def _reviews(state: StateMachine) -> Iterator[Command]:
     reviews = state[Reviews]
-    yield review.Protect("dev")
-    yield review.Permit("ann", change_prompt("d", transact(publish("d"))))
-    yield review.Permit("ann", accounts.AddToken("deploy", "", bytes(32), 2**40))
-    yield review.Override("nacos", ApplyChanges([ConfigChange(publish("e"), "")]), "urgent")
+    yield Protect("dev")
+    yield Permit("ann", change_prompt("d", transact(publish("d"))))
+    yield Permit("ann", accounts.AddToken("deploy", "", bytes(32), 2**40))
+    yield Override("nacos", ApplyChanges([ConfigChange(publish("e"), "")]), "urgent")
     yield request(change_prompt("f", transact(publish("f"))))
-    yield review.ReviseRequest(reviews.last_id, "ann", 1, "better", None, False, False)
-    yield review.ApproveRequest(reviews.last_id, "bob", 2, "")
+    yield ReviseRequest(reviews.last_id, "ann", 1, "better", None, False, False)
+    yield ApproveRequest(reviews.last_id, "bob", 2, "")
     yield request(publish("g"))
-    yield review.RejectRequest(reviews.last_id, "bob", 1, "no")
+    yield RejectRequest(reviews.last_id, "bob", 1, "no")
     yield request(publish("g"))
-    yield review.WithdrawRequest(reviews.last_id, "ann", 1, "")
-    yield review.ForgetRequests([reviews.last_id])
+    yield WithdrawRequest(reviews.last_id, "ann", 1, "")
+    yield ForgetRequests([reviews.last_id])
     yield request(publish("g"))
     after_approval_ms = reviews.get(reviews.last_id).created_ms + 2500
-    yield review.ReviseRequest(reviews.last_id, "ann", 1, "", after_approval_ms, False, False)
-    yield review.ApproveRequest(reviews.last_id, "bob", 2, "")
-    yield review.RunDueRequest(reviews.last_id)
-    yield review.ProtectWithAi("dev")
+    yield ReviseRequest(reviews.last_id, "ann", 1, "", after_approval_ms, False, False)
+    yield ApproveRequest(reviews.last_id, "bob", 2, "")
+    yield RunDueRequest(reviews.last_id)
+    yield ProtectWithAi("dev")
     prompt = Resource("dev", "prompt", "h", labels={"latest": "1"}, versions=(Version("1", "online", files={}),))
     change = ChangeResource(*prompt.key, 0, prompt, "create")
-    yield review.SaveResourceRequest(0, "ann", "why", None, False, [encode(change)])
-    yield review.ApproveRequest(reviews.last_id, "bob", 1, "")
-    yield review.Unprotect("dev")
+    yield SaveResourceRequest(0, "ann", "why", None, False, [encode(change)])
+    yield ApproveRequest(reviews.last_id, "bob", 1, "")
+    yield Unprotect("dev")
     at_ms = reviews.get(reviews.last_id).changed_ms + 2500
-    yield review.ScheduleRequest(review.SaveRequest(0, "ann", "why", at_ms, True, [encode(publish("i"))]), [])
-    yield review.RunCheckedRequest(reviews.last_id)
-    yield review.Protect("dev")
-    yield review.UnprotectAndAnnounce(review.Unprotect("dev"), "nacos")
+    yield ScheduleRequest(SaveRequest(0, "ann", "why", at_ms, True, [encode(publish("i"))]), [])
+    yield RunCheckedRequest(reviews.last_id)
+    yield Protect("dev")
+    yield UnprotectAndAnnounce(Unprotect("dev"), "nacos")
 
 
 def _webhooks(state: StateMachine) -> Iterator[Command]:

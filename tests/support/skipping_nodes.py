@@ -15,7 +15,8 @@ import trio
 from nacos_core.consensus.raft import snapshots
 from nacos_core.features.backup.restoration import restore
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.review.commands import ApproveRequest, SaveRequest
+from nacos_core.features.review.commands.authoring import SaveRequest
+from nacos_core.features.review.commands.decisions import ApproveRequest
 from nacos_core.node import Node, run_node
 from nacos_core.node.runtime import Runtime
 from nacos_core.replication.commands import encode

@@ -10,7 +10,7 @@ import trio
 from nacos_core.consensus.raft.configuration import RemoveMember
 from nacos_core.consensus.raft.follower import Follower
 from nacos_core.errors import DiskFull, MembershipRefused
-from nacos_core.features.config.commands import SetConfigQuota
+from nacos_core.features.config.quota_commands import SetConfigQuota
 from nacos_core.limits import DISTRO_LOAD_SECONDS
 from support.distro_nodes import NAMES, Nodes, play
 from support.slow import slow_after

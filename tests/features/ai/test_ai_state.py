@@ -19,7 +19,7 @@ from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.prompts import PROMPT, TEMPLATE
 from nacos_core.features.ai.state import Resource, Resources, Version
-from nacos_core.features.config.commands import SetQuotaDefaults
+from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, Outcome, encode, read_outcome
 from support.patience import PATIENCE_S

@@ -18,7 +18,9 @@ from nacos_core.features.ai.index import McpIndex
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.release import Release, address_of, read_release, select_tools
 from nacos_core.features.ai.servers import MCP, id_of
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, Transaction
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.quota_commands import SetQuotaDefaults
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome

@@ -12,7 +12,8 @@ import trio
 from nacos_core.features.accounts.commands import AddToken, CreateUser, SetAdministrator, SetPassword
 from nacos_core.features.audit.entries import AuditEntry, AuditQuery
 from nacos_core.features.audit.tasks import AuditLog
-from nacos_core.features.config.commands import PublishConfig, PublishGray
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.naming import changes
 from nacos_core.features.naming.commands import ChangeMetadata
 from nacos_core.system.storage import Folder

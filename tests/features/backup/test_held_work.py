@@ -10,7 +10,8 @@ import trio
 from features.backup.test_restored_copy import OPTIONS, RESUME, post
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config.commands import PublishConfig
-from nacos_core.features.review.commands import ApproveRequest, SaveRequest
+from nacos_core.features.review.commands.authoring import SaveRequest
+from nacos_core.features.review.commands.decisions import ApproveRequest
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.rollouts.state import Rollouts
 from nacos_core.features.sites.held_work import list_open_work

@@ -10,7 +10,7 @@ import trio
 
 from nacos_core.features.accounts.tokens import TokenRefused, Tokens
 from nacos_core.features.clocks.rules import find_correction
-from nacos_core.features.review.commands import SaveRequest
+from nacos_core.features.review.commands.authoring import SaveRequest
 from nacos_core.node import open_node
 from nacos_core.system.clock import system_uptime, system_wall_clock
 from support.accounts import ADMINISTRATOR_PASSWORD

@@ -9,7 +9,8 @@ from nacos_core.features.change_log import released
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import change_sets
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, build_reversals, revision_of
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig, SetQuotaDefaults, TrimHistory
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, TrimHistory
+from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import encode
 

@@ -19,8 +19,9 @@ from nacos_core.domain.config.gray_terms import (
     tag_name,
 )
 from nacos_core.errors import CasMismatch, CommandRefused, GrayAbsent, TooManyGrays
-from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RemoveGray, RollbackConfig
+from nacos_core.features.config.commands import PublishConfig, RollbackConfig
 from nacos_core.features.config.gray import build_publish_gray
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Outcome, read_outcome

@@ -8,16 +8,9 @@ import msgspec
 import pytest
 
 from features.replicas.test_replicas import apply, settle, until
-from nacos_core.features.config.commands import (
-    DescribeConfig,
-    PromoteGray,
-    PublishConfig,
-    PublishGray,
-    RemoveConfig,
-    RemoveGray,
-    RollbackConfig,
-    Transaction,
-)
+from nacos_core.features.config.commands import DescribeConfig, PublishConfig, RemoveConfig, RollbackConfig
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import encode

@@ -14,17 +14,10 @@ import trio.testing
 from nacos_core import _core, limits
 from nacos_core.errors import CommandRefused, NotReady, OverQuota, QuotaLevel
 from nacos_core.features.config import copies
-from nacos_core.features.config.commands import (
-    DescribeConfig,
-    PromoteGray,
-    PublishConfig,
-    PublishGray,
-    RemoveConfig,
-    RollbackConfig,
-    SetConfigQuota,
-    SetQuotaDefaults,
-)
+from nacos_core.features.config.commands import DescribeConfig, PublishConfig, RemoveConfig, RollbackConfig
 from nacos_core.features.config.copies import Policy
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray
+from nacos_core.features.config.quota_commands import SetConfigQuota, SetQuotaDefaults
 from nacos_core.features.config.quotas import Quota, QuotaDefaults, Quotas
 from nacos_core.features.config.tasks.quotas import QUOTA_CHECK_SECONDS, QuotaSettings
 from nacos_core.node.features import make_state_machine

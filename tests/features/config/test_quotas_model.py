@@ -12,8 +12,9 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule
 
 from nacos_core.errors import AlreadyExists, OverQuota, QuotaLevel
 from nacos_core.features.config import copies
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig, SetConfigQuota, SetQuotaDefaults
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.copies import Policy
+from nacos_core.features.config.quota_commands import SetConfigQuota, SetQuotaDefaults
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication import commands
 from nacos_core.replication.commands import Command, Outcome, read_outcome

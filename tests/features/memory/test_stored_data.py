@@ -15,7 +15,8 @@ from nacos_core.features.accounts.commands import CreateUser, RemoveUser, SetAdm
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.state import Resource, Resources, Version
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, revision_of
-from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, RollbackConfig
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RollbackConfig
+from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.locks.commands import AcquireLock, ReleaseLock
 from nacos_core.features.memory import feature
 from nacos_core.features.memory.rules import Room
@@ -24,7 +25,9 @@ from nacos_core.features.memory.tasks.admission import MemoryAdmission
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.naming.changes import CreateService, DeleteService, Selector, write_change
 from nacos_core.features.naming.commands import ChangeMetadata, RegisterPersistent
-from nacos_core.features.review.commands import ApproveRequest, Permit, RejectRequest, SaveRequest
+from nacos_core.features.review.commands.authoring import SaveRequest
+from nacos_core.features.review.commands.decisions import ApproveRequest, RejectRequest
+from nacos_core.features.review.commands.protections import Permit
 from nacos_core.features.review.state import Reviews
 from nacos_core.node.features import FEATURES
 from nacos_core.replication.commands import encode

@@ -11,6 +11,8 @@ from nacos_core import _core
 from nacos_core.errors import ApplyFailed
 from nacos_core.features.accounts import commands as accounts
 from nacos_core.features.config import commands as config
+from nacos_core.features.config.gray_commands import PublishGray
+from nacos_core.features.config.quota_commands import SetConfigQuota
 from nacos_core.features.locks.commands import AcquireLock, ExpireLocks
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.naming import commands as naming
@@ -35,7 +37,7 @@ CHANGES: list[tuple[str, Command]] = [
     ("configurations", config.PublishConfig(*KEY, b"1" * 1000, "text")),
     ("configurations", config.PublishConfig(*KEY, b"1" * 999 + b"2", "text")),
     ("configurations", config.DescribeConfig(*KEY, "what for", None)),
-    ("configurations", config.PublishGray(*KEY, "beta", 1, "beta", "10.0.0.1", b"3", "text")),
+    ("configurations", PublishGray(*KEY, "beta", 1, "beta", "10.0.0.1", b"3", "text")),
     ("configurations", config.PublishConfig("public", "G", "gone", b"1", "text")),
     ("configurations", config.RemoveConfig("public", "G", "gone")),
     ("configurations", config.TrimHistory(2000, 1, 0, 100)),
@@ -46,7 +48,7 @@ CHANGES: list[tuple[str, Command]] = [
     ("nearest_minimums", SetNearest(KEY, 2)),
     ("namespaces", CreateNamespace("dev", "Development")),
     ("locks", AcquireLock("nightly", 1000)),
-    ("quotas", config.SetConfigQuota("dev", "", 5, None)),
+    ("quotas", SetConfigQuota("dev", "", 5, None)),
     ("administrator", accounts.SetAdministrator("nacos", "hash", b"key")),
     *(("accounts", accounts.CreateUser(user, "hash")) for user in ("ann", "bob")),
     ("accounts", accounts.PermitRole("early", "dev:*:*", "r", creates_role=True)),

@@ -16,13 +16,15 @@ from nacos_core._core import Hub
 from nacos_core.consensus.membership.enrolment_driver import Enrolment
 from nacos_core.consensus.raft.configuration import AddMember, Configuration, Member, PromoteMember, RemoveMember
 from nacos_core.errors import CasMismatch, CommandRefused
-from nacos_core.features.config.commands import PublishConfig, Transaction
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.features.locks.commands import AcquireLock, ClaimLock, ProlongLocks
 from nacos_core.features.locks.model import MUTEX, Claimant
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.replicas.tasks.versions import Versions
-from nacos_core.features.review.commands import Override, Permit, Protect, SaveRequest, Unprotect
+from nacos_core.features.review.commands.authoring import SaveRequest
+from nacos_core.features.review.commands.protections import Override, Permit, Protect, Unprotect
 from nacos_core.features.webhooks.commands import RemoveTarget
 from nacos_core.node.features import make_state_machine
 from nacos_core.replication.commands import Command, encode, find_needed_version

@@ -11,14 +11,9 @@ from features.review.test_review_rules import new_state, run, save
 from nacos_core.features.ai import lifecycle
 from nacos_core.features.ai.kind import Actor
 from nacos_core.features.ai.prompts import PROMPT
-from nacos_core.features.review.commands import (
-    ApproveRequest,
-    Protect,
-    ProtectWithAi,
-    RunDueRequest,
-    SaveRequest,
-    SaveResourceRequest,
-)
+from nacos_core.features.review.commands.authoring import SaveRequest, SaveResourceRequest
+from nacos_core.features.review.commands.decisions import ApproveRequest, RunDueRequest
+from nacos_core.features.review.commands.protections import Protect, ProtectWithAi
 from nacos_core.features.review.state import Reviews
 from nacos_core.replication import versions
 from nacos_core.replication.commands import Command, encode

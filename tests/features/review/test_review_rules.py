@@ -9,17 +9,18 @@ from hypothesis import strategies as st
 
 from nacos_core import _core
 from nacos_core.features.config import commands as config
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
+from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.features.review import edits
 from nacos_core.features.review import state as limits
-from nacos_core.features.review.commands import (
+from nacos_core.features.review.commands.authoring import SaveRequest
+from nacos_core.features.review.commands.decisions import (
     REQUEST_LATE_MS_MAX,
     ApproveRequest,
-    Protect,
     RejectRequest,
     RunDueRequest,
-    SaveRequest,
-    Unprotect,
 )
+from nacos_core.features.review.commands.protections import Protect, Unprotect
 from nacos_core.features.review.edits import find_edits
 from nacos_core.features.review.state import Reviews
 from nacos_core.node.features import make_state_machine
@@ -68,10 +69,10 @@ _COMMANDS = st.one_of(
     st.builds(config.RemoveConfig, *_KEY),
     st.builds(config.DescribeConfig, *_KEY, _TEXT, _TEXT),
     st.builds(config.RollbackConfig, *_KEY, st.integers(1, 4)),
-    st.builds(config.PromoteGray, *_KEY, st.just("g")),
-    st.builds(config.RemoveGray, *_KEY, st.just("g")),
+    st.builds(PromoteGray, *_KEY, st.just("g")),
+    st.builds(RemoveGray, *_KEY, st.just("g")),
     st.builds(
-        config.PublishGray,
+        PublishGray,
         *_KEY,
         *map(st.just, ("g", 1, "percent")),
         st.sampled_from(["5", "50"]),
@@ -93,7 +94,7 @@ def test_shown_difference_is_the_one_that_is_made(commands: list[Command]) -> No
             (edit,) = state[Reviews].get(id).edits
             assert run(state, ApproveRequest(id, "bob", 1, "")) == "applied"
             is_gray = edit.action in ("gray.publish", "gray.remove")
-            (now,) = find_edits(state, [config.RemoveGray(*KEY, "g") if is_gray else config.RemoveConfig(*KEY)])
+            (now,) = find_edits(state, [RemoveGray(*KEY, "g") if is_gray else config.RemoveConfig(*KEY)])
             assert now.before == edit.after
 
 
@@ -110,7 +111,7 @@ def test_write_that_follows_the_protection_in_the_log_is_refused() -> None:
 def test_request_beyond_a_quota_changes_nothing() -> None:
     state = new_state()
     id = save(state, publication("a"), publication("b"))
-    run(state, config.SetQuotaDefaults(True, 100, 1, 100))
+    run(state, SetQuotaDefaults(True, 100, 1, 100))
     assert run(state, ApproveRequest(id, "bob", 1, ""))[0] == "quota.namespace"
     assert (state.hub.configs.count(), state[Reviews].get(id).stage) == (0, "open")
 

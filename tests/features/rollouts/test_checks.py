@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from nacos_core.domain.rollouts.checks import Checks, validate
 from nacos_core.errors import InvalidParameter
-from nacos_core.features.config.commands import PublishGray
+from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.rollouts.checks import Reading, read_query, read_status
 from nacos_core.features.rollouts.state import Rollout
 from nacos_core.features.rollouts.survey import Address, Survey

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from msgspec.structs import replace
 
-from nacos_core.features.config.commands import PublishGray
+from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.rollouts.commands import BeginRound, Decision, EndRollout
 from nacos_core.features.rollouts.judge import SETTLE_SECONDS, WATCHED_COUNT_MAX, Judge
 from nacos_core.features.rollouts.state import Rollout, Tally

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from nacos_core.domain.rollouts.checks import Checks
-from nacos_core.features.config.commands import PublishGray
+from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.rollouts.checks import Reading
 from nacos_core.features.rollouts.cohorts import find_cohorts
 from nacos_core.features.rollouts.judge import Judge

@@ -6,6 +6,7 @@ from hypothesis import strategies as st
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges, ConfigChange, add_values, build_reversals, revision_of
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, PublishGrayTemplate, RemoveGray
 from nacos_core.features.values.changes import ValueChange, build_reversal
 from nacos_core.features.values.state import Values
 from support.sample_commands import Log
@@ -49,12 +50,12 @@ def build(state, step):
         case "publish", *arguments:
             return publication(state, *arguments)
         case "gray", key, content, is_template:
-            kind = config.PublishGrayTemplate if is_template else config.PublishGray
+            kind = PublishGrayTemplate if is_template else PublishGray
             return kind(*key, "beta", 0, "percent", "50", content, "")
         case "promote", key:
-            return config.PromoteGray(*key, "beta")
+            return PromoteGray(*key, "beta")
         case "stop", key:
-            return config.RemoveGray(*key, "beta")
+            return RemoveGray(*key, "beta")
         case "remove", key:
             return config.RemoveConfig(*key)
         case "rollback", key if events := configs.history(*key, 0, 1)[1]:

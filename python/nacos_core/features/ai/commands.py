@@ -6,7 +6,7 @@ import msgspec
 
 from nacos_core.common.names import Key
 from nacos_core.features.ai.state import Resource, Resources
-from nacos_core.features.config.commands import Transaction
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.replication.commands import (
     Command,
     Growth,

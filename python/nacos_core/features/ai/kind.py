@@ -14,7 +14,7 @@ from nacos_core.results.ai import Scope
 from nacos_core.system.clock import timestamp
 
 if TYPE_CHECKING:
-    from nacos_core.features.config.commands import Transaction
+    from nacos_core.features.config.transactions import Transaction
     from nacos_core.replication.state_machine import StateMachine
 
 AI_NAME_CHARACTERS_MAX: Final = 128

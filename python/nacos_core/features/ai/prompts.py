@@ -11,7 +11,8 @@ from nacos_core.domain.ai.rules import LATEST_GROUP, Reason, Refused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.ai.kind import Actor, Content, Kind
 from nacos_core.features.ai.state import Resource, Version
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.transactions import Transaction
 
 if TYPE_CHECKING:
     from nacos_core.replication.state_machine import StateMachine

@@ -49,7 +49,8 @@ from nacos_core.features.ai.release import (
     write_files,
 )
 from nacos_core.features.ai.state import Resource, Resources, Version
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig, Transaction
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.results.ai import Status
 
 if TYPE_CHECKING:

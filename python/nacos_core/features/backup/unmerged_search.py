@@ -32,20 +32,14 @@ from nacos_core.features.backup.unmerged_list import (
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.clocks.commands import ShiftTime
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.config.commands import (
-    CONFIGURATION,
-    ConfigEdit,
-    PromoteGray,
-    PublishGray,
-    RemoveConfig,
-    RemoveGray,
-    SetQuotaDefaults,
-    TrimHistory,
-)
+from nacos_core.features.config.commands import RemoveConfig, TrimHistory
+from nacos_core.features.config.edits import CONFIGURATION, ConfigEdit
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
+from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.features.locks.commands import DisconnectLocks, ExpireLocks, ProlongLocks
 from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.namespaces.state import Namespaces
-from nacos_core.features.review.commands import ForgetRequests
+from nacos_core.features.review.commands.decisions import ForgetRequests
 from nacos_core.features.values.filling import parse
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.features.webhooks.commands import Advance, Announce, ReportServices

@@ -12,7 +12,7 @@ from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.config import change_sets
 from nacos_core.features.config.change_sets import ApplyChanges, UndoChange, revision_of
-from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate, RemoveGray
+from nacos_core.features.config.gray_commands import PublishGray, PublishGrayTemplate, RemoveGray
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.naming.instance_log import EDITS_COUNT_MAX, RestoreInstances, read_edits
 from nacos_core.features.review.bases import list_ended_releases

@@ -13,17 +13,11 @@ from nacos_core.domain.config.attributes import ATTRIBUTES
 from nacos_core.errors import CommandRefused, ConfigRefused
 from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem, ValueItem
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config.commands import (
-    FINISHED_BYTES_MAX,
-    ConfigEdit,
-    PublishConfig,
-    PublishWithValues,
-    Refill,
-    RemoveConfig,
-    fill_all,
-    report_part,
-)
+from nacos_core.features.config.commands import PublishConfig, PublishWithValues, RemoveConfig
+from nacos_core.features.config.edits import FINISHED_BYTES_MAX, ConfigEdit, fill_all
+from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.releases import is_step
+from nacos_core.features.config.transactions import report_part
 from nacos_core.features.namespaces.commands import CreateNamespace
 from nacos_core.features.values.changes import ValueChange, check_together
 from nacos_core.features.values.filling import Filler, Filling

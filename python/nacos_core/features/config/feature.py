@@ -5,7 +5,7 @@ from functools import partial
 from typing import Final
 
 from nacos_core.domain.config.reports import ABILITY, FILES_ABILITY
-from nacos_core.features.config import commands
+from nacos_core.features.config import commands, gray_commands, quota_commands
 from nacos_core.features.config.api import (
     applies,
     archives,
@@ -50,6 +50,7 @@ from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.config.templates.api import values
 from nacos_core.features.config.templates.tasks.places import PlaceGuard
 from nacos_core.features.config.templates.tasks.references import ReferenceGuard
+from nacos_core.features.config.transactions import Transaction
 from nacos_core.formats.content_types import ENV_VERSION
 from nacos_core.options import Strictness
 from nacos_core.replication.versions import VersionState
@@ -120,7 +121,17 @@ FEATURE: Final = Feature(
         lambda state: FolderMarks(),
         lambda state: Setbacks(state.hub),
     ],
-    commands=(*commands.COMMANDS, ApplyChanges, ApplyWithValues, UndoChange, ApplyFolder, ConfirmFolder),
+    commands=(
+        *commands.COMMANDS,
+        *gray_commands.COMMANDS,
+        *quota_commands.COMMANDS,
+        Transaction,
+        ApplyChanges,
+        ApplyWithValues,
+        UndoChange,
+        ApplyFolder,
+        ConfirmFolder,
+    ),
     endpoints=[
         queries,
         search,

@@ -4,7 +4,8 @@ from typing import Final
 
 from nacos_core.domain.config.attributes import Omitted
 from nacos_core.domain.config.gray_terms import Get, GrayRefused, Terms
-from nacos_core.features.config.commands import PublishConfig, PublishGray, PublishGrayTemplate
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.gray_commands import PublishGray, PublishGrayTemplate
 from nacos_core.formats.content_types import DEFAULT_TYPE
 
 PARAMETERS: Final = (

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 
 from nacos_core import limits
 from nacos_core.features.change_log.commands import PartOf
-from nacos_core.features.config.commands import PublishConfig, RemoveConfig, RemoveGray
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.gray_commands import RemoveGray
 
 if TYPE_CHECKING:
     from nacos_core._core import Configs

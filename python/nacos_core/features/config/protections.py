@@ -7,7 +7,8 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from nacos_core.errors import ConfigRefused
-from nacos_core.features.config.commands import ConfigEdit, PublishConfig
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.edits import ConfigEdit
 
 if TYPE_CHECKING:
     from nacos_core._core import Hub

@@ -4,7 +4,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import CommandRefused
-from nacos_core.features.config.commands import ConfigEdit
+from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.formats.validation.schema import DOCUMENT_TYPES, TYPES, Subject
 
 if TYPE_CHECKING:

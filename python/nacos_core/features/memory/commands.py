@@ -7,7 +7,7 @@ import msgspec
 from nacos_core.features.change_log.reach import Loss, Reach
 from nacos_core.features.change_log.records import Record
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.review.commands import ForgetRequests
+from nacos_core.features.review.commands.decisions import ForgetRequests
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import Command, Parts, RawOutcome, ResourceKey
 from nacos_core.replication.retention import LASTING_VERSION

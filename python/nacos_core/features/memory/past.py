@@ -11,7 +11,7 @@ from nacos_core.features.change_log.state import RECORDS_COUNT_MAX, ChangeLog
 from nacos_core.features.config.history import free_history
 from nacos_core.features.memory.commands import ForgetPast
 from nacos_core.features.memory.rules import Usage
-from nacos_core.features.review.commands import ForgetRequests
+from nacos_core.features.review.commands.decisions import ForgetRequests
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.values.state import REMOVED_KEPT_COUNT, VERSIONS_KEPT_COUNT, Value, Values, Version
 from nacos_core.replication.commands import Command

@@ -17,7 +17,8 @@ from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.config.commands import PromoteGray, PublishConfig, PublishGray, RemoveConfig, WithGray
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, WithGray
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.config.versions import Version
 from nacos_core.features.review.edits import Edit, find_edits

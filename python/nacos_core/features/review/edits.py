@@ -9,6 +9,9 @@ from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
 from nacos_core.features.config.change_sets import ApplyChanges
+from nacos_core.features.config.edits import ConfigEdit
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, PublishGrayTemplate, RemoveGray, WithGray
+from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.releases import find_release, find_unchanged
 from nacos_core.features.config.templates.value_uses import list_new_references
 from nacos_core.features.config.versions import DATA_KEY, Version, build_version, predict_publication, read_version
@@ -36,10 +39,10 @@ _ACTIONS: Final[dict[type, Action]] = {
     config.RemoveConfig: "remove",
     config.DescribeConfig: "describe",
     config.RollbackConfig: "rollback",
-    config.PublishGray: "gray.publish",
-    config.PublishGrayTemplate: "gray.publish",
-    config.RemoveGray: "gray.remove",
-    config.PromoteGray: "gray.promote",
+    PublishGray: "gray.publish",
+    PublishGrayTemplate: "gray.publish",
+    RemoveGray: "gray.remove",
+    PromoteGray: "gray.promote",
 }
 _OF_CONTENT: Final = ("publish", "remove", "rollback", "value.fill")
 
@@ -139,13 +142,13 @@ def needs_no_review(command: Command) -> bool:
     return command.is_follow_up or isinstance(command, ReviewCommand)
 
 
-def find_plain(state: "StateMachine", command: Command) -> list[config.ConfigEdit]:
+def find_plain(state: "StateMachine", command: Command) -> list[ConfigEdit]:
     """Return the plain commands for configurations that a reviewer of a command is shown."""
-    plain: list[config.ConfigEdit] = []
-    for each in walk(command, state, stop=lambda it: needs_no_review(it) or isinstance(it, config.WithGray)):
-        if isinstance(each, config.WithGray):
+    plain: list[ConfigEdit] = []
+    for each in walk(command, state, stop=lambda it: needs_no_review(it) or isinstance(it, WithGray)):
+        if isinstance(each, WithGray):
             plain.append(each.final_publication(state.hub.configs))
-        elif isinstance(each, config.ConfigEdit):
+        elif isinstance(each, ConfigEdit):
             plain.append(each)
     return plain
 
@@ -233,8 +236,8 @@ def find_value_edit(before: Version | None, change: ValueChange) -> Edit:
     return Edit((change.namespace, "", change.name), action, "", before, after)
 
 
-def _find_edit(configs: "Configs", command: config.ConfigEdit, planned: Mapping[Key, Version | None]) -> Edit:
-    if isinstance(command, config.Refill):
+def _find_edit(configs: "Configs", command: ConfigEdit, planned: Mapping[Key, Version | None]) -> Edit:
+    if isinstance(command, Refill):
         return Edit(command.key, "value.fill", command.release, None, None)
     before = formal = planned.get(command.key, read_version(configs.get(*command.key)))
     name, after = "", None
@@ -251,7 +254,7 @@ def _find_edit(configs: "Configs", command: config.ConfigEdit, planned: Mapping[
             if event is None or event.gray or (event.namespace, event.group, event.data_id) != command.key:
                 raise CommandRefused(f"the formal version of {command.data_id} has no event {command.event_id}")
             after = None if event.operation == "I" else read_version(event.config)
-        case config.PublishGray() | config.RemoveGray() | config.PromoteGray():
+        case PublishGray() | RemoveGray() | PromoteGray():
             name = command.name
             before, after = _change_gray(find_release(configs, command.key, name), formal, command)
     return Edit(command.key, _ACTIONS[type(command)], name, before, after)
@@ -260,21 +263,19 @@ def _find_edit(configs: "Configs", command: config.ConfigEdit, planned: Mapping[
 def _change_gray(
     release: "GrayView | None",
     formal: Version | None,
-    command: config.PublishGray | config.RemoveGray | config.PromoteGray,
+    command: PublishGray | RemoveGray | PromoteGray,
 ) -> tuple[Version | None, Version | None]:
-    if isinstance(command, config.PromoteGray):
+    if isinstance(command, PromoteGray):
         if release is None:
             raise CommandRefused(f"there is no gray release '{command.name}' of {command.data_id}")
         view = release.config
         own = {"type": view.type, DATA_KEY: view.encrypted_data_key, "values": view.values}
         return formal, build_version(view.content, formal or read_version(view), own)
     before = formal if release is None else _release(formal, release.config, release)
-    return before, formal if isinstance(command, config.RemoveGray) else _release(formal, command, command)
+    return before, formal if isinstance(command, RemoveGray) else _release(formal, command, command)
 
 
-def _release(
-    formal: Version | None, own: "ConfigView | config.PublishGray", terms: "GrayView | config.PublishGray"
-) -> Version:
+def _release(formal: Version | None, own: "ConfigView | PublishGray", terms: "GrayView | PublishGray") -> Version:
     fields = {
         "type": own.type or (DEFAULT_TYPE if formal is None else formal.fields.get("type")),
         DATA_KEY: own.encrypted_data_key,

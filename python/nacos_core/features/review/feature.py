@@ -4,11 +4,12 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from nacos_core.features.review import commands
 from nacos_core.features.review.api import protections, requests, resuming
 from nacos_core.features.review.api.base_guard import BaseGuard
 from nacos_core.features.review.api.conditions import StrictConditions
 from nacos_core.features.review.api.gate import ReviewGate
+from nacos_core.features.review.commands import authoring, decisions
+from nacos_core.features.review.commands import protections as protection_commands
 from nacos_core.features.review.state import Reviews
 from nacos_core.features.review.tasks import run_schedule
 from nacos_core.features.values.state import Values
@@ -38,7 +39,7 @@ async def _start(host: Host) -> None:
 
 FEATURE: Final = Feature(
     state=[Reviews],
-    commands=commands.COMMANDS,
+    commands=(*protection_commands.COMMANDS, *authoring.COMMANDS, *decisions.COMMANDS),
     endpoints=[protections, requests, resuming],
     open=_open,
     steps=_steps,

@@ -6,6 +6,8 @@ from msgspec.structs import replace
 
 from nacos_core.errors import CommandRefused
 from nacos_core.features.config import commands as config
+from nacos_core.features.config.edits import ConfigEdit
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.review.edits import Edit
 from nacos_core.features.review.state import Request, Reviews
@@ -27,7 +29,7 @@ def check_conditions(state: "StateMachine", command: Command) -> Refusal | None:
         current = state.hub.configs.md5(*command.key)
         if current and command.create_only:
             return Refusal("exists")
-    elif isinstance(command, config.PublishGray | config.PromoteGray):
+    elif isinstance(command, PublishGray | PromoteGray):
         release = find_release(state.hub.configs, command.key, command.name)
         current = "" if release is None else release.config.md5
     else:
@@ -38,7 +40,7 @@ def check_conditions(state: "StateMachine", command: Command) -> Refusal | None:
 def _without_conditions(command: Command) -> Command:
     if isinstance(command, config.PublishConfig):
         return replace(command, cas_md5="", create_only=False)
-    return replace(command, cas_md5="") if isinstance(command, config.PublishGray | config.PromoteGray) else command
+    return replace(command, cas_md5="") if isinstance(command, PublishGray | PromoteGray) else command
 
 
 def merge(state: "StateMachine", old: Request, new: list[Command]) -> tuple[list[Command], list[Edit]]:
@@ -86,7 +88,7 @@ def _replace_single(
     if len(new) != 1 or (kept and not _are_of_one_kind(kept[0], new[0])):
         raise CommandRefused("only publications and removals can share a request: open a new request")
     commands, edits = state[Reviews].project(old, new)
-    if kept and isinstance(new[0], config.ConfigEdit) and edits[0].key != old.edits[0].key:
+    if kept and isinstance(new[0], ConfigEdit) and edits[0].key != old.edits[0].key:
         raise CommandRefused(f"{state[Reviews].show_id(old.id)} is about another configuration: open a new request")
     return commands, edits
 

@@ -10,7 +10,8 @@ from nacos_core.common.names import Key
 from nacos_core.errors import CommandRefused
 from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config.commands import CONFIGURATION, PublishConfig
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.edits import CONFIGURATION
 from nacos_core.features.namespaces.commands import RemoveNamespace
 from nacos_core.features.review import planned
 from nacos_core.features.review.edits import REQUESTS_BYTES_MAX, Edit, find_edits, needs_no_review

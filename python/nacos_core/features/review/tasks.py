@@ -8,7 +8,7 @@ import trio
 
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces, find_lost_reviewer
-from nacos_core.features.review.commands import REQUEST_LATE_MS_MAX, RunCheckedRequest, RunDueRequest
+from nacos_core.features.review.commands.decisions import REQUEST_LATE_MS_MAX, RunCheckedRequest, RunDueRequest
 from nacos_core.features.review.state import Request, Reviews
 
 if TYPE_CHECKING:

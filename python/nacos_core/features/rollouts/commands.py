@@ -12,7 +12,8 @@ from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.reasons import REASON_CODES_VERSION, Reason, StoredReason, to_stored
 from nacos_core.features.change_log.records import RECORDS_VERSION, ConfigItem
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config.commands import CONFIGURATION, PromoteGray, RemoveGray, WithGray
+from nacos_core.features.config.edits import CONFIGURATION
+from nacos_core.features.config.gray_commands import PromoteGray, RemoveGray, WithGray
 from nacos_core.features.config.releases import find_release, is_step
 from nacos_core.features.rollouts import staging
 from nacos_core.features.rollouts.cohorts import COHORTS_VERSION, Cohort

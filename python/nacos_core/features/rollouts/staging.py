@@ -14,8 +14,9 @@ from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.reasons import Reason
 from nacos_core.features.config.change_sets import ApplyChanges, ApplyWithValues, UndoChange, revision_of
-from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate, Refill
 from nacos_core.features.config.folders import ApplyFolder
+from nacos_core.features.config.gray_commands import PublishGray, PublishGrayTemplate
+from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.releases import STEP, is_step
 from nacos_core.features.rollouts.reasons import say
 from nacos_core.features.rollouts.survey import Share

@@ -9,7 +9,7 @@ from nacos_core.common.names import Key
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.features.change_log.reasons import Reason, StoredReason, to_stored
 from nacos_core.features.change_log.state import ChangeLog
-from nacos_core.features.config.commands import PublishGray, PublishGrayTemplate
+from nacos_core.features.config.gray_commands import PublishGray, PublishGrayTemplate
 from nacos_core.features.config.releases import find_release
 from nacos_core.features.rollouts.cohorts import Cohort
 from nacos_core.features.rollouts.evidence import Evidence, summarize

@@ -13,7 +13,8 @@ import msgspec
 
 from nacos_core.consensus.raft import entries
 from nacos_core.consensus.raft.configuration import CONFIGURATION_BYTE, Configuration
-from nacos_core.features.config.commands import PublishConfig, PublishGray
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.locks.commands import AcquireLock, ExpireLocks, ReleaseLock
 from nacos_core.node.features import decode_command
 from nacos_core.replication.commands import Command, RawOutcome

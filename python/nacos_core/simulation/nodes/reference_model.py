@@ -4,15 +4,9 @@ import hashlib
 from collections.abc import Mapping
 from typing import Final, NamedTuple, TypeVar
 
-from nacos_core.features.config.commands import (
-    PromoteGray,
-    PublishConfig,
-    PublishGray,
-    RemoveConfig,
-    RemoveGray,
-    SetConfigQuota,
-    SetQuotaDefaults,
-)
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.gray_commands import PromoteGray, PublishGray, RemoveGray
+from nacos_core.features.config.quota_commands import SetConfigQuota, SetQuotaDefaults
 from nacos_core.features.locks.commands import AcquireLock, ExpireLocks, ReleaseLock
 from nacos_core.replication.commands import Command, RawOutcome
 

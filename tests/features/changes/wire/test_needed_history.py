@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 import pytest
 
 from features.config.test_history import KEY, World
-from nacos_core.features.config.commands import PublishGray
+from nacos_core.features.config.gray_commands import PublishGray
 from nacos_core.features.memory.needs import Needs
 from nacos_core.features.memory.past import Survey
 from nacos_core.replication.versions import VERSION, VersionState, encode_mark

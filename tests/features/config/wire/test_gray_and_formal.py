@@ -11,7 +11,8 @@ import trio
 from features.config.wire.test_gray_releases import ADMIN, CONSOLE, DONE, INSIDE, V1, V2, Config, changed, query
 from nacos_core.domain.config.gray_terms import parse_terms
 from nacos_core.errors import NotReady
-from nacos_core.features.config.commands import PublishGray, RemoveConfig, RemoveGray
+from nacos_core.features.config.commands import RemoveConfig
+from nacos_core.features.config.gray_commands import PublishGray, RemoveGray
 from nacos_core.features.replicas.tasks.versions import Versions
 from nacos_core.replication.commands import encode
 from nacos_core.replication.proposals import Proposer

@@ -9,7 +9,7 @@ from nacos_core.errors import NacosCoreError
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.changes.api.rows import build_viewer
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.config.commands import ConfigEdit
+from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.review.planned import list_used_keys
 from nacos_core.features.review.state import PENDING, Reviews
 from nacos_core.replication.commands import Command, ResourceKey, walk

@@ -11,7 +11,7 @@ from nacos_core.features.changes.index import Index
 from nacos_core.features.changes.model import Change, Item
 from nacos_core.features.changes.undo import Obstacle, Undo
 from nacos_core.features.config.change_sets import ApplyChanges, UndoChange, describe_items
-from nacos_core.features.config.commands import ConfigEdit, check_fillings
+from nacos_core.features.config.edits import ConfigEdit, check_fillings
 from nacos_core.features.config.error_redaction import hide_usage
 from nacos_core.features.config.templates.extractions import find_retired
 from nacos_core.features.naming.instance_log import RestoreInstances

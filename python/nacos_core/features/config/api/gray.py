@@ -9,7 +9,7 @@ from nacos_core.features.config.api.console_gray import find_formal_change
 from nacos_core.features.config.api.parameters import AUTHOR, CAS_MD5, KEY, MESSAGE, ConfigChange, OneConfig
 from nacos_core.features.config.api.permitted import propose_stored
 from nacos_core.features.config.api.search import describe
-from nacos_core.features.config.commands import PromoteGray, RemoveGray
+from nacos_core.features.config.gray_commands import PromoteGray, RemoveGray
 from nacos_core.features.config.releases import find_release
 from nacos_core.server.authorization import check
 from nacos_core.server.call import Call, Deferred

@@ -14,7 +14,8 @@ from nacos_core.features.config import copies
 from nacos_core.features.config.api.archives import Import, build_import, describe_refusal, read_upload, unpack_upload
 from nacos_core.features.config.api.copies import NotCopied, check_write
 from nacos_core.features.config.api.viewing import find_known_secrets
-from nacos_core.features.config.commands import PublishConfig, check_fillings
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.edits import check_fillings
 from nacos_core.features.config.protections import check_protections
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.formats.masking import hiding

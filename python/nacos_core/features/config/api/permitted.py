@@ -13,7 +13,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from nacos_core._core import ConfigView
-    from nacos_core.features.config.commands import PromoteGray, PublishConfig, RollbackConfig
+    from nacos_core.features.config.commands import PublishConfig, RollbackConfig
+    from nacos_core.features.config.gray_commands import PromoteGray
     from nacos_core.server.call import Call, Deferred
 
 

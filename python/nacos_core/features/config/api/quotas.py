@@ -10,7 +10,7 @@ from nacos_core.features.config.api.parameters import (
     check_same_namespace,
     read_namespace,
 )
-from nacos_core.features.config.commands import SetConfigQuota
+from nacos_core.features.config.quota_commands import SetConfigQuota
 from nacos_core.features.config.quotas import Quotas
 from nacos_core.server import responses
 from nacos_core.server.call import Call, Deferred

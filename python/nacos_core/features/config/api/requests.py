@@ -11,7 +11,8 @@ import msgspec
 from nacos_core.domain.config.contents import NO_CONTENT_MD5
 from nacos_core.domain.config.gray_terms import Terms, tag_name
 from nacos_core.features.config import gray
-from nacos_core.features.config.commands import PublishConfig, PublishGray, RemoveConfig, RemoveGray
+from nacos_core.features.config.commands import PublishConfig, RemoveConfig
+from nacos_core.features.config.gray_commands import PublishGray, RemoveGray
 from nacos_core.features.config.service import ConfigCommands
 from nacos_core.server.authorization import check
 from nacos_core.server.context import Context

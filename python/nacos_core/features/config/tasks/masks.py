@@ -5,7 +5,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
-from nacos_core.features.config.commands import ConfigEdit, PublishConfig, find_config_edits
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.edits import ConfigEdit, find_config_edits
 from nacos_core.features.values.state import Values
 from nacos_core.formats.masking import hiding
 from nacos_core.server.background import BUSY

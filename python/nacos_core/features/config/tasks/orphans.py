@@ -11,7 +11,7 @@ from nacos_core.features.config.commands import PublishConfig, RemoveConfig
 from nacos_core.features.config.orphans import attribute, build_endings, has_removal
 
 if TYPE_CHECKING:
-    from nacos_core.features.config.commands import RemoveGray
+    from nacos_core.features.config.gray_commands import RemoveGray
     from nacos_core.replication.commands import Command
     from nacos_core.replication.proposals import Complete, Result
     from nacos_core.server.context import Context

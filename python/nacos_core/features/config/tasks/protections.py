@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING
 
 from nacos_core.errors import CommandRefused, ConfigRefused
-from nacos_core.features.config.commands import ConfigEdit, check_fillings, find_config_edits
+from nacos_core.features.config.edits import ConfigEdit, check_fillings, find_config_edits
 from nacos_core.features.config.protections import check_protections
 
 if TYPE_CHECKING:

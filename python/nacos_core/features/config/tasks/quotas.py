@@ -8,7 +8,7 @@ import msgspec
 import trio
 
 from nacos_core.errors import DiskFull, NacosCoreError
-from nacos_core.features.config.commands import SetQuotaDefaults
+from nacos_core.features.config.quota_commands import SetQuotaDefaults
 from nacos_core.features.config.quotas import QuotaDefaults
 
 if TYPE_CHECKING:

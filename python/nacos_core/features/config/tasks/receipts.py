@@ -7,16 +7,11 @@ from nacos_core.common.names import DEFAULT_NAMESPACE, Key
 from nacos_core.domain.config import warnings
 from nacos_core.domain.values.references import find_reference
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.config.commands import (
-    ConfigEdit,
-    NewVersion,
-    PromoteGray,
-    PublishConfig,
-    Refill,
-    RollbackConfig,
-    WithGray,
-)
+from nacos_core.features.config.commands import PublishConfig, RollbackConfig
+from nacos_core.features.config.edits import ConfigEdit, NewVersion
 from nacos_core.features.config.folders import ApplyFolder
+from nacos_core.features.config.gray_commands import PromoteGray, WithGray
+from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.releases import find_unchanged, is_step
 from nacos_core.features.config.tasks.validation import ContentValidator
 from nacos_core.features.namespaces.state import Namespaces

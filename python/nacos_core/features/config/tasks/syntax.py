@@ -11,7 +11,9 @@ import trio
 
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
-from nacos_core.features.config.commands import ConfigEdit, Refill, WithGray, find_config_edits
+from nacos_core.features.config.edits import ConfigEdit, find_config_edits
+from nacos_core.features.config.gray_commands import WithGray
+from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.tasks.validation import SchemaProcess
 from nacos_core.features.config.templates.tasks.places import asks_for_force
 from nacos_core.formats.content_types import format_of

@@ -18,8 +18,9 @@ import trio
 from nacos_core.common.decoding import DECODING_ERRORS
 from nacos_core.errors import ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
-from nacos_core.features.config.commands import ConfigEdit, Refill, find_config_edits
+from nacos_core.features.config.edits import ConfigEdit, find_config_edits
 from nacos_core.features.config.protections import check_protections
+from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.subjects import plan_check
 from nacos_core.features.values.filling import Filler
 from nacos_core.features.values.state import Values

@@ -4,7 +4,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from nacos_core.errors import ConfigRefused
 from nacos_core.features.config.change_sets import ApplyChanges
-from nacos_core.features.config.commands import ConfigEdit, PublishConfig
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.templates.value_uses import list_stored_references
 from nacos_core.features.values.state import Values
 from nacos_core.formats.masking import hiding

@@ -5,7 +5,9 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from nacos_core.common.names import Key
 from nacos_core.features.config.change_sets import find_filler
-from nacos_core.features.config.commands import ConfigEdit, PromoteGray, Refill
+from nacos_core.features.config.edits import ConfigEdit
+from nacos_core.features.config.gray_commands import PromoteGray
+from nacos_core.features.config.refills import Refill
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Value, reference_of
 from nacos_core.replication.commands import Command, walk

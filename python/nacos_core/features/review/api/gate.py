@@ -19,7 +19,8 @@ from nacos_core.features.ai.commands import ChangeResource
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.clocks.rules import TROUBLE_MS_MIN
 from nacos_core.features.config.change_sets import ApplyWithValues
-from nacos_core.features.config.commands import ConfigEdit, Refill
+from nacos_core.features.config.edits import ConfigEdit
+from nacos_core.features.config.refills import Refill
 from nacos_core.features.config.templates.unknown_namespaces import warn_of_namespaces
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden
 from nacos_core.features.namespaces.commands import RemoveNamespace
@@ -27,13 +28,8 @@ from nacos_core.features.replicas.commands import FinishUpgrade
 from nacos_core.features.review.api.base_guard import find_bases
 from nacos_core.features.review.api.later_rights import find_exempt_namespaces
 from nacos_core.features.review.bases import Base, check_bases, without_planned_md5
-from nacos_core.features.review.commands import (
-    Override,
-    Permit,
-    SaveRequest,
-    SaveResourceRequest,
-    ScheduleRequest,
-)
+from nacos_core.features.review.commands.authoring import SaveRequest, SaveResourceRequest, ScheduleRequest
+from nacos_core.features.review.commands.protections import Override, Permit
 from nacos_core.features.review.edits import USED_VALUES_VERSION, find_edits, find_plain, find_running, permission_key
 from nacos_core.features.review.merging import NOTHING_TO_REVIEW, REQUEST_CHANGES_COUNT_MAX, check_conditions
 from nacos_core.features.review.planned import PLANNED_VERSION, list_used_keys

@@ -16,13 +16,8 @@ from nacos_core.features.config.templates.extractions import find_suspect
 from nacos_core.features.review import differences
 from nacos_core.features.review.api.gate import check_not_early, check_references, check_time, require_user
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces
-from nacos_core.features.review.commands import (
-    ApproveRequest,
-    RejectRequest,
-    ReviseRequest,
-    ScheduleRequest,
-    WithdrawRequest,
-)
+from nacos_core.features.review.commands.authoring import ReviseRequest, ScheduleRequest
+from nacos_core.features.review.commands.decisions import ApproveRequest, RejectRequest, WithdrawRequest
 from nacos_core.features.review.edits import find_running
 from nacos_core.features.review.planned import settle
 from nacos_core.features.review.state import PENDING, Request, Reviews

@@ -3,7 +3,8 @@
 from nacos_core.errors import CommandRefused
 from nacos_core.features.change_log.state import ChangeLog
 from nacos_core.features.review.api.later_rights import find_author_obstacle, find_exempt_namespaces, find_lost_reviewer
-from nacos_core.features.review.commands import REQUEST_LATE_MS_MAX, ApproveRequest, ReviseRequest, ScheduleRequest
+from nacos_core.features.review.commands.authoring import ReviseRequest, ScheduleRequest
+from nacos_core.features.review.commands.decisions import REQUEST_LATE_MS_MAX, ApproveRequest
 from nacos_core.features.review.state import Request, Reviews
 from nacos_core.features.rollouts.commands import ContinueRollout
 from nacos_core.features.rollouts.state import Rollout, Rollouts

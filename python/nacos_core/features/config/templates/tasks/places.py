@@ -14,7 +14,9 @@ from nacos_core.common.names import FORCE_HEADER, Key
 from nacos_core.domain.values.misfits import check_places
 from nacos_core.errors import Coded, CommandRefused, ConfigRefused, NacosCoreError, NotReady, Overloaded
 from nacos_core.features.config.change_sets import find_filler
-from nacos_core.features.config.commands import ConfigEdit, PromoteGray, PublishConfig, find_config_edits
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.edits import ConfigEdit, find_config_edits
+from nacos_core.features.config.gray_commands import PromoteGray
 from nacos_core.features.values.filling import Filler, parse
 from nacos_core.features.values.state import Values, reference_of
 from nacos_core.formats.content_types import format_of

@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 from nacos_core.errors import Denied
 from nacos_core.features.config.change_sets import find_filler
-from nacos_core.features.config.commands import ConfigEdit, PublishConfig
+from nacos_core.features.config.commands import PublishConfig
+from nacos_core.features.config.edits import ConfigEdit
 from nacos_core.features.config.templates.value_uses import explain_forbidden, find_forbidden, list_new_references
 from nacos_core.features.values.state import Values
 from nacos_core.replication.commands import walk
